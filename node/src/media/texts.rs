@@ -94,6 +94,13 @@ pub fn read_for(bytes: &[u8], language: Option<&str>, frame_rate: Option<(u32, u
     Some(Subtitles::Converted { format, webvtt: webvtt(cues) })
 }
 
+/// Returns the languages of a file that has several, each with its subtitles as WebVTT. Only SAMI files can have several.
+#[must_use]
+pub fn read_languages(bytes: &[u8], language: Option<&str>) -> Vec<(String, String)> {
+    let all = sami::read_languages(&read_text::decode(bytes, language));
+    all.into_iter().map(|(language, cues)| (language, webvtt(cues))).collect()
+}
+
 /// Whether a file has the form of subtitles but no lines. Sites have such files for videos in which nobody speaks.
 #[must_use]
 pub fn is_empty(bytes: &[u8]) -> bool {

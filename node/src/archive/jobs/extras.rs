@@ -151,9 +151,15 @@ impl Inner {
         for track in originals {
             let TextTrack { lang, format, file } = track;
             let (bytes, language) = (self.read_text_file(file).await?, lang.clone());
-            let read =
-                move || (texts::read_for(&bytes, Some(&language), frame_rate), danmaku::is_danmaku(&bytes));
-            let webvtt = match tokio::task::spawn_blocking(read).await.map_err(disk)? {
+            let read = move || {
+                let read = texts::read_for(&bytes, Some(&language), frame_rate);
+                let is_sami = matches!(read, Some(Subtitles::Converted { format: "smi", .. }));
+                let languages =
+                    if is_sami { texts::read_languages(&bytes, Some(&language)) } else { Vec::new() };
+                (read, danmaku::is_danmaku(&bytes), languages)
+            };
+            let (read, is_danmaku, mut languages) = tokio::task::spawn_blocking(read).await.map_err(disk)?;
+            let webvtt = match (read, is_danmaku) {
                 (Some(Subtitles::Shown), _) => continue,
                 (Some(Subtitles::Converted { format: real, webvtt }), false) => {
                     found.formats.extend((format == "vtt").then(|| (file.name.clone(), real)));
@@ -172,16 +178,21 @@ impl Inner {
                     continue;
                 }
             };
-            let [name, other] = texts::names(&file.name);
-            let name = if taken.insert(name.clone()) { name } else { other };
-            let made = self.keep_vtt(lang.clone(), name, webvtt.into_bytes(), journal).await?;
-            // In a mirrored capture, the originals already include the texts that the first node converted.
-            if !last
-                .subtitles
-                .iter()
-                .any(|known| known.format == "vtt" && known.file.chunks == made.file.chunks)
-            {
-                found.made.push(made);
+            if languages.is_empty() {
+                languages.push((lang.clone(), webvtt));
+            }
+            for (number, (lang, webvtt)) in languages.into_iter().enumerate() {
+                let source =
+                    if number == 0 { file.name.clone() } else { format!("{}.{lang}.smi", file.name) };
+                let [name, other] = texts::names(&source);
+                let name = if taken.insert(name.clone()) { name } else { other };
+                let made = self.keep_vtt(lang, name, webvtt.into_bytes(), journal).await?;
+                // In a mirrored capture, the originals already include the texts that the first node converted.
+                let is_same =
+                    |known: &TextTrack| known.format == "vtt" && known.file.chunks == made.file.chunks;
+                if !last.subtitles.iter().any(is_same) {
+                    found.made.push(made);
+                }
             }
         }
         Ok(())

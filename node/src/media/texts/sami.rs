@@ -9,6 +9,8 @@ const ELEMENTS: [&str; 16] = [
     "sync", "p", "br", "b", "i", "u", "sami", "head", "style", "body", "font", "span", "ruby", "rt", "div",
     "center",
 ];
+/// Maximum number of classes that are read as languages.
+const CLASSES: usize = 40;
 
 struct Paragraph {
     start: u64,
@@ -19,6 +21,51 @@ struct Paragraph {
 
 /// Reads all paragraphs with a time.
 pub(super) fn read(text: &str) -> Vec<Cue> {
+    cues(paragraphs(text))
+}
+
+/// Reads each language on its own, in the order of their first lines. Returns nothing unless there are several, and all are known.
+pub(super) fn read_languages(text: &str) -> Vec<(String, Vec<Cue>)> {
+    let (mut known, mut all) = (BTreeMap::new(), Vec::<(String, Vec<Paragraph>)>::new());
+    let lower = text.to_ascii_lowercase();
+    let head = lower.split("<sync").next().unwrap_or_default();
+    for paragraph in paragraphs(text) {
+        if known.len() > CLASSES {
+            return Vec::new();
+        }
+        let class = &paragraph.class;
+        let language = known.entry(class.clone()).or_insert_with(|| language(head, class));
+        match language {
+            Some(language) => match all.iter_mut().find(|(other, _)| other == language) {
+                Some((_, paragraphs)) => paragraphs.push(paragraph),
+                None => all.push((language.clone(), vec![paragraph])),
+            },
+            None if paragraph.text.is_empty() => {}
+            None => return Vec::new(),
+        }
+    }
+    let all = all.into_iter().map(|(language, paragraphs)| (language, cues(paragraphs)));
+    let all: Vec<_> = all.filter(|(_, cues)| !cues.is_empty()).collect();
+    if all.len() > 1 { all } else { Vec::new() }
+}
+
+/// The language of a class, from its style (`.KRCC { lang: ko-KR; }`) or else from its usual name. `head` is in lower case.
+fn language(head: &str, class: &str) -> Option<String> {
+    let rule = |rule: &str| {
+        let (selector, style) = rule.split_once('{')?;
+        let value =
+            |line: &str| Some(line.trim().strip_prefix("lang")?.trim().strip_prefix(':')?.trim().to_owned());
+        selector.trim_end().ends_with(&format!(".{class}")).then(|| style.split(';').find_map(value))?
+    };
+    let named = || class.ends_with("cc").then(|| class.to_owned());
+    let code = head.split('}').find_map(rule).or_else(named)?;
+    let code = code.get(..2).filter(|code| code.bytes().all(|letter| letter.is_ascii_lowercase()))?;
+    // Korean programs write the country instead of the language.
+    let countries = [("kr", "ko"), ("jp", "ja"), ("cn", "zh"), ("ch", "zh")];
+    Some(countries.iter().find(|(country, _)| *country == code).map_or(code, |(_, code)| code).to_owned())
+}
+
+fn paragraphs(text: &str) -> Vec<Paragraph> {
     let mut all: Vec<Paragraph> = Vec::new();
     for piece in markup::pieces(text, &ELEMENTS) {
         let (name, begins) = match &piece {
@@ -55,7 +102,7 @@ pub(super) fn read(text: &str) -> Vec<Cue> {
             _ => {}
         }
     }
-    cues(all)
+    all
 }
 
 fn cues(all: Vec<Paragraph>) -> Vec<Cue> {
@@ -92,5 +139,23 @@ mod tests {
         ];
         assert_eq!(texts(text), expected.map(|(start, end, text)| (start, end, text.to_owned())));
         assert_eq!(texts("<p>no times</p>"), []);
+    }
+
+    #[test]
+    fn each_language_is_a_track() {
+        let languages = |head: &str, one: &str, two: &str| {
+            let text = format!(
+                "<SAMI><STYLE><!-- {head} --></STYLE><SYNC Start=500><P Class={one}>하나<P Class={two}>One<SYNC Start=900><P Class={one}>&nbsp;"
+            );
+            let first = |(language, cues): (String, Vec<Cue>)| {
+                format!("{language} {} {:?}", cues[0].text, cues[0].end)
+            };
+            read_languages(&text).into_iter().map(first).collect::<Vec<_>>()
+        };
+        let both = ["ko 하나 Some(900)", "en One None"];
+        assert_eq!(languages("", "KRCC", "ENUSCC"), both);
+        assert_eq!(languages(".A { Name: Korean; lang: ko-KR; } .B {lang:en-US}", "A", "B"), both);
+        assert!(languages("", "KRCC", "KRCC").is_empty());
+        assert!(languages("", "KRCC", "Speaker").is_empty(), "no line may be lost");
     }
 }
