@@ -231,6 +231,16 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
         (&json!("中の"), &json!(["comments"]), &json!(["ja", "ja"])),
         "{video}"
     );
+    // The page links to the worse copy, which also plays.
+    let page = async |path: &str| node.ask(Method::GET, path).send().await.unwrap().text().await.unwrap();
+    let mut captures = video["captures"].as_array().unwrap().iter();
+    let other = captures
+        .find(|capture| !capture["revisions"].as_array().unwrap().contains(&video["manifest"]))
+        .unwrap();
+    let link = format!("/watch/niconico%3Asm9?copy={}", other["id"].as_str().unwrap());
+    assert!(page("/watch/niconico%3Asm9").await.contains(&format!("href=\"{link}\"")));
+    let manifest = other["revisions"].as_array().unwrap().last().unwrap().as_str().unwrap();
+    assert!(page(&link).await.contains(&format!("data-mpd=\"/media/{manifest}/manifest.mpd\"")));
     // Neither copy is imported again, even from another folder.
     let held = blobs(&node);
     fs::rename(better.path().join("large.mp4"), better.path().join("moved.mp4")).unwrap();

@@ -122,6 +122,8 @@ browse-archive = Browse the archive
 
 ## Watch
 
+watch-other-copy = This is another copy of the video.
+watch-best-copy = Play the best copy
 watch-thanks = <b>Thank you for your report.</b> The moderators of this node will read it. You can see their answer on your account page.
 say-label = Danmaku comment, shown across the video at this moment
 say-hint = Add a danmaku comment
@@ -1153,7 +1155,6 @@ fact-captured-by = { $date } by { $name }
 fact-mirrored = { $date } by { $from }, copied by { $name }
 fact-another-node = another node
 fact-also = Other archived copy
-fact-also-by = { $date } by { $name }; stored, but not the one shown
 fact-changed = Changed on the original site
 fact-changed-last = { $times }, last found { $date }
 fact-file = { $name }, { $size } in { $pieces }

@@ -122,6 +122,8 @@ browse-archive = アーカイブを見る
 
 ## Watch
 
+watch-other-copy = この動画の別のコピーを再生しています。
+watch-best-copy = 最も画質の良いコピーを再生
 watch-thanks = <b>ありがとうございます。</b>通報はこのノードのモデレーターに届きました。回答はアカウントページに表示されます。
 say-label = この場面にコメントを流す
 say-hint = この場面にコメント
@@ -1024,7 +1026,6 @@ fact-captured-by = { $date }、{ $name }
 fact-mirrored = { $date }、{ $from }（ミラー: { $name }）
 fact-another-node = 別のノード
 fact-also = 別のアーカイブ
-fact-also-by = { $date }、{ $name }（保存済み、再生には使っていません）
 fact-changed = 元サイトでの変更
 fact-changed-last = { $times }、最後の検出は { $date }
 fact-file = { $name }、{ $size }、{ $pieces }

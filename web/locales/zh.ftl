@@ -122,6 +122,8 @@ browse-archive = 浏览全部视频
 
 ## Watch
 
+watch-other-copy = 正在播放此视频的另一个副本。
+watch-best-copy = 播放最佳副本
 watch-thanks = <b>感谢反馈。</b>本节点的审核员会看到你的举报，答复会显示在你的账号页面。
 say-label = 在当前画面发送弹幕
 say-hint = 发个弹幕见证当下
@@ -1024,7 +1026,6 @@ fact-captured-by = { $date }，{ $name }
 fact-mirrored = { $date }，由 { $from } 归档，{ $name } 镜像
 fact-another-node = 另一个节点
 fact-also = 其他存档
-fact-also-by = { $date }，{ $name }；已保存，但不用于播放
 fact-changed = 源站变更
 fact-changed-last = { $times }，最近发现于 { $date }
 fact-file = { $name }，{ $size }，{ $pieces }

@@ -70,6 +70,8 @@ pub struct WatchPage {
     pub lists: Vec<ListChoice>,
     /// The list that is playing.
     pub playing: Option<PlayList>,
+    /// Whether the viewer chose another copy than the best one.
+    pub other_copy: bool,
     /// Reasons for a report, with their texts.
     pub wrongs: Vec<(String, String)>,
     /// Whether the viewer has just sent a report.

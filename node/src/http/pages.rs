@@ -66,6 +66,8 @@ pub(crate) struct PageOptions {
     pub(crate) after: Option<String>,
     /// ID of the list that is playing.
     pub(crate) list: Option<String>,
+    /// ID of the capture to play instead of the best one.
+    pub(crate) copy: Option<String>,
     /// Set after a report was sent.
     pub(crate) reported: Option<String>,
     /// `all` to show all comments from the original site.

@@ -31,6 +31,7 @@ use crate::{
     users::{moderation::KINDS, search::Found},
 };
 
+mod copies;
 mod files;
 mod first;
 mod next;
@@ -51,8 +52,14 @@ pub(crate) async fn watch(
         Err(error) if error.status == StatusCode::NOT_FOUND => return Ok(no_such_video(&state, &headers)),
         Err(error) => return Err(error),
     };
-    let row = state.available_version(state.viewer(&headers), row).await?;
+    let chosen = state.chosen_copy(state.viewer(&headers), &row, view.copy.as_deref())?;
+    let other_copy = chosen.is_some();
+    let row = match chosen {
+        Some(row) => row,
+        None => state.available_version(state.viewer(&headers), row).await?,
+    };
     let mut page = state.watch_page(&row, &headers).await?;
+    page.other_copy = other_copy;
     page.playing = state.playing(&row, view.list.as_deref(), &headers, state.viewer(&headers))?;
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
         page.next = vec![next];
@@ -171,6 +178,7 @@ impl AppState {
             favourite: self.is_favourite(row, headers)?,
             lists: self.list_choices(row, headers)?,
             playing: None,
+            other_copy: false,
             wrongs: KINDS.iter().map(|(kind, _)| ((*kind).to_owned(), kind_words(kind))).collect(),
             reported: false,
             next: self.next_videos(row, self.viewer(headers), &related).await?,
@@ -353,11 +361,7 @@ impl AppState {
                 tr("fact-mirrored").with("date", &day).with("from", from).with("name", self.name_of(maker));
         }
         facts.push(fact(tr("fact-captured").into(), captured.into()));
-        for (_, other) in self.further_captures(viewer, row)? {
-            let by = self.name_of(&other.by.unwrap_or(self.key.node_id()));
-            let value = tr("fact-also-by").with("date", date(other.started.0)).with("name", by);
-            facts.push(fact(tr("fact-also").into(), value.into()));
-        }
+        facts.extend(self.other_copies(viewer, row)?);
         if let Some(last) = manifest.looks.last() {
             let times = count(manifest.looks.len(), "count-times");
             let value = tr("fact-changed-last").with("times", times).with("date", date(last.at.0));
