@@ -21,6 +21,7 @@ mod chaos;
 mod claims;
 mod claims_sim;
 mod cleanup;
+mod clips;
 mod command_line;
 mod community;
 mod containers;

@@ -98,7 +98,10 @@ impl Inner {
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
         theirs.blobs().iter().try_for_each(|blob| journal.note(&blob.cid)).map_err(disk)?;
         self.fetch_blobs(&text, source, theirs.blobs(), || Ok(true)).await?;
-        let ours = Manifest { capture, previous: None, adopted: Some(cid), ..theirs };
+        // A clip that becomes a separate video comes from a capture of this node.
+        let origin = self.deps.store.get(&CAPTURES, &theirs.capture.to_bytes()).map_err(disk)?;
+        let is_clip = origin.is_some_and(|origin| origin.by.is_none() && origin.video != *video);
+        let ours = Manifest { capture, previous: None, adopted: (!is_clip).then_some(cid), ..theirs };
         let draft = self.begin(ours)?;
         self.deps.live.progress(&text, 0.98, "publishes");
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await.map_err(disk)?;

@@ -1,9 +1,9 @@
 //! Imports videos from files on this computer. The list job of a folder finds them (`identify`), and each video gets a
 //! capture job. That job reads the files in place instead of downloading them.
 //!
-//! `attempt` imports one copy of a video, and `copies` starts the next one. `separate` removes ids
-//! that several films share. `known` and `same` recognise files that are already archived, and `additions` adds what they lack. `combine` shares metadata between copies, and `info` creates it. `preview`
-//! shows what an import would do.
+//! `attempt` imports one copy of a video, and `copies` starts the next one. `separate` and `clips` part films that share
+//! an id. `known` and `same` recognise files that are already archived, and `additions` adds what they lack. `combine`
+//! shares metadata between copies, and `info` creates it. `preview` shows what an import would do.
 
 use std::{
     fs,
@@ -33,6 +33,7 @@ use crate::{
 
 mod additions;
 mod attempt;
+mod clips;
 mod combine;
 mod copies;
 mod identify;

@@ -55,9 +55,11 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
 }
 
 /// Whether a copy of this length is only an excerpt of another copy. yt-dlp saves excerpts under the id of the video.
+/// Complete copies can differ by a few seconds, for example by a logo at the end.
 #[must_use]
 pub fn is_excerpt(duration_ms: u64, other_ms: u64) -> bool {
-    duration_ms > 0 && duration_ms.saturating_mul(2) < other_ms
+    let missing_ms = other_ms.saturating_sub(duration_ms);
+    duration_ms > 0 && (missing_ms > duration_ms || missing_ms > (other_ms / 10).max(2_000))
 }
 
 impl Catalogue {
@@ -282,7 +284,8 @@ mod tests {
         };
         let (whole, excerpt) = (lasting("whole", 360, 60_000), lasting("excerpt", 1080, 9_000));
         assert_eq!(chosen(&[whole.clone(), excerpt]), whole.capture);
-        let without_credits = lasting("without credits", 1080, 50_000);
+        assert_eq!(chosen(&[whole.clone(), lasting("long excerpt", 1080, 45_000)]), whole.capture);
+        let without_credits = lasting("without credits", 1080, 55_000);
         assert_eq!(chosen(&[whole, without_credits.clone()]), without_credits.capture);
     }
 

@@ -16,6 +16,7 @@ use super::{
     END_MISSING, Failure, Found, Inner, disk, info,
     known::{FileVersion, versions_of},
     same::Originals,
+    separate::Relation,
     useless,
 };
 use crate::{
@@ -80,10 +81,16 @@ impl Inner {
             report(number);
             let mut found = found;
             let mut result = self.identify_one(&found, group, &mut originals).await;
-            if let Ok((id, false)) = &result
-                && self.separate_from(id, &mut found).await?
-            {
-                result = self.identify_one(&found, group, &mut originals).await;
+            if let Ok((id, false)) = &result {
+                match self.separate_from(id, &mut found).await? {
+                    Relation::Copy => {}
+                    Relation::Whole(seconds) => {
+                        if let Err(failure) = self.separate_clips(id, seconds).await {
+                            tracing::warn!(video = %id, "could not make a clip a separate video: {failure}");
+                        }
+                    }
+                    Relation::Other => result = self.identify_one(&found, group, &mut originals).await,
+                }
             }
             match result {
                 Ok((id, is_archived)) => identified.push(Identified { id, found, is_archived }),

@@ -12,7 +12,9 @@ use super::{
     identify::{PROBES, finished, link_of, readable},
     relative,
     same::Originals,
-    scan, why_nothing,
+    scan,
+    separate::Relation,
+    why_nothing,
 };
 use crate::{
     archive::sources::padding,
@@ -109,7 +111,7 @@ impl Jobs {
             for mut found in chunk {
                 let mut result = self.0.preview_one(&found, group, &mut originals).await;
                 if let Ok((Some(id), _, Standing::Worse | Standing::Better)) = &result
-                    && self.0.separate_from(id, &mut found).await?
+                    && self.0.separate_from(id, &mut found).await? == Relation::Other
                 {
                     result = self.0.preview_one(&found, group, &mut originals).await;
                 }

@@ -31,6 +31,17 @@ struct Film {
     start: f64,
 }
 
+/// The relation of a film to the archived video with its id.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Relation {
+    /// A copy, or an unknown relation.
+    Copy,
+    /// A complete film of this many seconds, of which the archive may have clips.
+    Whole(f64),
+    /// Another film. It has lost the id.
+    Other,
+}
+
 impl Film {
     /// Whether two files can be copies of one video.
     fn is_copy_of(&self, other: &Self) -> bool {
@@ -62,7 +73,7 @@ fn unnumbered(title: &str) -> &str {
     title.trim_start_matches(|letter: char| letter.is_ascii_digit() || " -_.#".contains(letter))
 }
 
-fn are_equal(one: f64, two: f64) -> bool {
+pub(super) fn are_equal(one: f64, two: f64) -> bool {
     (one - two).abs() <= f64::max(1.0, one.max(two) * DIFFERENCE)
 }
 
@@ -128,10 +139,14 @@ impl Inner {
         Ok(())
     }
 
-    /// Removes the id of a film if the archive has a longer or differently numbered film with it. Returns whether it did.
-    pub(super) async fn separate_from(&self, video: &VideoId, found: &mut Found) -> Result<bool, Failure> {
+    /// Removes the id of a film if the archive has a longer or differently numbered film with it.
+    pub(super) async fn separate_from(
+        &self,
+        video: &VideoId,
+        found: &mut Found,
+    ) -> Result<Relation, Failure> {
         let Some(row) = self.deps.catalogue.video(video).map_err(disk)?.filter(|_| found.id.is_some()) else {
-            return Ok(false);
+            return Ok(Relation::Copy);
         };
         let mut longest = 0;
         for (capture, row) in self.deps.catalogue.captures(&row).map_err(disk)? {
@@ -151,10 +166,10 @@ impl Inner {
         // A longer film is the whole of the archived one, unless both are parts.
         let is_longer = new.seconds > archived.seconds && archived.seconds.is_some();
         if new.is_copy_of(&archived) || (is_longer && !new.has_other_number(&archived)) {
-            return Ok(false);
+            return Ok(new.seconds.filter(|_| is_longer).map_or(Relation::Copy, Relation::Whole));
         }
         forget_id(found, false);
-        Ok(true)
+        Ok(Relation::Other)
     }
 }
 

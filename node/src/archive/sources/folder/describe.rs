@@ -59,6 +59,10 @@ struct Info {
     webpage_url: Value,
     original_url: Value,
     description: Value,
+    /// Length of the whole video, and the limits of the section that yt-dlp downloaded, in seconds.
+    duration: Value,
+    section_start: Value,
+    section_end: Value,
     /// The video's id in the archive that exported the folder.
     horahora_id: Value,
     /// The original file name, if the video is not from a site.
@@ -73,6 +77,8 @@ struct VideoData {
     info: Option<PathBuf>,
     /// Whether the info.json is damaged or has no description, so that the other files may know more.
     is_incomplete: bool,
+    /// Whether the file is only a section of the video with this id.
+    is_section: bool,
     id: Option<VideoId>,
     title: Option<String>,
     url: Option<String>,
@@ -105,7 +111,7 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     let name = name.or_else(|| blu_ray_name(first.parent()?, &stem)).unwrap_or(stem);
     // File names can contain line breaks and tabs.
     let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-    let VideoData { info, is_incomplete, id, title, url, languages, words } = data;
+    let VideoData { info, is_incomplete, is_section, id, title, url, languages, words } = data;
     let is_known = info.is_some() && !is_incomplete;
     let described = if is_known || words.is_empty() { None } else { Some(Value::Object(words)) };
     let (thumbnail, texts) = (thumbnail(&pictures), text_tracks(tracks, &languages));
@@ -113,10 +119,12 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
         let media = files.into_iter().map(|file| file.path).collect();
         let files = Fetched { media, info: info.clone(), thumbnail: thumbnail.clone(), texts: texts.clone() };
         let (title, url) = (title.clone().unwrap_or_else(|| name.clone()), url.clone());
-        Described {
-            found: Found { id: id.clone(), title, url, files, described: described.clone() },
-            is_doubtful,
+        let mut found = Found { id: id.clone(), title, url, files, described: described.clone() };
+        if is_section {
+            // With the id, the whole video would count as archived and never be downloaded.
+            found.forget_id(true);
         }
+        Described { found, is_doubtful }
     };
     copies.into_iter().map(copy).collect()
 }
@@ -212,7 +220,7 @@ fn read_info(path: &Path, data: &mut VideoData) -> Result<(), String> {
     let site = text(&info.extractor_key).or_else(|| text(&info.extractor)).unwrap_or_default();
     // Extractor names contain colons where the keys have capital letters.
     let site = site.to_lowercase().replace(':', "");
-    let known = text(&info.horahora_id).and_then(|id| id.parse().ok());
+    let known: Option<VideoId> = text(&info.horahora_id).and_then(|id| id.parse().ok());
     let link = url.as_deref().unwrap_or_default();
     let by_link = of_link(link);
     // youtube-dl gave all parts of a video the same number. Their links have the present ids.
@@ -225,6 +233,7 @@ fn read_info(path: &Path, data: &mut VideoData) -> Result<(), String> {
         let is_whole = id.site() == BILIBILI && !is_part(&id);
         of_link.filter(|_| is_whole).or(Some(id).filter(|_| is_usable))
     };
+    data.is_section = known.is_none() && info.is_section();
     data.id = known.or_else(id).or(by_link);
     data.title = text(&info.title);
     let file = || text(&info.horahora_file).filter(|name| name.starts_with("file:") && !name.contains('/'));
@@ -251,6 +260,16 @@ impl Info {
         let damage = error.map(|error| format!("it is damaged: {error}; only its readable part is imported"));
         let info = serde_json::from_value(Value::Object(fields)).unwrap_or_default();
         Ok((info, damage))
+    }
+
+    /// Whether the file describes a part that `--download-sections` saved. Clips of YouTube also have a section, but it is as
+    /// long as their own `duration`, and their id is their own.
+    fn is_section(&self) -> bool {
+        let (start, end) = (self.section_start.as_f64().unwrap_or_default(), self.section_end.as_f64());
+        match self.duration.as_f64() {
+            Some(whole) => end.unwrap_or(whole) - start < whole - 1.0,
+            None => start > 0.0,
+        }
     }
 
     /// Whether the file describes a channel or a list. yt-dlp writes such a file for each of them.
