@@ -218,7 +218,7 @@ fn report(global: &Global, dir: &Path, summary: &Summary) {
     summary.notes.iter().for_each(print);
     for (count, why) in [
         (summary.failed.len(), "could not be exported, see the reasons above"),
-        (summary.not_archived, "not archived"),
+        (summary.not_archived, "skipped: failed, or not archived yet"),
         (summary.incomplete, "skipped: not complete on this node"),
         (summary.withheld, "skipped: taken down, or deleted on this node"),
     ] {

@@ -117,6 +117,12 @@ pub fn names(file: &str) -> [String; 2] {
     [PathBuf::from(file).with_extension(SHOWN).to_string_lossy().into_owned(), format!("{file}.{SHOWN}")]
 }
 
+/// A name for one of several languages in `file`, as if it were a file of its own.
+#[must_use]
+pub fn of_language(file: &str, language: &str) -> String {
+    format!("{file}.{language}.smi")
+}
+
 /// The indexes of tracks that browsers cannot read and that were not converted.
 pub fn not_shown(tracks: &[TextTrack]) -> impl Iterator<Item = usize> {
     let is_made_of =

@@ -183,7 +183,7 @@ impl Inner {
             }
             for (number, (lang, webvtt)) in languages.into_iter().enumerate() {
                 let source =
-                    if number == 0 { file.name.clone() } else { format!("{}.{lang}.smi", file.name) };
+                    if number == 0 { file.name.clone() } else { texts::of_language(&file.name, &lang) };
                 let [name, other] = texts::names(&source);
                 let name = if taken.insert(name.clone()) { name } else { other };
                 let made = self.keep_vtt(lang, name, webvtt.into_bytes(), journal).await?;

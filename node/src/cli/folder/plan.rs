@@ -16,6 +16,8 @@ use crate::{
 
 /// Extensions of images that media centres show.
 const PICTURES: [&str; 5] = ["jpg", "jpeg", "png", "webp", "gif"];
+/// Formats of subtitles that Jellyfin and Kodi show. Others are also exported as WebVTT.
+const SHOWN: [&str; 6] = ["ass", "smi", "srt", "ssa", "sub", "vtt"];
 /// Code for an unknown language in ISO 639-2.
 const UNKNOWN: &str = "und";
 /// Maximum length in characters of a language code, or of the name of a track or a format.
@@ -226,7 +228,13 @@ fn part_ending(file: &File, number: usize) -> String {
 fn text_ending(track: &TextTrack) -> String {
     let (lang, format) =
         (clean(&track.lang, LANGUAGE_BYTES), plain(&track.format, ENDING_BYTES).to_lowercase());
-    let format = if format.is_empty() { "txt" } else { &format };
+    let format = match track.format.as_str() {
+        "microdvd" => "sub",
+        // An import would take an unreadable subtitle file with the extension `txt` for a note.
+        "txt" if track.file.name.ends_with(".vtt") => "vtt",
+        _ if format.is_empty() => "txt",
+        _ => &format,
+    };
     if lang.is_empty() || lang == UNKNOWN { format!(".{format}") } else { format!(".{lang}.{format}") }
 }
 
@@ -238,7 +246,7 @@ fn plain(text: &str, most: usize) -> String {
         .collect()
 }
 
-/// Whether the node extracted or converted this text track itself. Every node that imports the files does that again.
+/// Whether the node made this text track from a file that media centres can read. Every node that imports the files makes it again.
 fn is_derived(track: &TextTrack, all: &[TextTrack]) -> bool {
     let name = &track.file.name;
     let inside = name.strip_prefix("inside-").and_then(|rest| rest.split_once('.'));
@@ -249,7 +257,8 @@ fn is_derived(track: &TextTrack, all: &[TextTrack]) -> bool {
         let [usual, second] = texts::names(&other.file.name);
         // If a file has the second name, the one with the usual name is the site's own.
         let made = if all.iter().any(|track| track.file.name == second) { second } else { usual };
-        other.file.name != *name && made == *name
+        let is_language = *name == texts::names(&texts::of_language(&other.file.name, &track.lang))[0];
+        SHOWN.contains(&other.format.as_str()) && other.file.name != *name && (made == *name || is_language)
     };
     track.format == "vtt" && (is_inside || all.iter().any(is_converted))
 }
@@ -329,6 +338,28 @@ pub(super) mod tests {
         let days: Vec<_> = days.iter().map(|(ending, day)| (ending.as_str(), &*day.file.name)).collect();
         let expected = [(".comments.json", "n.comments.json"), (".comments-2.json", "m.comments.json")];
         assert_eq!(days, expected, "newest first");
+    }
+
+    #[test]
+    fn subtitles_are_also_exported_in_a_format_that_media_centres_show() {
+        let mut manifest = manifest("a:1");
+        let with = |name: &str, lang: &str, format: &str| TextTrack {
+            lang: lang.to_owned(),
+            format: format.to_owned(),
+            file: file(name),
+        };
+        manifest.subtitles = vec![
+            track("m.ja.ttml"),
+            track("m.ja.vtt"),
+            with("m.fr.vtt", "fr", "webvtt"),
+            with("m.fr.vtt.vtt", "fr", "vtt"),
+            with("m.de.vtt", "de", "txt"),
+            with("m.smi", "und", "smi"),
+            with("m.vtt", "ko", "vtt"),
+            with("m.smi.en.vtt", "en", "vtt"),
+        ];
+        let expected = [".ja.ttml", ".ja.vtt", ".fr.webvtt", ".fr.vtt", ".de.vtt", ".smi"];
+        assert_eq!(endings(&manifest, true)[2..], expected);
     }
 
     #[test]

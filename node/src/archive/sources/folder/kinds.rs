@@ -21,9 +21,9 @@ const IMAGES: [&str; 17] = [
     "avif", "bmp", "dng", "gif", "heic", "heif", "ico", "jfif", "jpe", "jpeg", "jpg", "jxl", "png", "svg",
     "tif", "tiff", "webp",
 ];
-const SUBTITLES: [&str; 22] = [
+const SUBTITLES: [&str; 23] = [
     "ass", "dfxp", "idx", "itt", "json3", "lrc", "pb", "sami", "sbv", "scc", "smi", "srt", "srv1", "srv2",
-    "srv3", "ssa", "sub", "sup", "ttml", "ttml2", "usf", "vtt",
+    "srv3", "ssa", "sub", "sup", "ttml", "ttml2", "usf", "vtt", "webvtt",
 ];
 const NOTES: [&str; 5] = ["description", "desktop", "nfo", "url", "webloc"];
 /// Extensions that programs add to unfinished downloads.
