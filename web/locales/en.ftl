@@ -1439,7 +1439,7 @@ js-files-refused = { $n } rejected.
 js-no-node = The node does not answer. The upload continues automatically.
 js-picture-at = Frame at { $percent } %
 
-## What a link leads to
+## Preview of a link
 
 says-nothing = yt-dlp found nothing to archive at this link. Paste the address of a video, tag, playlist or channel.
 says-page = A web page. yt-dlp will look for videos on it.

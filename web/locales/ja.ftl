@@ -1302,7 +1302,7 @@ js-files-refused = { $n } ファイルは受け付けられませんでした。
 js-no-node = ノードが応答しません。アップロードは自動で再開します。
 js-picture-at = { $percent }% の場面
 
-## What a link leads to
+## Preview of a link
 
 says-nothing = アーカイブできるものが見つかりません。yt-dlp が対応する動画や一覧ではないようです。動画・タグ・再生リスト・投稿者のページのアドレスを貼り付けてください。
 says-page = yt-dlp が動画を探すページです。

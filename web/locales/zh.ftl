@@ -1302,7 +1302,7 @@ js-files-refused = { $n } 个被拒绝。
 js-no-node = 节点无响应，恢复后会自动续传。
 js-picture-at = { $percent }% 处的画面
 
-## What a link leads to
+## Preview of a link
 
 says-nothing = 没有可归档的内容：该链接不是 yt-dlp 支持的视频或列表。请粘贴视频、标签、播放列表或UP主主页的地址。
 says-page = yt-dlp 将在此页面中查找视频。

@@ -11,7 +11,7 @@ pub struct PeoplePage {
     pub invitations: Vec<InvitationRow>,
     /// A new invitation. It is shown only once.
     pub invited: Option<Invited>,
-    /// Who can sign up: `closed`, `invited` or `open`.
+    /// The rule for signing up: `closed`, `invited` or `open`.
     pub sign_up: String,
     /// Whether visitors can watch without an account.
     pub visitors: bool,

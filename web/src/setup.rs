@@ -30,7 +30,7 @@ pub struct SetupForm {
     pub keep_free: String,
     /// Whether this node encodes lower resolutions.
     pub smaller: bool,
-    /// Who can sign up: `closed`, `invited` or `open`.
+    /// The rule for signing up: `closed`, `invited` or `open`.
     pub sign_up: String,
     pub visitors: bool,
     /// `alone`, `new` or `ticket`.

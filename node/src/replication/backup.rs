@@ -170,13 +170,13 @@ fn move_files(new: &Path, dir: &Path) -> Result<()> {
 /// ones.
 fn start_new_feeds(store: &Store) -> Result<()> {
     let (mut batch, incarnation) = (Batch::default(), clock::now().0);
-    let anew = |own: OwnFeed| OwnFeed { head: None, incarnation, ..own };
+    let restarted = |own: OwnFeed| OwnFeed { head: None, incarnation, ..own };
     for (key, own) in store.scan(&OWN_FEEDS, b"", None, usize::MAX)? {
-        batch.put(&OWN_FEEDS, &key, &anew(own));
+        batch.put(&OWN_FEEDS, &key, &restarted(own));
     }
     let home =
         store.get(&OWN_FEED, OWN_FEED_KEY)?.context("the node's own first group is missing in the backup")?;
-    batch.put(&OWN_FEED, OWN_FEED_KEY, &anew(home));
+    batch.put(&OWN_FEED, OWN_FEED_KEY, &restarted(home));
     // The new data folder has neither a finished scrub nor a backup with members.
     batch.remove(&SCRUB, SCRUB_KEY);
     batch.put(&DEPOSIT, DEPOSIT_KEY, &StoredBackup::default());

@@ -61,7 +61,7 @@ pub(crate) async fn change(
         };
         return Ok((StatusCode::BAD_REQUEST, Html(view(&page(form)?))).into_response());
     };
-    // Whoever changes the form after the preview sees another preview first.
+    // A form that changed after the preview needs another preview first.
     if typed.r#do == "on" && typed.seen == seen(rules) {
         let done = state.set_cleanup(rules).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(rules) };

@@ -111,11 +111,11 @@ impl Uploaders {
 /// The registration settings of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct RegistrationPolicy {
-    /// Who can sign up.
+    /// The rule for signing up.
     pub sign_up: SignUp,
     /// Whether people without an account can watch public videos from any address.
     pub visitors: bool,
-    /// Who can upload files.
+    /// The rule for uploading files.
     #[serde(default)]
     pub uploads: Uploaders,
 }
