@@ -100,6 +100,24 @@ async fn the_page_shows_every_operation_and_loads_nothing_from_elsewhere() {
     assert_eq!(abroad.send().await.unwrap().status(), StatusCode::UNAUTHORIZED, "it is for who may watch");
 }
 
+#[tokio::test]
+async fn the_page_is_translated_and_the_document_stays_english() {
+    let node = Node::start(&[]).await.unwrap();
+    let read = async |path: &str, language: &str| {
+        let request = node.ask(Method::GET, path).header(header::ACCEPT_LANGUAGE, language);
+        request.send().await.unwrap().text().await.unwrap()
+    };
+    for (language, summary) in [("ja", "動画を検索"), ("zh", "搜索视频")] {
+        let page = read("/api", language).await;
+        assert!(page.contains(summary) && !page.contains("Search videos"), "{language}");
+        let document = read("/api/v1/openapi.json", language).await;
+        assert!(document.contains("Search videos") && !document.contains(summary), "{language}");
+    }
+    let page = read("/api", "en").await;
+    assert!(page.contains("Search videos"));
+    assert!(page.contains("Role of the invited users. Default:"), "a named type or null has its description");
+}
+
 /// An access token of a user.
 async fn token(who: &Browser<'_>, may: &str) -> String {
     let made = who.send(Method::POST, "/api/v1/account/tokens", &json!({ "name": "test", "may": may })).await;

@@ -1726,7 +1726,6 @@ error-busy = この動画は処理中です。後でもう一度お試しくだ�
 api-about = Web 画面でできることは、すべて API でもできます。アクセス権、ページ送り、イベント、状態、エラーコードの説明は `docs/API.md` にあります。`/api/v1/` 以下のパスの意味は変わりません。フィールドは追加されることがあるため、知らないフィールドは無視してください。
 api-about-errors = エラーは `code` と `message` を持つ JSON オブジェクトです。存在しないパスは 404 `unknown-path`、対応していないメソッドは 405 `unknown-method` を返します。GET が使えるパスでは HEAD も使えます。時刻は、フィールドの説明に別の記載がないかぎり、ミリ秒単位の Unix 時間です。
 api-about-access = OpenAPI 文書の `security` は、その操作を使える人を示します。どれか1つを満たせば使えます。空の項目は、このノードの動画を見られる人全員という意味です。値は必要な権限の下限です: `viewer`、`trusted`、`moderator`、`admin`。`security` のない操作は誰でも使えます。
-api-english = 操作、フィールド、レスポンスの説明は英語です。
 api-videos = 動画
 api-videos-about = アーカイブ済みの動画。
 api-requests = リクエスト

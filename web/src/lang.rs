@@ -90,21 +90,23 @@ impl Lang {
     /// The texts of the language. The file is parsed only once.
     fn words(self) -> &'static FluentBundle<FluentResource> {
         static WORDS: [OnceLock<FluentBundle<FluentResource>>; 3] = [const { OnceLock::new() }; 3];
-        WORDS[self as usize].get_or_init(|| {
-            let id: LanguageIdentifier = self.tag().parse().expect("the tags above are language tags");
-            let mut words = FluentBundle::new_concurrent(vec![id]);
-            // No isolation marks: text of users has its own element with `dir="auto"`, and the marks would break searches in the page.
-            words.set_use_isolating(false);
-            words.set_formatter(Some(|value, _| match value {
-                FluentValue::Number(number) if number.value >= 0.0 && number.value.fract() == 0.0 => {
-                    Some(text::count(number.value as u64))
-                }
-                _ => None,
-            }));
-            let file = FluentResource::try_new(self.source().to_owned()).expect("a test parses every file");
-            words.add_resource(file).expect("a test checks that no key occurs twice");
-            words
-        })
+        WORDS[self as usize].get_or_init(|| self.bundle(self.source()))
+    }
+
+    fn bundle(self, source: &str) -> FluentBundle<FluentResource> {
+        let id: LanguageIdentifier = self.tag().parse().expect("the tags above are language tags");
+        let mut words = FluentBundle::new_concurrent(vec![id]);
+        // No isolation marks: text of users has its own element with `dir="auto"`, and the marks would break searches in the page.
+        words.set_use_isolating(false);
+        words.set_formatter(Some(|value, _| match value {
+            FluentValue::Number(number) if number.value >= 0.0 && number.value.fract() == 0.0 => {
+                Some(text::count(number.value as u64))
+            }
+            _ => None,
+        }));
+        let file = FluentResource::try_new(source.to_owned()).expect("a test parses every file");
+        words.add_resource(file).expect("a test checks that no key occurs twice");
+        words
     }
 }
 
@@ -279,6 +281,7 @@ impl Arg for FluentValue<'static> {
     }
 }
 
+pub(crate) mod api;
 pub(crate) mod messages;
 #[cfg(test)]
 mod tests;

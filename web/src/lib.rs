@@ -59,7 +59,10 @@ pub use health::{Chart, Curve, Finding, HealthPage, health};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};
 pub use house::{HousePage, house_page};
-pub use lang::{Arg, Html, Lang, Text, find as tr_find, messages::translate, scope, scoped, tr, tr_html};
+pub use lang::{
+    Arg, Html, Lang, Text, api::text as api_text, find as tr_find, messages::translate, scope, scoped, tr,
+    tr_html,
+};
 pub use library::{LibraryPage, LibraryRow, OwnVideos, library};
 pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, list, lists};
 pub use logs::{LogPage, LogRow, logs};

@@ -23,7 +23,7 @@ const JAPANESE: [Term; 12] = [
     ("複製", "保存 or コピー", &[]),
     ("部屋", "モジュール", &[]),
     ("：", ":", &[]),
-    ("?", "？", &[]),
+    ("?", "？", &["`/search?`", "watch?v="]),
 ];
 
 /// 存档 stays as a noun.
@@ -83,14 +83,22 @@ fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The texts of a language by key, without HTML elements. A text with several forms has one line for each.
-fn messages(language: &str) -> BTreeMap<String, String> {
+/// The folders of the locale files below `locales`: the web interface, and the API reference.
+const FOLDERS: [&str; 2] = ["", "api/"];
+
+/// The texts of a locale file by key, without HTML elements. A text with several forms has one line for each. An attribute has
+/// the key `message.attribute`.
+fn messages(file: &str) -> BTreeMap<String, String> {
     let mut messages: BTreeMap<String, String> = BTreeMap::new();
     let mut key = String::new();
-    for line in read(&web().join(format!("locales/{language}.ftl"))).lines() {
+    for line in read(&web().join(format!("locales/{file}.ftl"))).lines() {
         let text: &str = match line.split_once(" =") {
             Some((name, text)) if line.starts_with(|letter: char| letter.is_ascii_lowercase()) => {
                 name.clone_into(&mut key);
+                text
+            }
+            Some((name, text)) if line.starts_with("    .") => {
+                key = format!("{}{}", key.split('.').next().unwrap_or_default(), name.trim());
                 text
             }
             _ if line.starts_with([' ', '}']) => line.split_once("] ").map_or(line, |(_, text)| text),
@@ -103,6 +111,14 @@ fn messages(language: &str) -> BTreeMap<String, String> {
         message.push('\n');
     }
     messages
+}
+
+/// The texts of all files of a language. The keys start with the name of the file.
+fn all_messages(language: &str) -> impl Iterator<Item = (String, String)> {
+    FOLDERS.into_iter().flat_map(move |folder| {
+        let file: String = format!("{folder}{language}");
+        messages(&file).into_iter().map(move |(key, text)| (format!("{file}.ftl: {key}"), text))
+    })
 }
 
 /// The discarded terms in a text, each with the right one.
@@ -192,12 +208,10 @@ fn rust_files(folder: &Path, all: &mut Vec<PathBuf>) {
 fn each_term_has_one_translation() {
     let mut wrong: Vec<String> = vec![];
     for (language, terms) in [("ja", &JAPANESE[..]), ("zh", &CHINESE[..])] {
-        for (key, text) in messages(language) {
-            wrong.extend(
-                discarded(&text, terms).iter().map(|fault| format!("{language}.ftl: {key}: {fault}")),
-            );
-            if language == "ja" && key.starts_with("did-") && text.contains("ました") {
-                wrong.push(format!("ja.ftl: {key}: log entries end in “た”, not in “ました”"));
+        for (key, text) in all_messages(language) {
+            wrong.extend(discarded(&text, terms).iter().map(|fault| format!("{key}: {fault}")));
+            if key.starts_with("ja.ftl: did-") && text.contains("ました") {
+                wrong.push(format!("{key}: log entries end in “た”, not in “ました”"));
             }
         }
     }
@@ -206,15 +220,15 @@ fn each_term_has_one_translation() {
 
 #[test]
 fn moderators_and_admins_have_different_names_in_chinese() {
-    let chinese: BTreeMap<String, String> = messages("zh");
-    for (key, english) in messages("en") {
+    let chinese: BTreeMap<String, String> = all_messages("zh").collect();
+    for (key, english) in all_messages("en") {
         let english: String = english.to_lowercase();
         let wrong: Option<&str> = match (english.contains("moderator"), english.contains("admin")) {
             (true, false) => Some("管理员"),
             (false, true) => Some("审核员"),
             _ => None,
         };
-        let text: &str = chinese.get(&key).map_or("", String::as_str);
+        let text: &str = chinese.get(&key.replace("en.ftl", "zh.ftl")).map_or("", String::as_str);
         assert!(!wrong.is_some_and(|wrong| text.contains(wrong)), "{key}: {text}is about: {english}");
     }
 }
@@ -222,8 +236,8 @@ fn moderators_and_admins_have_different_names_in_chinese() {
 #[test]
 fn english_text_is_plain() {
     let mut wrong: Vec<String> = vec![];
-    for (key, text) in messages("en") {
-        wrong.extend(faults(&text).iter().map(|fault| format!("en.ftl: {key}: {fault}")));
+    for (key, text) in all_messages("en") {
+        wrong.extend(faults(&text).iter().map(|fault| format!("{key}: {fault}")));
     }
     let mut files: Vec<PathBuf> = vec![];
     for folder in ["src", "../node/src", "../protocol/src"] {

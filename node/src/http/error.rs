@@ -1,4 +1,5 @@
-//! HTTP errors: JSON with a code and a message for programs, and a translated text for pages.
+//! HTTP errors: JSON with a code and a message for programs, and a translated text for pages. The description of `Problem` is
+//! in `web/locales/api`.
 
 use axum::{
     Extension, Json,
@@ -68,13 +69,10 @@ impl From<DeleteError> for ApiError {
     }
 }
 
-/// The JSON body of every error.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Problem {
-    /// Stable code for programs. The API documentation lists all codes.
     #[schema(example = "login-needed")]
     pub(crate) code: String,
-    /// Explanation for people.
     pub(crate) message: String,
 }
 

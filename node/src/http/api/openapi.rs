@@ -1,5 +1,6 @@
 //! The OpenAPI 3.1 document of the API, and its web page. Access rights come from `rights`. Parameters and answers are in
 //! tables, one for each tag. A test compares the tables with the router, and another one compares them with real answers.
+//! The descriptions are in `web/locales/api`.
 
 use std::sync::{Arc, LazyLock};
 
@@ -8,7 +9,7 @@ use axum::{
     http::{HeaderMap, header},
     response::{Html, IntoResponse, Response},
 };
-use horahora_web::{Lang, scope, tr};
+use horahora_web::{Lang, api_text, scope, tr};
 use utoipa::{
     PartialSchema, ToSchema,
     openapi::{
@@ -26,9 +27,11 @@ mod measures;
 mod operation;
 mod page;
 mod progress;
+mod texts;
 
 use crate::http::{api::types::SOMETIMES, error::Problem};
 use operation::{Op, SESSION, TOKEN};
+use texts::Texts;
 
 use crate::http::state::AppState;
 
@@ -71,21 +74,21 @@ fn introduction() -> String {
 }
 
 /// Built once, in English. It does not depend on the node.
-static DOCUMENT: LazyLock<OpenApi> = LazyLock::new(|| scope(Lang::En, document));
-static TEXT: LazyLock<String> =
-    LazyLock::new(|| DOCUMENT.to_json().expect("the document only has texts and numbers"));
+static TEXT: LazyLock<String> = LazyLock::new(|| {
+    scope(Lang::En, || document(Texts(&api_text))).to_json().expect("the document only has texts and numbers")
+});
 
 /// `GET /api/v1/openapi.json`: the document.
 pub(crate) async fn json() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str()).into_response()
 }
 
-/// `GET /api`: the document as a web page.
+/// `GET /api`: the document as a web page, in the viewer's language.
 pub(crate) async fn page(State(state): State<Arc<AppState>>, headers: HeaderMap) -> Html<String> {
-    Html(horahora_web::api(&page::view(&DOCUMENT, state.frame(&headers))))
+    Html(horahora_web::api(&page::view(&document(Texts(&api_text)), state.frame(&headers))))
 }
 
-fn document() -> OpenApi {
+fn document(texts: Texts<'_>) -> OpenApi {
     let (mut paths, mut components) = (PathsBuilder::new(), ComponentsBuilder::new());
     let (mut asked, mut given) = (Vec::new(), vec![(Problem::name().into_owned(), Problem::schema())]);
     for Part { tag, operations, .. } in PARTS {
@@ -94,18 +97,22 @@ fn document() -> OpenApi {
             given.append(&mut op.given);
             let path = op.path;
             let (method, operation) = op.build(tag);
+            let operation = texts.operation(operation);
             paths = paths.path(path, PathItem::new(method, operation));
         }
     }
     for (name, schema) in asked {
+        let schema = texts.schema(&name, schema);
         components = components.schema(name, schema);
     }
     for (name, schema) in given {
-        let schema = whole(&name, schema);
+        let schema = texts.schema(&name, whole(&name, schema));
         components = components.schema(name, schema);
     }
-    components = components.responses_from_iter(operation::shared());
-    for (name, scheme) in schemes() {
+    for (name, answer) in operation::shared() {
+        components = components.response(name, texts.error(name, answer));
+    }
+    for (name, scheme) in schemes(texts) {
         components = components.security_scheme(name, scheme);
     }
     let tags = PARTS
@@ -136,17 +143,14 @@ fn whole(name: &str, mut schema: RefOr<Schema>) -> RefOr<Schema> {
 }
 
 /// The two ways to authenticate.
-fn schemes() -> [(&'static str, SecurityScheme); 2] {
-    let session = "Set by `POST /api/v1/session`. Requests that change something also need the header `Origin` with the node's own \
-        address, which protects against requests from other sites.";
-    let token = "Content of the file `api-token` in the node's data folder, which has full access, or an access token `hh_…` created on a \
-        user's account page.";
+fn schemes(texts: Texts<'_>) -> [(&'static str, SecurityScheme); 2] {
+    let [session, token] = [SESSION, TOKEN].map(|name| texts.scheme(name));
     [
         (
             SESSION,
             SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::with_description(
                 crate::http::state::auth::COOKIE,
-                session,
+                session.as_str(),
             ))),
         ),
         (

@@ -1,5 +1,5 @@
 //! Response bodies of the API. Each is one type, from which both the JSON and the OpenAPI document are made. Request bodies are
-//! in `asked`.
+//! in `asked`. The descriptions of types and fields are in `web/locales/api`.
 
 pub(crate) mod approvals;
 pub(crate) mod asked;
@@ -21,7 +21,6 @@ use utoipa::{
     openapi::{ArrayBuilder, ObjectBuilder, Ref, RefOr, Schema},
 };
 
-/// An empty object.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Nothing {}
 
@@ -43,7 +42,7 @@ pub(crate) struct Page<T> {
 
 impl<T: ToSchema> PartialSchema for Items<T> {
     fn schema() -> RefOr<Schema> {
-        Schema::Object(items::<T>().description(Some("All entries.")).build()).into()
+        Schema::Object(items::<T>().build()).into()
     }
 }
 
@@ -61,9 +60,7 @@ impl<T: ToSchema> ToSchema for Items<T> {
 impl<T: ToSchema> PartialSchema for Page<T> {
     fn schema() -> RefOr<Schema> {
         let next = Option::<String>::schema();
-        let page = items::<T>()
-            .property("next", next)
-            .description(Some("One page of a list. `next` is the `after` of the next page."));
+        let page = items::<T>().property("next", next);
         Schema::Object(page.build()).into()
     }
 }
@@ -83,10 +80,8 @@ fn items<T: ToSchema>() -> ObjectBuilder {
         .property("items", ArrayBuilder::new().items(Ref::from_schema_name(T::name())).build())
 }
 
-/// The id of the created or affected object.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Id {
-    /// The id.
     pub(crate) id: String,
 }
 

@@ -1,4 +1,4 @@
-//! Operations for requests, videos, search and source sites.
+//! Operations for requests, videos, search and source sites. Their descriptions are in `web/locales/api`.
 
 use horahora_protocol::car;
 
@@ -22,49 +22,33 @@ const LINK_ERRORS: &str =
 /// Requests to archive videos.
 pub(super) fn requests() -> Vec<Op> {
     let mut all = vec![
-        get("/api/v1/requests", "List requests, newest first")
-            .says("Removed requests are not listed.")
-            .paged()
-            .gives::<Page<Request>>(200, "One page of requests."),
-        post("/api/v1/requests", "Request a URL")
-            .says(
-                "Archives the video, playlist, tag or channel that the URL names. The request is saved when \
-                 this answers. The same source URL (without its `#…`) gives the same request again: failed \
-                 and waiting videos are retried at once, a finished list is checked for new videos, and a \
-                 paused request is resumed. If another member requested it, this node subscribes. The next \
-                 video to download is drawn at random: a request with twice the subscribers is drawn twice \
-                 as often, and new videos of followed sources come before older ones.",
-            )
+        get("/api/v1/requests").paged().gives::<Page<Request>>(200),
+        post("/api/v1/requests")
             .looks_into::<asked::NewRequest>()
-            .gives::<Id>(202, "The id of the request.")
+            .gives::<Id>(202)
             .fails(400, LINK_ERRORS)
             .fails(400, "missing-url, bad-option")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
-        get("/api/v1/requests/{request}", "Get a request")
-            .gives::<Request>(200, "The request.")
-            .fails(404, "unknown-request"),
-        post("/api/v1/requests/{request}", "Change a request")
+        get("/api/v1/requests/{request}").gives::<Request>(200).fails(404, "unknown-request"),
+        post("/api/v1/requests/{request}")
             .looks_into::<asked::RequestChange>()
-            .gives::<Request>(200, "The changed request.")
+            .gives::<Request>(200)
             .fails(400, "bad-stand, bad-option")
             .fails(403, "not-a-member")
             .fails(404, "unknown-request"),
-        delete("/api/v1/requests/{request}", "Remove a request")
-            .says("Downloads that have not started are cancelled. Archived videos stay.")
+        delete("/api/v1/requests/{request}")
             .takes_nothing()
-            .gives::<Nothing>(200, "Removed.")
+            .gives::<Nothing>(200)
             .fails(403, "not-a-member")
             .fails(404, "unknown-request"),
-        get("/api/v1/requests/{request}/videos", "List the videos of a request")
-            .says("Videos are in the order in which they were found.")
+        get("/api/v1/requests/{request}/videos")
             .paged()
-            .gives::<Page<RequestedVideo>>(200, "One page of videos.")
+            .gives::<Page<RequestedVideo>>(200)
             .fails(404, "unknown-request"),
-        post("/api/v1/requests/{request}/retry", "Retry a request now")
-            .says("Retries waiting and failed videos at once and checks the source for new ones.")
+        post("/api/v1/requests/{request}/retry")
             .takes_nothing()
-            .gives::<Request>(202, "The request.")
+            .gives::<Request>(202)
             .fails(404, "unknown-request"),
     ];
     all.extend(imports());
@@ -74,66 +58,35 @@ pub(super) fn requests() -> Vec<Op> {
 /// Imports, exports and information about URLs.
 fn imports() -> Vec<Op> {
     vec![
-        get("/api/v1/imports", "Preview a folder import")
-            .says("Nothing is changed. Damage in a new file is only found when it is imported.")
-            .asks("dir", text(), "Path of the folder or file on the node's host.")
-            .query(
-                "group",
-                text(),
-                "Id of the group to import into. Default: the group that the node joined first, or its own \
-                 group if it joined none.",
-            )
-            .gives::<ImportPreview>(200, "The videos and files that an import would add or skip.")
+        get("/api/v1/imports")
+            .asks("dir", text())
+            .query("group", text())
+            .gives::<ImportPreview>(200)
             .fails(400, "no-such-folder")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group")
             .fails(502, "site-failed"),
-        post("/api/v1/imports", "Import a folder")
-            .says(
-                "Imports the videos of a folder on the node's host, or one file: folders that yt-dlp filled \
-                 (`NAME.info.json` with the media, subtitles and images beside it, or names `TITLE \
-                 [ID].EXT` listed in an `archive.txt`) and plain media files, whose id is \
-                 `upload:<BLAKE3>`. The folder is not changed. Importing it again adds new files. Only this \
-                 node works on the request; the group gets the imported videos like any others. All copies \
-                 of a video are kept, and the best one is played. Files already in the archive are \
-                 recognised by their content and skipped. A file without an id gets the one from the link \
-                 that `yt-dlp --embed-metadata` wrote into it; embedded titles, names and dates become its \
-                 metadata. Unreadable files are listed in the request's `left_out` and do not stop the \
-                 others. A file that another program is still writing is imported when it is finished.",
-            )
+        post("/api/v1/imports")
             .looks_into::<asked::Import>()
-            .gives::<Id>(202, "The id of the request.")
+            .gives::<Id>(202)
             .fails(400, "no-such-folder")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
-        get("/api/v1/archive.car", "Export videos to a CAR file")
-            .says(
-                "A CAR file (version 1) with the videos stored completely on this node, for offline \
-                 transfer. Its roots are the videos' manifests. The parameters of `/api/v1/search` select \
-                 videos. If a blob is damaged, the response ends early.",
-            )
-            .query("q", text(), "Keywords, as in `/api/v1/search`.")
-            .gives_a(200, "The CAR file.", car::MEDIA_TYPE, bytes())
+        get("/api/v1/archive.car")
+            .query("q", text())
+            .gives_a(200, car::MEDIA_TYPE, bytes())
             .fails(400, "bad-search"),
-        post("/api/v1/archive.car", "Import a CAR file")
-            .says(
-                "Videos that the group already has are stored as copies. The others become captures of this \
-                 node. If an error occurs, the videos before it stay.",
-            )
-            .query("group", text(), "Id of the group to import into. Default: the node's own group.")
+        post("/api/v1/archive.car")
+            .query("group", text())
             .body(car::MEDIA_TYPE, bytes())
-            .gives::<Imported>(200, "Result of the import.")
+            .gives::<Imported>(200)
             .fails(400, "bad-car, bad-request")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
-        get("/api/v1/inspect", "Inspect a URL")
-            .says(
-                "Shows what a URL contains before it is archived. With `offline=true` the installed yt-dlp \
-                 only reads the URL and answers within a second. Otherwise it also asks the site.",
-            )
-            .asks("url", text(), "URL, or a text that contains one.")
-            .query("offline", switch(), "Whether to skip asking the site. Default: false.")
-            .gives::<Inspected>(200, "Information about the URL.")
+        get("/api/v1/inspect")
+            .asks("url", text())
+            .query("offline", switch())
+            .gives::<Inspected>(200)
             .fails(400, LINK_ERRORS)
             .fails(400, "bad-request")
             .fails(502, "site-failed")
@@ -144,97 +97,56 @@ fn imports() -> Vec<Op> {
 /// Approval of videos, and source sites.
 pub(super) fn approvals() -> Vec<Op> {
     vec![
-        get("/api/v1/approvals", "List videos that wait for approval")
-            .says("Sorted by age: the oldest first for `fetch`, the newest first for `show`.")
-            .query("group", text(), "Group id. Default: the node's own group.")
-            .query("category", text(), "Only videos in this category. Empty for videos without a category.")
-            .query("q", text(), "Only videos with these words in their title, creator or tags.")
-            .query("limit", number(1, Some(1_000)), "Maximum number of videos. Default: 100.")
-            .query("step", one_of(&["fetch", "show"]), "Approval step. Default: `fetch`.")
-            .gives::<Queue>(200, "The waiting videos, with counts for filters.")
+        get("/api/v1/approvals")
+            .query("group", text())
+            .query("category", text())
+            .query("q", text())
+            .query("limit", number(1, Some(1_000)))
+            .query("step", one_of(&["fetch", "show"]))
+            .gives::<Queue>(200)
             .fails(400, "bad-request, bad-verdict")
             .fails(404, "unknown-group"),
-        post("/api/v1/approvals", "Approve or reject videos")
-            .says("Any member's node may decide. The latest decision counts.")
+        post("/api/v1/approvals")
             .looks_into::<asked::Judgement>()
-            .gives::<Judged>(200, "Number of subjects decided on.")
+            .gives::<Judged>(200)
             .fails(400, "bad-verdict")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
-        get("/api/v1/sites", "List source sites")
-            .says("Lists the sites that were contacted or that have settings of their own.")
-            .gives::<Items<Site>>(200, "The sites."),
-        put("/api/v1/sites/{site}/cookies", "Store cookies for a site")
-            .says("Cookies named in `config.toml` take precedence.")
+        get("/api/v1/sites").gives::<Items<Site>>(200),
+        put("/api/v1/sites/{site}/cookies")
             .looks_into::<asked::Cookies>()
             .done()
             .fails(400, "bad-site, bad-cookies"),
-        delete("/api/v1/sites/{site}/cookies", "Delete the cookies of a site")
-            .takes_nothing()
-            .done()
-            .fails(400, "bad-site"),
-        post("/api/v1/sites/{site}/resume", "Resume a site now")
-            .says("Ends the pause after the site limited requests.")
-            .takes_nothing()
-            .done(),
+        delete("/api/v1/sites/{site}/cookies").takes_nothing().done().fails(400, "bad-site"),
+        post("/api/v1/sites/{site}/resume").takes_nothing().done(),
     ]
 }
 
 /// Videos and search.
 pub(super) fn videos() -> Vec<Op> {
     let mut all = vec![
-        get("/api/v1/videos", "List videos, newest first")
-            .says("Sorted by the time at which this node first saw them.")
-            .paged()
-            .gives::<Page<Video>>(200, "One page of videos."),
-        get("/api/v1/search", "Search videos")
-            .says(
-                "Searches the titles, tags and creators of videos that can be watched. A new capture can be \
-                 found within a second.",
-            )
-            .query(
-                "q",
-                text(),
-                "Keywords that must all match, in any script. `-word` excludes a word, `\"two words\"` \
-                 matches a phrase, `tag:音MAD` an exact tag, `by:teapot` the creator's name, `site:niconico` \
-                 the site. Upper and lower case, character width and kind of kana make no difference.",
-            )
-            .query("site", text(), "Only videos from this site. Can be repeated.")
-            .query("by", text(), "Only videos by this creator: `SITE/ID`.")
-            .query("group", text(), "Only videos of this group, by its id.")
-            .query(
-                "length",
-                one_of(&["any", "short", "middle", "long"]),
-                "Only videos of this length: `short` is under 4 minutes, `long` is 20 minutes or more, \
-                 `middle` is between.",
-            )
-            .query("from", number(1970, Some(9999)), "Only videos published in this year or later.")
-            .query("to", number(1970, Some(9999)), "Only videos published in this year or earlier.")
-            .query("gone", one_of(&["0", "1"]), "`1`: only videos that are no longer on the original site.")
-            .query(
-                "sort",
-                sorts(),
-                "Sort order. `added`: last archived first. `newest` and `oldest`: by publication. \
-                 `views-here`, which is also accepted, counts views on this node only. `rating`: by the \
-                 lower bound of Wilson's score interval.",
-            )
-            .query("page", number(1, None), "Page number, from 1.")
-            .query("limit", number(1, Some(200)), "Number of videos per page. Default: 20.")
-            .gives::<Found>(200, "One page of results.")
+        get("/api/v1/videos").paged().gives::<Page<Video>>(200),
+        get("/api/v1/search")
+            .query("q", text())
+            .query("site", text())
+            .query("by", text())
+            .query("group", text())
+            .query("length", one_of(&["any", "short", "middle", "long"]))
+            .query("from", number(1970, Some(9999)))
+            .query("to", number(1970, Some(9999)))
+            .query("gone", one_of(&["0", "1"]))
+            .query("sort", sorts())
+            .query("page", number(1, None))
+            .query("limit", number(1, Some(200)))
+            .gives::<Found>(200)
             .fails(400, "bad-search"),
-        get("/api/v1/videos/{video}", "Get a video")
-            .gives::<VideoInFull>(200, "The video with all its details.")
+        get("/api/v1/videos/{video}")
+            .gives::<VideoInFull>(200)
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        delete("/api/v1/videos/{video}", "Delete this node's copy of a video")
-            .says(
-                "The video is not downloaded again until someone asks to keep a copy here, or requests its \
-                 URL while no other node has it. Until then its media answer 410 `deleted-here`. Fails with \
-                 `last-copy` if no other connected member has a complete copy, unless `last` is true, and \
-                 with `busy` while the video is being processed.",
-            )
+        delete("/api/v1/videos/{video}")
             .takes::<asked::Deletion>()
-            .gives::<Freed>(200, "Disk space freed.")
+            .gives::<Freed>(200)
             .fails(400, "reason-needed")
             .fails(404, "unknown-video")
             .fails(409, "last-copy, busy"),
@@ -246,56 +158,34 @@ pub(super) fn videos() -> Vec<Op> {
 /// Copies and renewal of a video, its creator, and embedding.
 fn copies() -> Vec<Op> {
     vec![
-        post("/api/v1/videos/{video}/keep", "Keep a copy on this node")
-            .says(
-                "Stores the complete video on this node, including later revisions. Missing data is fetched \
-                 by a job of the kind `keep`.",
-            )
+        post("/api/v1/videos/{video}/keep").takes_nothing().gives::<Id>(202).fails(404, "unknown-video"),
+        delete("/api/v1/videos/{video}/keep").takes_nothing().gives::<Id>(200).fails(404, "unknown-video"),
+        post("/api/v1/videos/{video}/look")
             .takes_nothing()
-            .gives::<Id>(202, "The id of the video. The request is saved.")
-            .fails(404, "unknown-video"),
-        delete("/api/v1/videos/{video}/keep", "Stop keeping a copy")
-            .says("Data stored here is not deleted.")
-            .takes_nothing()
-            .gives::<Id>(200, "The id of the video.")
-            .fails(404, "unknown-video"),
-        post("/api/v1/videos/{video}/look", "Check the original site for changes")
-            .says("Only for videos that this node downloaded. Runs as a job of the kind `look`.")
-            .takes_nothing()
-            .gives::<Id>(202, "The id of the video. The job is saved.")
+            .gives::<Id>(202)
             .fails(404, "unknown-video")
             .fails(409, "not-captured-here"),
-        post("/api/v1/videos/{video}/redo", "Re-encode a video")
-            .says(
-                "Encodes again what was made with outdated settings, and creates missing files: for example \
-                 after an update of ffmpeg, or after `av1` was switched on. Earlier versions stay in the \
-                 earlier manifests. Only for videos that this node archived.",
-            )
+        post("/api/v1/videos/{video}/redo")
             .takes_nothing()
-            .gives::<Id>(202, "The id of the video. The job is saved.")
+            .gives::<Id>(202)
             .fails(404, "unknown-video")
             .fails(409, "not-captured-here"),
-        get("/api/v1/videos/{video}/holders", "List the nodes with a copy")
-            .gives_list::<HolderState>(
-                "Connected nodes with a copy, and offline members that had reported one.",
-            )
+        get("/api/v1/videos/{video}/holders")
+            .gives_list::<HolderState>()
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        get("/api/v1/videos/{video}/who", "Ask other nodes for copies")
-            .gives_list::<Has>("Nodes with a full or partial copy, this one included.")
+        get("/api/v1/videos/{video}/who")
+            .gives_list::<Has>()
             .fails(400, "bad-video-id")
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        get("/api/v1/creators/{site}/{id}", "Get a creator and their videos")
-            .paged()
-            .gives::<Creator>(200, "The creator, with one page of videos.")
-            .fails(404, "unknown-creator"),
-        get("/oembed", "Get embed code for a watch page (oEmbed 1.0)")
-            .asks("url", text(), "URL of the watch page.")
-            .query("format", text(), "`json`.")
-            .query("maxwidth", number(0, Some(u32::MAX)), "Maximum width in pixels.")
-            .query("maxheight", number(0, Some(u32::MAX)), "Maximum height in pixels.")
-            .gives::<Embedded>(200, "The embed code.")
+        get("/api/v1/creators/{site}/{id}").paged().gives::<Creator>(200).fails(404, "unknown-creator"),
+        get("/oembed")
+            .asks("url", text())
+            .query("format", text())
+            .query("maxwidth", number(0, Some(u32::MAX)))
+            .query("maxheight", number(0, Some(u32::MAX)))
+            .gives::<Embedded>(200)
             .fails(400, "bad-request")
             .fails(404, "unknown-video")
             .fails(501, "json-only"),
@@ -309,88 +199,68 @@ fn sorts() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
 /// Comments, danmaku, votes and reports.
 pub(super) fn talk() -> Vec<Op> {
     vec![
-        get("/api/v1/videos/{video}/comments", "List comments, newest first")
-            .gives::<talk::Comments>(200, "Comments, votes and views.")
+        get("/api/v1/videos/{video}/comments")
+            .gives::<talk::Comments>(200)
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        post("/api/v1/videos/{video}/comments", "Post a comment")
-            .says("A user can post 30 comments, danmaku comments and votes per minute.")
+        post("/api/v1/videos/{video}/comments")
             .takes::<asked::NewComment>()
-            .gives::<Id>(201, "The id of the comment.")
+            .gives::<Id>(201)
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-a-member, hidden")
             .fails(404, "unknown-video, unknown-act")
             .fails(429, "too-much"),
-        delete("/api/v1/comments/{act}", "Remove a comment")
-            .says(
-                "Users can remove their own comments. Moderators can hide any comment, on all nodes of the \
-                 group.",
-            )
+        delete("/api/v1/comments/{act}")
             .takes::<asked::Reason>()
             .done()
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-allowed, not-a-member")
             .fails(404, "unknown-act, unknown-video")
             .fails(429, "too-much"),
-        get("/api/v1/videos/{video}/danmaku", "List danmaku comments of users")
-            .gives::<talk::AllDanmaku>(200, "The comments, as players read them.")
+        get("/api/v1/videos/{video}/danmaku")
+            .gives::<talk::AllDanmaku>(200)
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        post("/api/v1/videos/{video}/danmaku", "Post a danmaku comment")
+        post("/api/v1/videos/{video}/danmaku")
             .takes::<asked::NewDanmaku>()
-            .gives::<Id>(201, "The id of the comment.")
+            .gives::<Id>(201)
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-a-member, hidden")
             .fails(404, "unknown-video")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/vote", "Vote for or against a video")
+        post("/api/v1/videos/{video}/vote")
             .takes::<asked::NewVote>()
-            .gives::<talk::Voted>(200, "Updated votes.")
+            .gives::<talk::Voted>(200)
             .fails(403, "account-needed, not-a-member, hidden")
             .fails(404, "unknown-video")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/view", "Count a view")
-            .says(
-                "Views from the same address count once per half hour. Other nodes receive the number \
-                 within an hour.",
-            )
+        post("/api/v1/videos/{video}/view")
             .takes_nothing()
             .done()
             .fails(403, "hidden")
             .fails(404, "unknown-video"),
-        post("/api/v1/videos/{video}/reports", "Report a video or a comment")
+        post("/api/v1/videos/{video}/reports")
             .takes::<asked::NewReport>()
-            .gives::<Id>(201, "The id of the report. The moderators of this node can see it.")
+            .gives::<Id>(201)
             .fails(400, "bad-report")
             .fails(403, "account-needed, hidden")
             .fails(404, "unknown-video, unknown-act")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/hidden", "Hide a video on this node")
-            .says(
-                "Only moderators can still find and watch it. For others its page and media answer 403 \
-                 `hidden` with the reason, and `/blobs` and `/ipfs` refuse its data. Other nodes are not \
-                 affected: use measures for that.",
-            )
+        post("/api/v1/videos/{video}/hidden")
             .takes::<asked::Hide>()
             .done()
             .fails(400, "reason-needed")
             .fails(404, "unknown-video"),
-        delete("/api/v1/videos/{video}/hidden", "Show a hidden video again")
-            .takes_nothing()
-            .done()
-            .fails(404, "unknown-video"),
-        get("/api/v1/reports", "List reports, unanswered ones first")
-            .query("state", one_of(&["open", "answered"]), "Only reports with this state.")
-            .gives::<Items<talk::UserReport>>(200, "The reports.")
+        delete("/api/v1/videos/{video}/hidden").takes_nothing().done().fails(404, "unknown-video"),
+        get("/api/v1/reports")
+            .query("state", one_of(&["open", "answered"]))
+            .gives::<Items<talk::UserReport>>(200)
             .fails(400, "bad-option, bad-request"),
-        post("/api/v1/reports/{report}", "Answer a report")
+        post("/api/v1/reports/{report}")
             .takes::<asked::Answered>()
-            .gives::<talk::UserReport>(200, "The answered report.")
+            .gives::<talk::UserReport>(200)
             .fails(400, "bad-report")
             .fails(404, "unknown-report"),
-        get("/api/v1/audit", "List the moderation log, newest first")
-            .says("The actions of moderators and admins on this node.")
-            .paged()
-            .gives::<Page<crate::http::api::types::people::Action>>(200, "One page of actions."),
+        get("/api/v1/audit").paged().gives::<Page<crate::http::api::types::people::Action>>(200),
     ]
 }

@@ -1,5 +1,5 @@
 //! Builder for one operation of the OpenAPI document. It adds everything that follows from method and path, so that the tables
-//! cannot omit it: access rights, path parameters and the errors of the guard.
+//! cannot omit it: access rights, path parameters and the errors of the guard. `texts` adds the descriptions.
 
 use std::collections::BTreeMap;
 
@@ -24,34 +24,26 @@ use crate::{
 pub(super) const SESSION: &str = "session";
 pub(super) const TOKEN: &str = "token";
 pub(super) const JSON: &str = "application/json";
-/// Errors that several operations share: status, schema name and description.
-pub(super) const SHARED: [(u16, &str, &str); 18] = [
-    (400, "BadRequest", "Invalid request."),
-    (401, "LoginNeeded", "Login required, or wrong name or password."),
-    (
-        403,
-        "NotAllowed",
-        "Not allowed: the role is too low, the account is locked, or another site sent the request.",
-    ),
-    (404, "NotFound", "Not found, or not visible to you."),
-    (409, "Conflict", "Conflicts with the current state."),
-    (412, "OtherVersion", "Unsupported version of the upload protocol."),
-    (413, "TooLarge", "Body too large. The limit is 2 MiB, except for uploads."),
-    (
-        415,
-        "OtherType",
-        "Wrong content type. Requests that change something need `Content-Type: application/json`.",
-    ),
-    (421, "UnknownHost", "Unknown host name in the header `Host`."),
-    (422, "Unreadable", "The body is JSON with wrong or missing fields."),
-    (423, "Busy", "Another part of the file is being received."),
-    (429, "TooMuch", "Too many requests. The message says how long to wait."),
-    (451, "TakenDown", "The video was taken down on this node."),
-    (500, "NodeFailed", "The node's disk or database failed. See the node's log."),
-    (501, "JsonOnly", "Only JSON is supported."),
-    (502, "SiteFailed", "The source site failed."),
-    (503, "NotReady", "yt-dlp is still being installed."),
-    (507, "DiskFull", "Not enough disk space."),
+/// Errors that several operations share: status and name.
+pub(super) const SHARED: [(u16, &str); 18] = [
+    (400, "BadRequest"),
+    (401, "LoginNeeded"),
+    (403, "NotAllowed"),
+    (404, "NotFound"),
+    (409, "Conflict"),
+    (412, "OtherVersion"),
+    (413, "TooLarge"),
+    (415, "OtherType"),
+    (421, "UnknownHost"),
+    (422, "Unreadable"),
+    (423, "Busy"),
+    (429, "TooMuch"),
+    (451, "TakenDown"),
+    (500, "NodeFailed"),
+    (501, "JsonOnly"),
+    (502, "SiteFailed"),
+    (503, "NotReady"),
+    (507, "DiskFull"),
 ];
 
 /// Schemas by name.
@@ -70,29 +62,27 @@ pub(super) struct Op {
     pub(super) given: Shapes,
 }
 
-pub(super) fn get(path: &'static str, summary: &str) -> Op {
-    Op::new(Method::GET, path, summary)
+pub(super) fn get(path: &'static str) -> Op {
+    Op::new(Method::GET, path)
 }
 
-pub(super) fn post(path: &'static str, summary: &str) -> Op {
-    Op::new(Method::POST, path, summary)
+pub(super) fn post(path: &'static str) -> Op {
+    Op::new(Method::POST, path)
 }
 
-pub(super) fn put(path: &'static str, summary: &str) -> Op {
-    Op::new(Method::PUT, path, summary)
+pub(super) fn put(path: &'static str) -> Op {
+    Op::new(Method::PUT, path)
 }
 
-pub(super) fn delete(path: &'static str, summary: &str) -> Op {
-    Op::new(Method::DELETE, path, summary)
+pub(super) fn delete(path: &'static str) -> Op {
+    Op::new(Method::DELETE, path)
 }
 
 impl Op {
-    pub(super) fn new(method: Method, path: &'static str, summary: &str) -> Self {
+    pub(super) fn new(method: Method, path: &'static str) -> Self {
         let need = need(&method, path);
-        let operation = OperationBuilder::new()
-            .operation_id(Some(id(&method, path)))
-            .summary(Some(summary))
-            .securities(Some(security(need)));
+        let operation =
+            OperationBuilder::new().operation_id(Some(id(&method, path))).securities(Some(security(need)));
         let mut op = Self {
             method,
             path,
@@ -112,7 +102,7 @@ impl Op {
         let named: Vec<_> =
             path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')).collect();
         for name in &named {
-            op = op.parameter(name, ParameterIn::Path, &text(), path_words(name));
+            op = op.parameter(name, ParameterIn::Path, &text());
         }
         if !named.is_empty() {
             op = op.fails(400, "bad-request");
@@ -124,12 +114,6 @@ impl Op {
             }
         }
         op
-    }
-
-    /// Adds a description.
-    pub(super) fn says(mut self, text: &str) -> Self {
-        self.operation = self.operation.description(Some(text));
-        self
     }
 
     /// Adds a JSON body that is parsed as a whole. Wrong fields are answered with 422.
@@ -168,70 +152,65 @@ impl Op {
     }
 
     /// Adds an optional query parameter.
-    pub(super) fn query(self, name: &str, schema: RefOr<Schema>, words: &str) -> Self {
-        self.parameter(name, ParameterIn::Query, &schema, words)
+    pub(super) fn query(self, name: &str, schema: RefOr<Schema>) -> Self {
+        self.parameter(name, ParameterIn::Query, &schema)
     }
 
     /// Adds a required query parameter.
-    pub(super) fn asks(self, name: &str, schema: RefOr<Schema>, words: &str) -> Self {
+    pub(super) fn asks(self, name: &str, schema: RefOr<Schema>) -> Self {
         let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Query);
-        self.with(parameter.required(Required::True).description(Some(words)).schema(Some(schema)).build())
+        self.with(parameter.required(Required::True).schema(Some(schema)).build())
     }
 
     /// Adds an optional header.
-    pub(super) fn reads(self, name: &str, schema: RefOr<Schema>, words: &str) -> Self {
-        self.parameter(name, ParameterIn::Header, &schema, words)
+    pub(super) fn reads(self, name: &str, schema: RefOr<Schema>) -> Self {
+        self.parameter(name, ParameterIn::Header, &schema)
     }
 
     /// Adds a required header.
-    pub(super) fn needs(self, name: &str, schema: RefOr<Schema>, words: &str) -> Self {
+    pub(super) fn needs(self, name: &str, schema: RefOr<Schema>) -> Self {
         let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Header);
-        self.with(parameter.required(Required::True).description(Some(words)).schema(Some(schema)).build())
+        self.with(parameter.required(Required::True).schema(Some(schema)).build())
     }
 
     /// Adds the parameters for paging.
     pub(super) fn paged(self) -> Self {
         let size = number(1, Some(200));
-        self.query("after", text(), "`next` of the previous page.")
-            .query("limit", size, "Maximum number of entries. Default: 50.")
-            .fails(400, "bad-cursor, bad-request")
+        self.query("after", text()).query("limit", size).fails(400, "bad-cursor, bad-request")
     }
 
     /// Adds a JSON answer.
-    pub(super) fn gives<T: ToSchema>(mut self, status: u16, words: &str) -> Self {
+    pub(super) fn gives<T: ToSchema>(mut self, status: u16) -> Self {
         let (name, all) = shapes::<T>();
         self.given.extend(all);
-        self.gives_a(status, words, JSON, Ref::from_schema_name(name).into())
+        self.gives_a(status, JSON, Ref::from_schema_name(name).into())
     }
 
     /// Adds an answer with a JSON array.
-    pub(super) fn gives_list<T: ToSchema>(mut self, words: &str) -> Self {
+    pub(super) fn gives_list<T: ToSchema>(mut self) -> Self {
         let (name, all) = shapes::<T>();
         self.given.extend(all);
         let list = utoipa::openapi::ArrayBuilder::new().items(Ref::from_schema_name(name)).build();
-        self.gives_a(200, words, JSON, Schema::Array(list).into())
+        self.gives_a(200, JSON, Schema::Array(list).into())
     }
 
     /// Adds an answer with this media type.
-    pub(super) fn gives_a(self, status: u16, words: &str, kind: &str, schema: RefOr<Schema>) -> Self {
-        let response = ResponseBuilder::new().description(words).content(kind, Content::new(Some(schema)));
+    pub(super) fn gives_a(self, status: u16, kind: &str, schema: RefOr<Schema>) -> Self {
+        let response = ResponseBuilder::new().content(kind, Content::new(Some(schema)));
         self.answers_with(status, response.build())
     }
 
     /// Adds an answer without content.
     pub(super) fn done(self) -> Self {
-        self.answers_with(204, Response::new("Done."))
+        self.answers_with(204, Response::default())
     }
 
     /// Adds an answer with headers.
-    pub(super) fn tells(self, status: u16, words: &str, headers: &[(&str, RefOr<Schema>, &str)]) -> Self {
-        let told = headers.iter().fold(
-            ResponseBuilder::new().description(words),
-            |response, (name, schema, words)| {
-                let header = HeaderBuilder::new().schema(Some(schema.clone())).description(Some(*words));
-                response.header(*name, header.build())
-            },
-        );
+    pub(super) fn tells(self, status: u16, headers: &[(&str, RefOr<Schema>)]) -> Self {
+        let told = headers.iter().fold(ResponseBuilder::new(), |response, (name, schema)| {
+            let header = HeaderBuilder::new().schema(Some(schema.clone()));
+            response.header(*name, header.build())
+        });
         self.answers_with(status, told.build())
     }
 
@@ -242,8 +221,7 @@ impl Op {
 
     /// Adds an error with these codes. Several calls with the same status add up.
     pub(super) fn fails(mut self, status: u16, codes: &str) -> Self {
-        let name =
-            SHARED.iter().find(|(known, _, _)| *known == status).map_or("Problem", |(_, name, _)| name);
+        let name = SHARED.iter().find(|(known, _)| *known == status).map_or("Problem", |(_, name)| name);
         let mut all: Vec<String> = match self.answers.get(&status) {
             Some(RefOr::Ref(known)) => known.description.split(", ").map(str::to_owned).collect(),
             _ => Vec::new(),
@@ -259,10 +237,10 @@ impl Op {
         self
     }
 
-    fn parameter(self, name: &str, place: ParameterIn, schema: &RefOr<Schema>, words: &str) -> Self {
+    fn parameter(self, name: &str, place: ParameterIn, schema: &RefOr<Schema>) -> Self {
         let needed = if place == ParameterIn::Path { Required::True } else { Required::False };
         let parameter = ParameterBuilder::new().name(name).parameter_in(place).required(needed);
-        self.with(parameter.description(Some(words)).schema(Some(schema.clone())).build())
+        self.with(parameter.schema(Some(schema.clone())).build())
     }
 
     fn with(mut self, parameter: Parameter) -> Self {
@@ -300,9 +278,8 @@ fn shapes<T: ToSchema>() -> (String, Shapes) {
 /// The shared error answers by name.
 pub(super) fn shared() -> Vec<(&'static str, Response)> {
     let problem = || Content::new(Some(Ref::from_schema_name(Problem::name())));
-    let one = |(_, name, words): (u16, &'static str, &str)| {
-        (name, ResponseBuilder::new().description(words).content(JSON, problem()).build())
-    };
+    let one =
+        |(_, name): (u16, &'static str)| (name, ResponseBuilder::new().content(JSON, problem()).build());
     SHARED.into_iter().map(one).collect()
 }
 
@@ -352,25 +329,5 @@ fn security(need: Need) -> Vec<SecurityRequirement> {
             [SecurityRequirement::default()].into_iter().chain(with(&[])).collect()
         }
         Need::Rank(rank) => with(&[Rank::name(rank)]).into(),
-    }
-}
-
-fn path_words(name: &str) -> &'static str {
-    match name {
-        "act" => "Comment id.",
-        "group" => "Group id.",
-        "id" => "Id of the creator on the site.",
-        "list" => "List id.",
-        "node" => "Node id.",
-        "page" => "`about`, `terms` or `privacy`.",
-        "person" => "Account id.",
-        "report" => "Report id.",
-        "request" => "Request id.",
-        "session" => "Session id.",
-        "site" => "Source site.",
-        "token" => "Token id.",
-        "upload" => "Upload id.",
-        "video" => "Video id: `<site>:<id>`.",
-        _ => "Id.",
     }
 }

@@ -95,7 +95,7 @@ fn shape(name: &str, schema: &Value) -> ApiShape {
         place: String::new(),
         kind: kind(schema),
         needed: needed.iter().any(|needed| needed == name),
-        text: text(&schema["description"]),
+        text: meaning(schema),
     });
     let fields: Vec<_> = fields.collect();
     let plain = fields.is_empty() && schema["properties"].is_null();
@@ -105,6 +105,12 @@ fn shape(name: &str, schema: &Value) -> ApiShape {
         kind: plain.then(|| kind(schema)),
         fields,
     }
+}
+
+/// The description of a property. If the property is a named type or null, the description stands beside that name.
+fn meaning(schema: &Value) -> String {
+    let mut places = [schema].into_iter().chain(list(&schema["oneOf"]));
+    places.find_map(|place| place.get("description")).map(text).unwrap_or_default()
 }
 
 fn in_media(media: &str, schema: &Value) -> ApiKind {
