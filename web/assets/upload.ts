@@ -195,10 +195,10 @@ function isPassing(error: Error | DetailedError): boolean {
   return status === 0 || status === 409 || status === 423 || (status >= 500 && status !== 507);
 }
 
-/** The error message of the node. */
+/** The error message of the node. An answer without one comes from a reverse proxy. */
 function told(error: Error | DetailedError): string {
-  const body = "originalResponse" in error ? error.originalResponse?.getBody() : "";
-  return message(body) ?? error.message;
+  const answer = "originalResponse" in error ? error.originalResponse : null;
+  return message(answer?.getBody()) ?? word("noReason", { status: String(answer?.getStatus() ?? 0) });
 }
 
 function message(body: string | undefined): string | undefined {
