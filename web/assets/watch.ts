@@ -1,5 +1,6 @@
 // The script of the watch page. It starts the player, and notices when the video or better qualities become available.
 
+import { afterFirstFrame } from "./first-frame";
 import { isWritten } from "./morph";
 import { autoplay } from "./player/autoplay";
 import { pause } from "./player/breath";
@@ -29,6 +30,7 @@ else start();
 function start(): void {
   const section = document.querySelector<HTMLElement>("#player");
   const video = document.querySelector<HTMLVideoElement>("#video");
+  afterFirstFrame(() => document.querySelector("#related")?.classList.remove("waits"));
   if (section && video) {
     play(section, video);
   } else {

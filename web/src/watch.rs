@@ -95,6 +95,8 @@ pub struct WatchPage {
 pub struct First {
     /// Addresses of the init segments.
     pub files: Vec<String>,
+    /// Addresses of the first media segments. Empty if playback begins later in the video.
+    pub segments: Vec<String>,
     /// Assumed connection speed in bits per second, at which the player chooses the same renditions.
     pub rate: u64,
 }

@@ -68,6 +68,8 @@ pub(crate) struct PageOptions {
     pub(crate) list: Option<String>,
     /// ID of the capture to play instead of the best one.
     pub(crate) copy: Option<String>,
+    /// Second at which playback begins.
+    pub(crate) t: Option<String>,
     /// Set after a report was sent.
     pub(crate) reported: Option<String>,
     /// `all` to show all comments from the original site.

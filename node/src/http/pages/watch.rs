@@ -64,6 +64,9 @@ pub(crate) async fn watch(
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
         page.next = vec![next];
     }
+    if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
+        first.segments.clear();
+    }
     page.reported = view.reported.is_some();
     if view.replies.is_some() {
         let (_, manifest) = state.capture(&row).await?;
@@ -183,9 +186,9 @@ impl AppState {
             reported: false,
             next: self.next_videos(row, self.viewer(headers), &related).await?,
             related: related.iter().take(RELATED).map(card).collect(),
-            first: manifest
-                .zip(row.manifest)
-                .and_then(|(manifest, cid)| first::first(&format!("/media/{cid}"), manifest)),
+            first: manifest.zip(row.manifest).and_then(|(manifest, cid)| {
+                first::first(&format!("/media/{cid}"), manifest, own.left_s == 0.0)
+            }),
             own,
             follow: self.follow_video(headers, row)?,
             download: manifest

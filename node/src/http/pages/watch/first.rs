@@ -1,4 +1,4 @@
-//! Chooses the quality with which playback starts. The head of the page lists its init segments, so that browsers load them together
+//! Chooses the quality with which playback starts. The head of the page lists its first segments, so that browsers load them together
 //! with the player's script.
 
 use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
@@ -13,9 +13,9 @@ const RATE: u64 = 2_000_000;
 /// Share of the measured rate that the player uses: `bandwidthDowngradeTarget` of Shaka Player.
 const USED: f64 = 0.95;
 
-/// The init segments to load first, and the connection speed at which the player chooses the same renditions. `folder` is the path of
+/// The segments to load first, and the connection speed at which the player chooses the same renditions. `folder` is the path of
 /// the video's files.
-pub(super) fn first(folder: &str, manifest: &Manifest) -> Option<First> {
+pub(super) fn first(folder: &str, manifest: &Manifest, from_start: bool) -> Option<First> {
     let sound = manifest.renditions.iter().find(|rendition| rendition.kind == MediaKind::Audio);
     let sound_rate = sound.map_or(0, rate);
     let pictures = || manifest.renditions.iter().filter(|rendition| rendition.kind == MediaKind::Video);
@@ -31,10 +31,11 @@ pub(super) fn first(folder: &str, manifest: &Manifest) -> Option<First> {
     if chosen.is_empty() {
         return None;
     }
-    // Media segments are large. On slow connections they would delay the text and the thumbnail.
-    let files = chosen.iter().map(|rendition| format!("{folder}/{}/init.mp4", rendition.id));
+    let named =
+        |name: &str| chosen.iter().map(|rendition| format!("{folder}/{}/{name}", rendition.id)).collect();
+    let segments = if from_start { named("1.m4s") } else { Vec::new() };
     let needed = picture.map_or(0, rate) + sound_rate;
-    Some(First { files: files.collect(), rate: (needed as f64 / USED).ceil() as u64 + 1 })
+    Some(First { files: named("init.mp4"), segments, rate: (needed as f64 / USED).ceil() as u64 + 1 })
 }
 
 /// The bit rate in the DASH description.
