@@ -1,7 +1,6 @@
 // Keeps `#live` up to date. An event from the server loads the fragment again, at most twice per second, and the page is
 // changed in place, without moving the control under the pointer.
 
-import { afterFirstFrame } from "./first-frame";
 import { change, expect, isPressed, startStill } from "./still";
 
 const GAP_MS = 500;
@@ -23,7 +22,7 @@ export function startLive(): void {
     refresh();
   });
   startStill(refresh);
-  afterFirstFrame(() => listen((live.dataset["events"] ?? EVENTS).split(" "), refresh));
+  listen((live.dataset["events"] ?? EVENTS).split(" "), refresh);
 }
 
 /** Runs one call at a time, with a pause of `GAP_MS`. A call during a run causes one more run afterwards. */

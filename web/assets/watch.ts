@@ -1,6 +1,5 @@
 // The script of the watch page. It starts the player, and notices when the video or better qualities become available.
 
-import { afterFirstFrame } from "./first-frame";
 import { isWritten } from "./morph";
 import { autoplay } from "./player/autoplay";
 import { pause } from "./player/breath";
@@ -9,6 +8,7 @@ import { isChosen, startChoices } from "./player/choices";
 import { startControls } from "./player/controls";
 import { startDanmaku } from "./player/danmaku/menu";
 import { startDownload } from "./player/download";
+import { afterFirstFrame } from "./player/first-frame";
 import { startFocus } from "./player/focus";
 import { startKeys } from "./player/keys";
 import { startMenus } from "./player/menus";
