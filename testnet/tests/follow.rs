@@ -124,6 +124,26 @@ async fn members_share_the_checks_and_learn_the_result() {
 }
 
 #[tokio::test]
+async fn old_videos_of_a_followed_creator_are_not_opened_and_are_no_failures() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let undated = "https://ch.nicovideo.jp/rabbit_2/video";
+    let sources =
+        ["https://www.nicovideo.jp/user/4242/video", "https://space.bilibili.com/7003/video", undated];
+    for url in sources {
+        let options = json!({ "url": url, "options": { "follow": true, "since": "2030-01-01" } });
+        let made = node.post("/api/v1/requests", &options).await.unwrap().json::<Value>().await.unwrap();
+        let request = node.settled(made["id"].as_str().unwrap(), &["done"]).await.unwrap();
+        assert_eq!(
+            request["counts"],
+            json!({ "done": 0, "running": 0, "failed": 0, "waiting": 0 }),
+            "{request}"
+        );
+        assert_eq!(request["count"] == 0, url != undated, "{request}");
+    }
+}
+
+#[tokio::test]
 async fn the_follow_button_also_archives_new_uploads() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

@@ -54,7 +54,7 @@ pub use pace::{Closed, SiteUsage, SiteView};
 pub(crate) use sites::of_link;
 pub use stored::{to_path, to_text};
 pub(crate) use ytdlp::is_arranged;
-pub use ytdlp::{Lister, inspect};
+pub use ytdlp::{Lister, inspect, is_too_old};
 
 /// The type of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::{Late, Requests};
 use crate::{
+    archive::sources::is_too_old,
     ledger::apply::requests::{is_local, options_of, videos_of},
     storage::{
         db::StoreError,
@@ -212,7 +213,11 @@ impl Requests {
             let full = page.len() == MAX_IDS;
             for (_, id) in page {
                 if let Some(video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
-                    sum.add(self.video_progress(&video)?, video);
+                    if row.is_list() && is_too_old(&video) {
+                        sum.skip();
+                    } else {
+                        sum.add(self.video_progress(&video)?, video);
+                    }
                 }
             }
             after.replace(last);
@@ -242,6 +247,12 @@ struct Sum {
 }
 
 impl Sum {
+    /// Counts a video that the request never wanted. Some lists have no dates, so that only the download finds this out.
+    fn skip(&mut self) {
+        self.videos += 1;
+        self.progress += 1.0;
+    }
+
     fn add(&mut self, progress: f64, video: VideoRow) {
         self.videos += 1;
         self.progress += progress;
@@ -278,7 +289,7 @@ impl Sum {
             State::Refused,
         ];
         let Counts { done, running, failed, waiting } = counts;
-        if running + waiting == 0 && done > 0 {
+        if running + waiting == 0 && (done > 0 || (videos > 0 && first.is_empty())) {
             view.state = State::Done;
             view.reason = (failed > 0).then(|| format!("{failed} of {videos} videos could not be archived."));
         } else if let Some(video) = order.iter().find_map(|state| first.get(state)) {

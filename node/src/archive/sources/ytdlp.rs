@@ -13,7 +13,7 @@ use super::{DownloadOutcome, Downloaded, Fetched, Kind, LinkInfo, Quality, cooki
 use crate::{
     media::chain::chain,
     net::bandwidth::DataUsage,
-    storage::tables::{Code, Failure},
+    storage::tables::{Code, Failure, VideoRow},
     system::{
         settings::SourceOptions,
         tools::{Toolset, ytdlp::LoadedYtDlp},
@@ -32,6 +32,8 @@ pub(super) use tries::{Tries, UnsupportedSites};
 const PARTS: usize = 2_000;
 /// Limits for downloading comments. Without them, videos with millions of comments would take days.
 const COMMENTS: &str = "youtube:max_comments=2000,all,200,10";
+/// Start of yt-dlp's filter for the earliest publication time. yt-dlp quotes it when it skips a video.
+const SINCE_FILTER: &str = "timestamp>=?";
 
 /// Everything needed to access source sites.
 #[derive(Debug, Clone)]
@@ -263,7 +265,7 @@ fn fetch_args(url: &str, dir: &Path, quality: Quality) -> Vec<OsString> {
         args.extend(["--max-filesize".into(), bytes.to_string().into()]);
     }
     if let Some(since) = quality.since {
-        args.extend(["--match-filters".into(), format!("timestamp>=?{}", since.0 / 1000).into()]);
+        args.extend(["--match-filters".into(), format!("{SINCE_FILTER}{}", since.0 / 1000).into()]);
     }
     args
 }
@@ -316,6 +318,13 @@ fn sum(files: &mut BTreeMap<String, (u64, Option<u64>, f64)>, now: Progress) -> 
         endless: files.values().any(|(_, total, _)| total.is_none()),
         fraction: files.values().map(|(.., fraction)| fraction).sum::<f64>() / expected as f64,
     }
+}
+
+/// Whether a video was skipped because it is older than its requests allow.
+#[must_use]
+pub fn is_too_old(video: &VideoRow) -> bool {
+    video.code == Some(Code::Unwanted)
+        && video.reason.as_ref().is_some_and(|reason| reason.contains(SINCE_FILTER))
 }
 
 /// Explains a failure to the user, followed by the site's own message.

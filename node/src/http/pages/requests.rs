@@ -11,7 +11,7 @@ use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
-    archive::requests::RequestView,
+    archive::{requests::RequestView, sources::is_too_old},
     http::{
         api::{self, requests},
         error::ApiError,
@@ -122,7 +122,7 @@ impl AppState {
             return Ok(Missing::default());
         }
         let (videos, _) = self.requests.videos(&requests::address(&request.id)?, None, SEARCHED)?;
-        for video in videos.iter().filter(|video| has_failed(video)) {
+        for video in videos.iter().filter(|video| has_failed(video) && !is_too_old(video)) {
             if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
                 missing.skipped += 1;
             } else if missing.first.len() < named && self.shows(viewer, video)? {

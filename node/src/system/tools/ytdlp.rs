@@ -28,7 +28,7 @@ pub const DRIVER: &str = concat!(
     include_str!("ytdlp/serve.py")
 );
 const PACKAGE: &str = "horahora/yt_dlp_plugins/extractor";
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 7] = [
     (
         "bilibili_danmaku.py",
         include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_danmaku.py"),
@@ -41,6 +41,8 @@ const FILES: [(&str, &str); 5] = [
         "bilibili_search.py",
         include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_search.py"),
     ),
+    ("bilibili_space.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_space.py")),
+    ("niconico_user.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/niconico_user.py")),
     ("niconico_lists.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/niconico_lists.py")),
     (
         "niconico_recent.py",
