@@ -44,6 +44,7 @@ pub use crate::system::source_url::{SourceError, check_link, check_source};
 pub use cookies::{
     CookiesError, MOST_BYTES as COOKIES_BYTES, THERE as COOKIES_THERE, check_cookies, last_expiry,
 };
+pub use folder::system_folder;
 pub use folder::{Found, Left, Scan, is_beside_media, is_media, scan};
 pub(crate) use folder::{are_parts, are_title, complete_link, of_record, padding, without_quality};
 pub use link_file::{

@@ -53,6 +53,7 @@ pub(crate) use dvd::are_title;
 pub(super) use ids::link_of_id;
 pub(crate) use phone::are_parts;
 pub(crate) use programs::of_record;
+pub use walk::system_folder;
 pub(crate) use words::complete_link;
 
 /// A video that was found in a folder.

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use horahora_protocol::VideoId;
 use unicode_normalization::UnicodeNormalization;
 
+use crate::archive::sources::system_folder;
+
 /// Maximum length of a file name in bytes on common file systems.
 const NAME_BYTES: usize = 255;
 /// Bytes reserved for the suffix, such as `.danmaku_segments.2026-01-31.json`.
@@ -68,6 +70,10 @@ impl Names {
         let cleaned = clean(creator, NAME_BYTES - ENDING_BYTES);
         let trimmed = cleaned.trim_end_matches(['.', ' ']);
         let mut folder = if trimmed.is_empty() { "Unknown creator" } else { trimmed }.to_owned();
+        // Imports and NAS devices would take it for a folder of the system.
+        if system_folder(&folder).is_some() {
+            folder.push('_');
+        }
         loop {
             match self.used.get(&folder.to_lowercase()) {
                 // One of the folder's own files has this name.
@@ -151,6 +157,7 @@ mod tests {
             ("J. R. ...", "The end...", "a:1", "J. R/The end... [1]"),
             ("-rf", "--help", "a:-x", "_-rf/_--help [-x]"),
             ("", " \n\u{7}.hack\u{202e}4pm. ", "a:1", "Unknown creator/hack4pm. [1]"),
+            ("Recycled", "a", "a:1", "Recycled_/a [1]"),
             ("Comp", "", "a:1", "Comp/[1]"),
             ("archive.txt", "か\u{3099}", "a:1", "archive.txt_/が [1]"),
         ] {

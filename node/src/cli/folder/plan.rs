@@ -18,6 +18,8 @@ use crate::{
 const PICTURES: [&str; 5] = ["jpg", "jpeg", "png", "webp", "gif"];
 /// Formats of subtitles that Jellyfin and Kodi show. Others are also exported as WebVTT.
 const SHOWN: [&str; 6] = ["ass", "smi", "srt", "ssa", "sub", "vtt"];
+/// Parts of file names by which media centres tell subtitles of one language apart.
+const ROLES: [&str; 3] = ["cc", "forced", "sdh"];
 /// Code for an unknown language in ISO 639-2.
 const UNKNOWN: &str = "und";
 /// Maximum length in characters of a language code, or of the name of a track or a format.
@@ -235,7 +237,10 @@ fn text_ending(track: &TextTrack) -> String {
         _ if format.is_empty() => "txt",
         _ => &format,
     };
-    if lang.is_empty() || lang == UNKNOWN { format!(".{format}") } else { format!(".{lang}.{format}") }
+    let lang = if lang.is_empty() || lang == UNKNOWN { String::new() } else { format!(".{lang}") };
+    let name = track.file.name.to_lowercase();
+    let role = name.rsplit('.').skip(1).take(2).find(|part| ROLES.contains(part) && *part != track.lang);
+    format!("{lang}{}.{format}", role.map(|role| format!(".{role}")).unwrap_or_default())
 }
 
 /// Keeps only ASCII letters, digits, `-` and `_`, up to a maximum length.
@@ -354,11 +359,12 @@ pub(super) mod tests {
             with("m.fr.vtt", "fr", "webvtt"),
             with("m.fr.vtt.vtt", "fr", "vtt"),
             with("m.de.vtt", "de", "txt"),
+            with("m.en.forced.srt", "en", "srt"),
             with("m.smi", "und", "smi"),
             with("m.vtt", "ko", "vtt"),
             with("m.smi.en.vtt", "en", "vtt"),
         ];
-        let expected = [".ja.ttml", ".ja.vtt", ".fr.webvtt", ".fr.vtt", ".de.vtt", ".smi"];
+        let expected = [".ja.ttml", ".ja.vtt", ".fr.webvtt", ".fr.vtt", ".de.vtt", ".en.forced.srt", ".smi"];
         assert_eq!(endings(&manifest, true)[2..], expected);
     }
 

@@ -92,8 +92,8 @@ impl<'a> Folder<'a> {
     /// Messages for the user about exported videos.
     pub(super) fn notes(self) -> Vec<String> {
         let apart = format!(
-            "Video and audio of {} are in separate files because ffmpeg is missing. If the node uses `--tools-dir`, pass it to this command \
-             too; otherwise run `horahora tools`. Then repeat the export.",
+            "Video and audio of {} are in separate files because ffmpeg is missing. If the node uses `--tools-dir`, set HORAHORA_TOOLS_DIR \
+             to that folder; otherwise run `horahora tools`. Then repeat the export.",
             number_of_videos(self.apart)
         );
         self.notes.into_iter().chain((self.apart > 0).then_some(apart)).collect()

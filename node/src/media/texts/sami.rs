@@ -59,9 +59,13 @@ fn language(head: &str, class: &str) -> Option<String> {
     };
     let named = || class.ends_with("cc").then(|| class.to_owned());
     let code = head.split('}').find_map(rule).or_else(named)?;
+    if code.starts_with("zh") {
+        let is_traditional = ["tw", "hk", "hant"].iter().any(|region| code.contains(region));
+        return Some(if is_traditional { "zh-Hant" } else { "zh-Hans" }.to_owned());
+    }
     let code = code.get(..2).filter(|code| code.bytes().all(|letter| letter.is_ascii_lowercase()))?;
-    // Korean programs write the country instead of the language.
-    let countries = [("kr", "ko"), ("jp", "ja"), ("cn", "zh"), ("ch", "zh")];
+    // Korean programs have their own abbreviations.
+    let countries = [("kr", "ko"), ("eg", "en"), ("jp", "ja"), ("cn", "zh"), ("ch", "zh")];
     Some(countries.iter().find(|(country, _)| *country == code).map_or(code, |(_, code)| code).to_owned())
 }
 
@@ -155,6 +159,8 @@ mod tests {
         let both = ["ko 하나 Some(900)", "en One None"];
         assert_eq!(languages("", "KRCC", "ENUSCC"), both);
         assert_eq!(languages(".A { Name: Korean; lang: ko-KR; } .B {lang:en-US}", "A", "B"), both);
+        assert_eq!(languages("", "KRCC", "EGCC"), both);
+        assert_eq!(languages("", "ZHCNCC", "ZHTWCC"), ["zh-Hans 하나 Some(900)", "zh-Hant One None"]);
         assert!(languages("", "KRCC", "KRCC").is_empty());
         assert!(languages("", "KRCC", "Speaker").is_empty(), "no line may be lost");
     }

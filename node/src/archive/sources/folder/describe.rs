@@ -351,6 +351,9 @@ fn text_tracks(tracks: Tracks, languages: &[String]) -> Vec<(String, String, Pat
         let is_danmaku = has_danmaku && texts::is_moving(&file);
         (if is_danmaku { "danmaku".to_owned() } else { track }, format, path)
     };
+    let mut tracks: Vec<_> = tracks.into_iter().collect();
+    // In each language, the file with the plain name comes before `en.forced` and `en-2`.
+    tracks.sort_by_key(|((track, format, path), _)| (track.clone(), format.clone(), path.as_os_str().len()));
     let mut tracks: Vec<_> = tracks.into_iter().map(track).collect();
     tracks.sort_by_key(|(track, ..)| {
         languages.iter().position(|language| language == track).unwrap_or(usize::MAX)

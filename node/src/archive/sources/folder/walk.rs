@@ -196,7 +196,8 @@ fn why_missing(path: &Path, is_link: bool, error: &io::Error) -> String {
 }
 
 /// Returns the reason for skipping a folder, if it is an internal one.
-fn system_folder(name: &str) -> Option<&'static str> {
+#[must_use]
+pub fn system_folder(name: &str) -> Option<&'static str> {
     let name = name.to_lowercase();
     let fits = |known: &str| match known.strip_suffix('*') {
         Some(start) => {
