@@ -40,13 +40,33 @@ fn video(site: &str, title: &str, seconds: u64) -> (String, String, u64) {
 async fn a_clip_gets_its_own_page_when_the_whole_video_arrives_later() {
     let (clip, whole) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let node = Node::start(&[]).await.unwrap();
-    film(&clip.path().join("Best part [sm9].mp4"), "320x180", 7).await;
-    film(&whole.path().join("Film [sm9].mp4"), "160x90", 12).await;
-    assert_eq!(import(&node, clip.path()).await, [video("niconico", "Best part", 7)]);
-    let both = [video("niconico", "Film", 12), video("upload", "Best part", 7)];
+    film(&clip.path().join("Live 2019 - 001 Intro [sm9].mp4"), "320x180", 7).await;
+    let subtitles = "1\n00:00:01,000 --> 00:00:02,000\nOnly in the clip\n";
+    fs::write(clip.path().join("Live 2019 - 001 Intro [sm9].en.srt"), subtitles).unwrap();
+    film(&whole.path().join("Live 2019 [sm9].mp4"), "160x90", 12).await;
+    assert_eq!(import(&node, clip.path()).await, [video("niconico", "Live 2019 - 001 Intro", 7)]);
+    let both = [video("niconico", "Live 2019", 12), video("upload", "Live 2019 - 001 Intro", 7)];
     for folder in [&whole, &clip, &whole] {
         assert_eq!(import(&node, folder.path()).await, both);
     }
+    let video = node.own("/api/v1/videos/niconico%3Asm9").await.unwrap();
+    assert_eq!(
+        (&video["subtitles"], video["captures"].as_array().unwrap().len()),
+        (&json!([]), 1),
+        "{video}"
+    );
+
+    let (folder, second) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
+    node.say(&["export", "--folder", folder.path().to_str().unwrap()]).await.unwrap();
+    assert_eq!(import(&second, folder.path()).await, both);
+}
+
+#[tokio::test]
+async fn copies_in_two_containers_stay_one_video() {
+    let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
+    film(&dir.path().join("Top 10 [sm9].mp4"), "160x90", 3).await;
+    film(&dir.path().join("Top 10 [sm9].mkv"), "96x54", 3).await;
+    assert_eq!(import(&node, dir.path()).await, [video("niconico", "Top 10", 3)]);
 }
 
 #[tokio::test]

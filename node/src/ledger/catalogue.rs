@@ -31,6 +31,7 @@ use crate::{
 
 mod announce;
 mod canonical;
+mod clips;
 mod count;
 pub(super) mod creators;
 mod keepers;
@@ -39,6 +40,7 @@ mod missing;
 mod tags;
 
 pub use canonical::is_excerpt;
+pub use clips::id_of_clip;
 pub use count::Totals;
 pub use creators::{NameRow, describe, introduce};
 pub use manifests::ManifestCache;

@@ -259,7 +259,7 @@ impl AppState {
         viewer: Viewer,
         video: &VideoRow,
     ) -> Result<Vec<(Cid, CaptureRow)>, ApiError> {
-        let mut all = self.catalogue.captures(video)?;
+        let mut all = self.catalogue.without_clips(video)?;
         all.retain(|(cid, row)| {
             let shown =
                 row.groups.is_empty() || row.groups.iter().any(|group| self.shows_group(viewer, group));

@@ -192,7 +192,7 @@ impl Catalogue {
     /// When the database fails.
     pub fn different_copies(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let (mut known, mut found) = (BTreeSet::new(), Vec::new());
-        for (capture, row) in self.captures(video)?.into_iter().filter(|(_, row)| !row.disputed) {
+        for (capture, row) in self.without_clips(video)?.into_iter().filter(|(_, row)| !row.disputed) {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let original = self.original_of(&capture, &manifest)?;
             if original.is_empty() || known.insert(original) {

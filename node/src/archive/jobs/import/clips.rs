@@ -1,16 +1,14 @@
 //! Gives archived clips a page of their own when the whole video arrives under the same id. A capture cannot change its id, so
 //! the clip's files are published again as a new video. Both share their blobs.
 
-use horahora_protocol::{
-    Cid, Codec, VideoId, codec,
-    group::GroupId,
-    manifest::{File, Manifest},
-};
+use std::path::Path;
 
-use super::{Failure, Inner, Local, disk, enlist, known::UPLOAD, note_local, separate::are_equal};
-use crate::storage::{
-    db::Batch,
-    tables::{VIDEOS, VideoRow},
+use horahora_protocol::{Codec, VideoId, codec, group::GroupId, manifest::Manifest};
+
+use super::{Failure, IMPORTS, Inner, Local, disk, enlist, name, note_local, separate::are_equal};
+use crate::{
+    ledger::catalogue::{id_of_clip, is_excerpt},
+    storage::{db::Batch, tables::VIDEOS},
 };
 
 impl Inner {
@@ -26,35 +24,42 @@ impl Inner {
                 continue;
             }
             let manifest = self.last_manifest(&made).await?;
-            if self.is_clip(&manifest, whole_s).await {
+            if self.is_clip(&manifest, whole_s).await? {
                 self.publish_clip(manifest, &made.groups).await?;
             }
         }
         Ok(())
     }
 
-    /// Damaged copies are not clips. Neither are earlier versions from the site, which are as long as their metadata says.
-    async fn is_clip(&self, manifest: &Manifest, whole_s: f64) -> bool {
-        let seconds = manifest.meta.duration_ms as f64 / 1_000.0;
+    /// Damaged copies are not clips. Neither are earlier versions from the site, which have an info.json that fits their length.
+    async fn is_clip(&self, manifest: &Manifest, whole_s: f64) -> Result<bool, Failure> {
         let is_damaged = manifest.renditions.iter().any(|made| made.missing_ms > 0);
-        if is_damaged || seconds >= whole_s || are_equal(seconds, whole_s) {
-            return false;
+        if is_damaged || !is_excerpt(manifest.meta.duration_ms, (whole_s * 1_000.0) as u64) {
+            return Ok(false);
         }
         let info = self.read_json(manifest.last_info()).await;
-        !info["duration"].as_f64().is_some_and(|told| are_equal(told, seconds))
+        if let Some(told) = info["duration"].as_f64() {
+            return Ok(!are_equal(told, manifest.meta.duration_ms as f64 / 1_000.0));
+        }
+        // Imports create an info.json for files that have none. Only that of the latest import is recorded.
+        let latest = self.deps.store.get(&IMPORTS, manifest.video.as_str().as_bytes()).map_err(disk)?;
+        let is_original = |file: &Path| manifest.original.iter().any(|original| original.name == name(file));
+        let had_info = latest
+            .is_some_and(|files| files.info.is_some() && files.media.iter().any(|file| is_original(file)));
+        Ok(!had_info && ["_type", "extractor"].iter().all(|field| info[field].is_null()))
     }
 
-    /// Starts the job that publishes a clip in the groups of its capture, under the id of its content.
+    /// Starts the job that publishes a clip in the groups of its capture.
     async fn publish_clip(&self, clip: Manifest, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(file) = clip.original.first() else { return Ok(()) };
-        let (id, url) = (self.id_of_stored(file).await?, format!("file:{}", file.name));
+        let (id, url) = (id_of_clip(&clip.capture), format!("file:{}", file.name));
         let writable = self.deps.feeds.writable().await;
         let mut groups = groups.iter().copied().filter(|group| writable.contains(group));
         let first = groups.next().unwrap_or_else(|| self.deps.feeds.home());
         let title = clip.meta.title.clone();
         let manifest = Manifest { video: id.clone(), source_url: url.clone(), previous: None, ..clip };
         let block = codec::encode(&manifest).into();
-        let cid: Cid = self.deps.blobs.put(Codec::DagCbor, block, None).await.map_err(disk)?;
+        let cid = self.deps.blobs.put(Codec::DagCbor, block, None).await.map_err(disk)?;
         self.deps.blobs.sync().await.map_err(disk)?;
 
         let _changing = self.deps.store.changing();
@@ -71,21 +76,12 @@ impl Inner {
         };
         note_local(self, &id, local, &first, &mut batch)?;
         for group in groups {
-            let (row, _): (VideoRow, _) = enlist(self, &id, (&title, url.clone()), &group, None, &mut batch)?;
+            let (row, _) = enlist(self, &id, (&title, url.clone()), &group, None, &mut batch)?;
             batch.put(&VIDEOS, id.as_str().as_bytes(), &row);
         }
         self.note_brought(&id, cid, false, &mut batch);
         self.deps.store.write(batch).map_err(disk)?;
         tracing::info!(video = %id, whole = %clip.video, "clip becomes a separate video");
         Ok(())
-    }
-
-    /// Returns the id that an import gives to a file with this content.
-    async fn id_of_stored(&self, file: &File) -> Result<VideoId, Failure> {
-        let mut hasher = blake3::Hasher::new();
-        for chunk in &file.chunks {
-            hasher.update(&self.deps.blobs.read_verified(chunk.cid).await.map_err(disk)?);
-        }
-        VideoId::new(UPLOAD, &hasher.finalize().to_hex()).map_err(disk)
     }
 }

@@ -33,8 +33,8 @@ impl Inner {
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Manifest)> = Vec::new();
-        for (capture, row) in self.deps.catalogue.own_captures(&self.video(video)?).map_err(disk)? {
-            if !row.revisions.is_empty() {
+        for (capture, row) in self.deps.catalogue.without_clips(&self.video(video)?).map_err(disk)? {
+            if row.by.is_none() {
                 all.push((capture, self.last_manifest(&row).await?));
             }
         }

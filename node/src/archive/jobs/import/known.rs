@@ -131,7 +131,7 @@ impl Inner {
         groups: &[GroupId],
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
-        for (capture, row) in self.deps.catalogue.captures(video).map_err(disk)? {
+        for (capture, row) in self.deps.catalogue.without_clips(video).map_err(disk)? {
             let in_groups = row.by.is_none()
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));

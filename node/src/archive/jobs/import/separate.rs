@@ -165,7 +165,9 @@ impl Inner {
         };
         // A longer film is the whole of the archived one, unless both are parts.
         let is_longer = new.seconds > archived.seconds && archived.seconds.is_some();
-        if new.is_copy_of(&archived) || (is_longer && !new.has_other_number(&archived)) {
+        let has_fewer_numbers = numbers(&new.title).len() < numbers(&archived.title).len();
+        if new.is_copy_of(&archived) || (is_longer && (has_fewer_numbers || !new.has_other_number(&archived)))
+        {
             return Ok(new.seconds.filter(|_| is_longer).map_or(Relation::Copy, Relation::Whole));
         }
         forget_id(found, false);
@@ -175,7 +177,7 @@ impl Inner {
 
 async fn film(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: bool) -> Film {
     // Embedded titles are often those of the whole, and names of files those of the chapters.
-    let stem = found.files.media.first().map(|file| name(file).replace(id.site_id(), "")).unwrap_or_default();
+    let stem = stem_of(found).replace(id.site_id(), "").replace("[]", "");
     let is_embedded = found.files.info.is_none() && found.described.is_some();
     let title = without_quality(if is_embedded { &stem } else { &found.title });
     let Some(file) = found.files.media.first() else { return Film { title, ..Film::default() } };
@@ -199,16 +201,20 @@ async fn film(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: bool) 
 /// Removes the id and the link from a film. It then gets an id from its content. If its metadata also belongs to
 /// another film, its name becomes the title.
 fn forget_id(found: &mut Found, has_others_metadata: bool) {
-    let name = found.files.media.first().map(|file| name(file)).unwrap_or_default();
     if has_others_metadata {
         found.files.info = None;
-        let stem = name.rsplit_once('.').map_or(name.as_str(), |(stem, _)| stem);
         let id = found.id.as_ref().map(|id| format!("[{}]", id.site_id())).unwrap_or_default();
-        found.title = stem.replace(&id, "").trim().to_owned();
+        found.title = stem_of(found).replace(&id, "").trim().to_owned();
         // Embedded titles are those of the whole.
         found.described = Some(json!({ "title": found.title }));
     }
     found.forget_id(true);
+}
+
+/// The name of a film without its extension, whose digits (`mp4`) are no numbers of the title.
+fn stem_of(found: &Found) -> String {
+    let name = found.files.media.first().map(|file| name(file)).unwrap_or_default();
+    name.rsplit_once('.').map_or(name.as_str(), |(stem, _)| stem).to_owned()
 }
 
 #[cfg(test)]
