@@ -16,7 +16,10 @@ export function startFocus(): void {
   // This runs after the page has changed and before the browser draws it.
   document.addEventListener("horahora:live", () => {
     if (!field?.isConnected || top < 0 || top > innerHeight) return;
-    scrollBy({ top: field.getBoundingClientRect().top - top, behavior: "instant" });
+    const shift = field.getBoundingClientRect().top - top;
+    // If the related videos are the longer column, new content does not make the page longer.
+    if (shift > 0) document.body.style.minHeight = `${scrollY + innerHeight + shift}px`;
+    scrollBy({ top: shift, behavior: "instant" });
     note();
   });
 }
