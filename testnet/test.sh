@@ -93,6 +93,7 @@ if [ "${1:-}" = --long ]; then
   step "the Debian package on a new system" testnet/debian.sh target/release/horahora
   step "real nodes, broken on purpose" \
     target/release/testnet chaos power disk rot clock bucket connections peers sites
+  step "months in the life of a private group" target/release/testnet chaos life
   # Skips tests that damage or share files on the disk, need a full disk, or cannot reach a bucket.
   HORAHORA_TEST_BUCKET=1 step "the tests once more, with all blobs in a bucket" \
     integration --test-threads=3 --skip tidy:: \

@@ -21,6 +21,7 @@ mod clock;
 mod connections;
 mod disk;
 mod kill;
+mod life;
 pub mod mounted;
 mod peers;
 mod power;
@@ -51,6 +52,8 @@ pub enum Scenario {
     Sites,
     /// Run twenty nodes with packet loss, slow and broken connections, and kill them while they archive. Needs root
     Churn,
+    /// Play months of a private group with default settings, and check that no video is lost, shown as safer than it is, or leaked
+    Life,
 }
 
 /// Options of the fault tests.
@@ -61,12 +64,15 @@ pub struct Options {
     /// Seed of the random numbers
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Number of faults [default: depends on the scenario]
+    /// Number of faults. For `life`, the number of random steps after its fixed ones [default: depends on the scenario]
     #[arg(long)]
     pub times: Option<usize>,
     /// Program of an earlier version. The nodes of `churn` start with it and are upgraded while they work
     #[arg(long, value_name = "FILE")]
     pub before: Option<PathBuf>,
+    /// Program that the nodes of `life` run [default: the one next to this program]
+    #[arg(long, value_name = "FILE")]
+    pub program: Option<PathBuf>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,
@@ -126,9 +132,11 @@ pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outco
             Scenario::Peers => peers::run(options.times, &mut figures).await,
             Scenario::Sites => sites::run(&mut figures).await,
             Scenario::Churn => churn::run(chance, options, &mut figures).await,
+            Scenario::Life => life::run(chance, options, &mut figures).await,
         };
         let times = options.times.map_or_else(String::new, |times| format!(" --times {times}"));
         let before = options.before.as_ref().map(|before| format!(" --before {}", before.display()));
+        let program = options.program.as_ref().map(|program| format!(" --program {}", program.display()));
         let name = format!("{scenario:?}").to_lowercase();
         let outcome = Outcome {
             scenario,
@@ -136,9 +144,10 @@ pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outco
             seconds: horahora_engine::system::clock::steady().ms_since(begun) as f64 / 1000.0,
             figures,
             again: format!(
-                "testnet chaos {name} --seed {}{times}{}",
+                "testnet chaos {name} --seed {}{times}{}{}",
                 options.seed,
-                before.unwrap_or_default()
+                before.unwrap_or_default(),
+                program.unwrap_or_default()
             ),
         };
         told(&outcome);

@@ -25,6 +25,7 @@ mod fixtube;
 mod listen;
 mod media;
 mod niconico;
+mod paid_feed;
 mod recipes;
 mod room;
 mod search;
@@ -175,7 +176,17 @@ impl Fixture {
         self.room.switches.remake(id);
     }
 
-    /// Adds this number of new videos to a tag of Niconico, a space of Bilibili or a channel of fixtube.
+    /// Cuts off the end of a tiny video of fixtube (`fxt1`): it then has 37 seconds instead of 40.
+    pub fn shorten(&self, id: &str) {
+        self.room.switches.shorten(id);
+    }
+
+    /// Returns a tiny MP4 file for uploads and imports. Its video stream contains the first 16 bytes of the name.
+    pub async fn tiny_file(&self, name: &str) -> anyhow::Result<bytes::Bytes> {
+        files::read(&self.room, catalog::TINY_FILE, name).await.context("read the tiny sample")
+    }
+
+    /// Adds this number of new videos to a tag of Niconico, a space of Bilibili, or a channel or a user `t_N` of fixtube.
     pub fn grow(&self, list: &str, more: u64) {
         self.room.switches.grow(list, more);
     }

@@ -52,3 +52,8 @@ async fn nodes_on_a_network_that_fails_agree_in_the_end() {
 async fn connections_that_say_nothing_keep_nobody_waiting() {
     holds(Scenario::Connections, 500).await;
 }
+
+#[tokio::test]
+async fn a_group_with_default_settings_loses_and_leaks_nothing() {
+    holds(Scenario::Life, 0).await;
+}

@@ -28,7 +28,7 @@ use crate::{
 const TIMES: usize = 40;
 const MEMBERS: usize = 3;
 const VIDEOS: usize = 24;
-const DAY_S: i64 = 86_400;
+pub(super) const DAY_S: i64 = 86_400;
 /// Number of clock changes after which a member sleeps for a night. This is longer than any lease.
 const AWAKE: usize = 20;
 const NIGHT_S: i64 = 8 * 3_600;
@@ -43,7 +43,7 @@ const LONG: Duration = Duration::from_secs(600);
 
 /// Compiles the library that changes the clock of a program. libfaketime cannot be used, because ffmpeg may not access its
 /// semaphores and crashes.
-async fn library(folder: &Path) -> Result<PathBuf> {
+pub(super) async fn library(folder: &Path) -> Result<PathBuf> {
     let (source, library) = (folder.join("clock.c"), folder.join("clock.so"));
     fs::write(&source, include_str!("clock.c"))?;
     let (from, to) = (source.display().to_string(), library.display().to_string());
@@ -51,8 +51,8 @@ async fn library(folder: &Path) -> Result<PathBuf> {
     Ok(library)
 }
 
-/// Writes a program next to the node's data that starts the node with its own clock.
-fn wrap(data: &Path, library: &Path) -> Result<()> {
+/// Writes a script next to the node's data that starts the program `horahora` with the node's own clock.
+pub(super) fn wrap(data: &Path, library: &Path, horahora: &Path) -> Result<()> {
     fs::create_dir_all(data)?;
     fs::write(data.join("clock"), 0_i64.to_ne_bytes())?;
     let program = data.join("horahora");
@@ -60,7 +60,7 @@ fn wrap(data: &Path, library: &Path) -> Result<()> {
         "#!/bin/sh\nWRONG_CLOCK='{}' LD_PRELOAD='{}' exec '{}' \"$@\"\n",
         data.join("clock").display(),
         library.display(),
-        binary()?.display()
+        horahora.display()
     );
     fs::write(&program, script)?;
     Ok(fs::set_permissions(program, fs::Permissions::from_mode(0o755))?)
@@ -68,7 +68,7 @@ fn wrap(data: &Path, library: &Path) -> Result<()> {
 
 /// Sets the difference between a node's clock and the real time, in seconds. The file is changed in place, because the node
 /// has mapped it into memory.
-fn set(data: &Path, wrong_s: i64) -> Result<()> {
+pub(super) fn set(data: &Path, wrong_s: i64) -> Result<()> {
     Ok(fs::File::options().write(true).open(data.join("clock"))?.write_all(&wrong_s.to_ne_bytes())?)
 }
 
@@ -109,7 +109,7 @@ pub(super) async fn run(
     let mut nodes = Vec::new();
     for number in 0..MEMBERS {
         let (data, listen) = (folders.path().join(format!("member {number}")), fixed_address()?);
-        wrap(&data, &library)?;
+        wrap(&data, &library, &binary()?)?;
         let options =
             ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0", "--listen", &listen];
         nodes.push(Node::start_in(&data, &options).await?);

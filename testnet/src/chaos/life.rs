@@ -1,0 +1,111 @@
+//! Plays months in the life of a private group with default settings, next to an outsider that follows every node. After each
+//! step a checker reads the disks and verifies three rules:
+//!
+//! 1. No original is gone from all nodes, unless a user confirmed that, or its last disk failed before a copy could be made.
+//! 2. The safety state that each node shows agrees with the disks, once the nodes have settled.
+//! 3. The outsider gets nothing private.
+//!
+//! The same seed causes the same steps. The videos that a step picks also depend on where the nodes have put their copies.
+
+use anyhow::{Context, Result, bail, ensure};
+use fastrand::Rng;
+use horahora_engine::system::clock;
+use tempfile::TempDir;
+
+use self::{
+    checker::Checker,
+    plan::{OPENING, Step},
+    world::World,
+};
+use super::{Figures, Options};
+use crate::cluster::binary;
+
+mod additions;
+mod api;
+mod checker;
+mod deletions;
+mod disks;
+mod membership;
+mod outsider;
+mod plan;
+mod safety;
+mod site;
+mod world;
+
+/// Number of random steps after the opening. Together they cover about half a year.
+const TIMES: usize = 150;
+
+pub(super) async fn run(chance: Rng, options: &Options, figures: &mut Figures) -> Result<()> {
+    let program = match &options.program {
+        Some(program) => program.canonicalize().with_context(|| format!("find {}", program.display()))?,
+        None => binary()?,
+    };
+    let folder = TempDir::with_prefix("horahora-life-")?;
+    let mut life = Life { world: World::new(folder.path(), program).await?, checker: Checker::default() };
+    let played = life.play(chance, options.times.unwrap_or(TIMES)).await;
+    let Life { world, checker } = life;
+    figures.extend([("days", u64::from(world.day)), ("videos", world.videos.len() as u64)]);
+    checker.count(figures);
+    drop(world);
+    let mut problems = checker.violations();
+    problems.extend(played.err().map(|error| format!("the run ended early: {error:#}")));
+    if problems.is_empty() {
+        return Ok(());
+    }
+    problems.push(format!("the data folders and logs are in {}", folder.keep().display()));
+    bail!("{}", problems.join("\n     "))
+}
+
+/// A run. Steps change the world, and pass the confirmations of users on to the checker.
+struct Life {
+    world: World,
+    checker: Checker,
+}
+
+impl Life {
+    async fn play(&mut self, mut chance: Rng, times: usize) -> Result<()> {
+        let begun = clock::steady();
+        for number in 1..=OPENING.len() + times {
+            // Each step has its own random numbers, so that its choices do not change later steps.
+            let mut chance = chance.fork();
+            let step =
+                OPENING.get(number - 1).copied().unwrap_or_else(|| Step::draw(&mut chance, &self.world));
+            let title = format!("step {number} ({})", step.title());
+            self.world.step = number;
+            self.checker.begin(&title);
+            let subject = self.act(step, &mut chance).await.with_context(|| title.clone())?;
+            self.checker.check(&self.world).await.with_context(|| format!("the check after {title}"))?;
+            self.world.former.clear();
+            let seconds = clock::steady().ms_since(begun) / 1000;
+            eprintln!("{seconds:>5} s, day {:>3}, {title}: {subject}", self.world.day);
+        }
+        ensure!(self.checker.outsider.has_seen_public_video, "the outsider never listed a public video");
+        Ok(())
+    }
+
+    /// Plays a step. Returns the nodes and videos that it concerned, for the progress line.
+    async fn act(&mut self, step: Step, chance: &mut Rng) -> Result<String> {
+        match step {
+            Step::Archive => self.archive(chance).await,
+            Step::Upload => self.upload(self.world.actor(chance)).await,
+            Step::Import => self.import(chance).await,
+            Step::PaidFeed => self.archive_paid_feed(chance).await,
+            Step::Follow => self.follow().await,
+            Step::NewUpload => self.await_new_upload().await,
+            Step::Site(change) => self.change_site(change, chance).await,
+            Step::CreateGroup => self.create_group().await,
+            Step::NewNode => self.world.add_node().await,
+            Step::Join => self.join().await,
+            Step::Bring => self.bring().await,
+            Step::Depart { how, force } => self.depart(how, force, chance).await,
+            Step::Vanish => self.vanish(chance).await,
+            Step::Restore => self.restore().await,
+            Step::RemoveVanished => self.remove_vanished().await,
+            Step::CleanUp { last_copies } => self.clean_up(last_copies, chance).await,
+            Step::TotalLimit => self.reach_total_limit().await,
+            Step::MirrorLimit => self.toggle_mirror_limit(chance).await,
+            Step::Delete(confirmation) => self.delete(confirmation, chance).await,
+            Step::Days => self.world.pass_days(chance.u32(1..=30)),
+        }
+    }
+}

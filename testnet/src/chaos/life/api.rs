@@ -1,0 +1,70 @@
+//! Requests and commands that a node's admin sends.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use reqwest::{Method, StatusCode};
+use serde_json::Value;
+use tokio::process::Command;
+
+use crate::cluster::Node;
+
+/// Maximum time for the result of a step. It includes one expired lease, and is short enough for a stuck run to end soon.
+pub(super) const DEADLINE: Duration = Duration::from_secs(180);
+
+/// Sends JSON. Returns the status and the body, also of an error.
+pub(super) async fn send(
+    node: &Node,
+    method: Method,
+    path: &str,
+    body: &Value,
+) -> Result<(StatusCode, Value)> {
+    let response =
+        node.ask(method, path).bearer_auth(node.token()).json(body).timeout(DEADLINE).send().await?;
+    Ok((response.status(), response.json().await.unwrap_or_default()))
+}
+
+/// Sends JSON, and fails unless the node accepts it.
+pub(super) async fn succeed(node: &Node, method: Method, path: &str, body: &Value) -> Result<Value> {
+    let (status, body) = send(node, method, path, body).await?;
+    ensure!(status.is_success(), "{path} returned {status}: {body}");
+    Ok(body)
+}
+
+/// Runs a command with the program and the clock of a node.
+pub(super) async fn command(node: &Node, arguments: &[&str]) -> Result<()> {
+    let mut command = Command::new(node.data().join("horahora"));
+    let output =
+        command.arg("--data-dir").arg(node.data()).args(arguments).kill_on_drop(true).output().await?;
+    ensure!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(())
+}
+
+/// All pages of a node's videos. A filter looks like `&safety=lost`.
+pub(super) async fn videos(node: &Node, filter: &str) -> Result<Vec<Value>> {
+    let (mut videos, mut after) = (Vec::new(), String::new());
+    loop {
+        let page = node.own(&format!("/api/v1/videos?limit=200{filter}{after}")).await?;
+        videos.extend(array(&page["items"]).cloned());
+        let Some(next) = page["next"].as_str() else { return Ok(videos) };
+        after = format!("&after={next}");
+    }
+}
+
+pub(super) fn video_path(id: &str) -> String {
+    format!("/api/v1/videos/{}", encode(id))
+}
+
+pub(super) fn encode(id: &str) -> String {
+    url::form_urlencoded::byte_serialize(id.as_bytes()).collect()
+}
+
+/// The elements of an array. Other values have none.
+pub(super) fn array(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+/// The text of a string. It is empty for other values.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
