@@ -31,12 +31,15 @@ mod config_file;
 mod failure;
 mod folder;
 mod groups;
+mod handover;
 mod import;
 mod maintenance;
 mod media;
 mod others;
 mod requests;
 mod run;
+mod safety;
+mod sharing;
 mod show;
 mod tools;
 
@@ -198,6 +201,14 @@ enum Command {
         #[command(subcommand)]
         command: media::MediaCommand,
     },
+    /// Show whether every video has enough copies, and what helps those that do not
+    Safety(safety::Safety),
+    /// Show the videos that strangers can see, withdraw them, or change who sees one video
+    Sharing(sharing::Sharing),
+    /// Accept that the disk with the videos is lost, so that the node starts with an empty one (stop the node first)
+    ///
+    /// The node then copies its videos back from other members, or downloads them again.
+    NewDisk,
     /// Check the node for problems and suggest fixes
     Doctor,
     /// Pause downloads and encoding (videos stay available)
@@ -242,7 +253,8 @@ enum Command {
     Scrub,
     /// List what clean-up rules would delete, and turn them on or off
     ///
-    /// Always kept: videos with “Keep a copy here”, favourites, videos in lists, and copies for groups.
+    /// Always kept: videos with “Keep a copy here”, favourites, videos in lists or Watch later, unfinished ones, and copies
+    /// for groups.
     Cleanup(cleanup::Cleanup),
     /// Check or show the configuration
     Config {
@@ -327,6 +339,9 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Login) => show::login(global).await,
         Some(Command::Pause { hours }) => maintenance::pause(global, hours).await,
         Some(Command::Resume) => maintenance::resume(global).await,
+        Some(Command::Safety(args)) => safety::safety(global, &args).await,
+        Some(Command::Sharing(args)) => sharing::sharing(global, &args).await,
+        Some(Command::NewDisk) => safety::new_disk(global).await,
         Some(Command::Doctor) => maintenance::doctor(global).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,

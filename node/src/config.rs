@@ -19,7 +19,7 @@ use crate::{
     system::{
         disk::{Disk, StorageQuota},
         settings::{
-            APPLIED_AT_ONCE, Adopt, Hours, LiveSettings, SettingValues, SiteOptions, SourceOptions,
+            APPLIED_AT_ONCE, Adopt, Hours, LiveSettings, Publish, SettingValues, SiteOptions, SourceOptions,
             written::{self, Written},
         },
         source_url::host_of,
@@ -167,6 +167,10 @@ pub struct RunOptions {
     #[arg(long, env = "HORAHORA_ADOPT", value_name = "NODES")]
     #[serde(deserialize_with = "written::one")]
     pub adopt: Option<Adopt>,
+    /// New videos that everybody may see, unless they are archived for a group [default: public-videos]
+    #[arg(long, env = "HORAHORA_PUBLISH", value_name = "VIDEOS")]
+    #[serde(deserialize_with = "written::one")]
+    pub publish: Option<Publish>,
     /// Name of this node, shown to other people [default: the host name of this computer]
     #[arg(long, env = "HORAHORA_NAME", value_name = "NAME")]
     #[serde(deserialize_with = "written::one")]
@@ -301,6 +305,7 @@ impl RunOptions {
             ytdlp_args: self.ytdlp_args.or(other.ytdlp_args),
             allow_private_sources: self.allow_private_sources || other.allow_private_sources,
             adopt: self.adopt.or(other.adopt),
+            publish: self.publish.or(other.publish),
             name: self.name.or(other.name),
             hosts: if self.hosts.is_empty() { other.hosts } else { self.hosts },
             log_json: self.log_json || other.log_json,
@@ -363,6 +368,7 @@ impl Config {
             month: given.month_gb.filter(|gb| *gb > 0.0).map(bytes),
             rest_hours: given.rest_hours,
             notify: given.notify,
+            publish: given.publish.unwrap_or_default(),
             source: Arc::new(source),
         });
         let space = Disk::new(absolute(data_dir), tuned.clone());

@@ -7,5 +7,7 @@ pub mod catalogue;
 pub mod copies;
 pub mod feeds;
 pub mod groups;
+pub mod handovers;
 pub mod in_progress;
 pub mod measures;
+pub mod withdrawals;

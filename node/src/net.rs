@@ -40,6 +40,7 @@ mod listen;
 mod misbehaviour;
 mod news;
 mod peer_store;
+mod preview;
 mod serve;
 mod swarm;
 mod sync;
@@ -126,6 +127,7 @@ struct Inner {
     peers: watch::Receiver<Peers>,
     links: exchange::Links,
     forks: forks::Forks,
+    previews: preview::Previews,
     refusals: Misbehaviour,
     traffic: Traffic,
     book: PeerStore,
@@ -225,6 +227,7 @@ impl Net {
             peers,
             links,
             forks,
+            previews: preview::Previews(control.clone()),
             refusals,
             traffic,
             book,
@@ -293,6 +296,12 @@ impl Net {
     #[must_use]
     pub fn book(&self) -> &PeerStore {
         &self.0.book
+    }
+
+    /// The protocol for the figures of a group.
+    #[must_use]
+    pub fn previews(&self) -> &preview::Previews {
+        &self.0.previews
     }
 
     /// Connects to a node now and after every restart, and follows its public groups. Returns the id of the node.

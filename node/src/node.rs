@@ -9,9 +9,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     archive::{
+        audience::Audience,
         claims,
+        deletion::Gate,
         jobs::{self, Jobs},
         requests::Requests,
+        safety::Safety,
+        sharing::Sharing,
         sources::Ingest,
     },
     config::Config,
@@ -28,38 +32,42 @@ use crate::{
     },
     replication::{
         audit::{self, Audits},
+        handover::{self, Handovers},
         mirror::{self, Mirror},
+        own_disk,
         peer_backup::{self, Deposits},
+        preview,
+        recovery::Recovery,
+        rules,
         scrub::Scrub,
         statistics::History,
     },
     storage::{
-        blobs::Blobs,
+        blobs::{BlobError, Blobs},
         db::Store,
         tables::{Code, OWN_FEED, OWN_FEED_KEY},
     },
-    system::{clock, events::Events, identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools},
+    system::{
+        clock, disk::BLOBS, events::Events, identity, logs::Logs, mounts, notify::Notify, tasks::Tasks,
+        tools::Tools,
+    },
     users::{
         accounts::People,
         comments::Community,
+        interest,
         moderation::{Measures, Moderation},
         search::Search,
         uploads::{self, Uploads},
     },
 };
 
+mod restarts;
+
 /// File with the address of a running node's web interface, for programs on this computer.
 pub const ADDRESS_FILE: &str = "api-address";
 
 /// Time limit for open requests when the node stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
-
-/// Interval for checking whether a full disk has free space again.
-const DISK_CHECK: Duration = Duration::from_secs(5);
-/// Free space in bytes that is enough to restart after the disk was full.
-const SPACE_TO_RESTART: u64 = 64 << 20;
-/// Delay before a restart after a crash of a background task, because it may crash again.
-const CRASH_DELAY: Duration = Duration::from_secs(600);
 
 /// The next step after a node has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,16 +90,13 @@ pub async fn run(
     announce: impl FnOnce(&str, &str),
 ) -> Result<ExitAction> {
     let dir = &config.data_dir;
-    crate::rebuild::ensure_database(dir)?;
-    let store = Store::open(&dir.join("db"))?;
-    crate::rebuild::mend_times(&store, clock::now())?;
-    let blobs = Blobs::open(&dir.join("blobs"))?.within(config.space.clone());
-    let blobs = blobs.beside(config.bucket.clone()).await?.sharing(config.shared_blobs.clone());
+    let (store, blobs) = open_storage(&config).await?;
+    let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let key = Arc::new(own_key(dir, &store)?);
     let (tasks, announcer) = (Tasks::default(), DhtAnnouncer::default());
     blobs.start(&tasks);
     let (live, told, me) = (Events::default(), announcer.clone(), key.node_id());
-    let groups = Groups::open(store.clone(), me)?;
+    let groups = Groups::open(store.clone(), &key)?;
     let (own, all, name, events) = (Arc::clone(&key), groups.clone(), &config.name, live.clone());
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, told, all.clone(), me).await?;
     let feeds = Feeds::open(own, store.clone(), blobs.clone(), catalogue.clone(), all, name).await?;
@@ -131,9 +136,14 @@ pub async fn run(
     start_work(&jobs, &requests, config.looks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
     let (mirror, audits, history, deposits) = start_replication(&sync_deps, &store, &jobs, &fetch);
-    let sync = FeedSync::start(sync_deps, incoming);
+    let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
+    let recovery = recovery(&sync_deps, &jobs, &config);
+    let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
     let state = AppState::new(Services {
         key,
+        sharing,
+        handovers,
+        lost: recovery.start(&tasks),
         scrub: Scrub::new(&store, &blobs, &catalogue, &fetch, &jobs),
         moderation: Moderation::new(store.clone()),
         measures,
@@ -175,6 +185,76 @@ pub async fn run(
     run_until_exit(listener, state, dir, shutdown, &tasks, announce).await
 }
 
+fn recovery(deps: &SyncDeps, jobs: &Jobs, config: &Config) -> Recovery {
+    Recovery {
+        catalogue: deps.catalogue.clone(),
+        feeds: deps.feeds.clone(),
+        jobs: jobs.clone(),
+        disk: config.space.clone(),
+        events: deps.live.clone(),
+    }
+}
+
+/// Starts the exchange of feeds, and the handovers that depend on it.
+fn start_sync(
+    deps: SyncDeps,
+    store: &Store,
+    jobs: &Jobs,
+    start: impl FnOnce(SyncDeps) -> FeedSync,
+) -> Result<(FeedSync, Handovers)> {
+    let (catalogue, feeds, net) = (deps.catalogue.clone(), deps.feeds.clone(), deps.net.clone());
+    let (store, safety, events, tasks) =
+        (store.clone(), jobs.safety().clone(), deps.live.clone(), deps.tasks.clone());
+    let sync = start(deps);
+    let deps = handover::Deps { store, catalogue, feeds, safety, net, sync: sync.clone(), events, tasks };
+    Ok((sync, Handovers::start(deps)?))
+}
+
+/// Opens the database and the blobs, unless the disk with the blobs is missing.
+async fn open_storage(config: &Config) -> Result<(Store, Blobs)> {
+    let dir = &config.data_dir;
+    crate::rebuild::ensure_database(dir)?;
+    if !dir.join("db").exists() {
+        own_disk::check_videos(dir, None, config.bucket.is_some())?;
+    }
+    let store = Store::open(&dir.join("db"))?;
+    own_disk::check_videos(dir, Some(&store), config.bucket.is_some())?;
+    crate::rebuild::mend_times(&store, clock::now())?;
+    let blobs = Blobs::open(&dir.join(BLOBS))?.within(config.space.clone());
+    config.space.label().accept().map_err(BlobError::from)?;
+    mounts::remember(dir);
+    Ok((store, blobs.beside(config.bucket.clone()).await?.sharing(config.shared_blobs.clone())))
+}
+
+/// Starts the tasks for the rules and previews of groups, and returns the handle that changes who has a video.
+fn start_sharing(
+    deps: &SyncDeps,
+    store: &Store,
+    jobs: &Jobs,
+    requests: &Requests,
+    is_new: bool,
+) -> Result<Sharing> {
+    rules::start(store.clone(), deps.feeds.clone(), deps.groups.clone(), &deps.tasks);
+    let (groups, safety) = (deps.groups.clone(), jobs.safety().clone());
+    deps.net
+        .previews()
+        .serve(move |node, invite| preview::of_invitation(&groups, &safety, node, invite), &deps.tasks)?;
+    let sharing = Sharing {
+        store: store.clone(),
+        feeds: deps.feeds.clone(),
+        catalogue: deps.catalogue.clone(),
+        jobs: jobs.clone(),
+        requests: requests.clone(),
+        events: deps.live.clone(),
+        tasks: deps.tasks.clone(),
+    };
+    if is_new {
+        tracing::info!("created a new node in {}", deps.dir.display());
+        sharing.mark_reviewed()?;
+    }
+    Ok(sharing)
+}
+
 /// Loads the node's key. Only a data folder without a node gets a new one.
 fn own_key(dir: &Path, store: &Store) -> Result<NodeKey> {
     let file = dir.join("identity.key");
@@ -198,7 +278,27 @@ fn open_jobs(
 ) -> Result<(Jobs, Ingest)> {
     let (tuned, meter) = (config.tuned.clone(), rest.meter().clone());
     let ingest = Ingest::open(tools.clone(), tuned, meter, store.clone(), &config.data_dir)?;
+    let (catalogue, feeds) = (sync_deps.catalogue.clone(), sync_deps.feeds.clone());
+    let safety = Safety::new(store.clone(), catalogue.clone(), sync_deps.net.clone(), config.share.clone());
+    let gate = Gate {
+        store: store.clone(),
+        blobs: blobs.clone(),
+        catalogue: catalogue.clone(),
+        safety: safety.clone(),
+        fetch: fetch.clone(),
+        ingest: ingest.clone(),
+        users: interest::of_users(store.clone(), People::new(store.clone())),
+    };
     let state = jobs::Deps {
+        audience: Audience::new(
+            store.clone(),
+            feeds,
+            catalogue,
+            sync_deps.growing.clone(),
+            config.tuned.clone(),
+        ),
+        safety,
+        gate,
         key: Arc::clone(&sync_deps.key),
         store: store.clone(),
         blobs: blobs.clone(),
@@ -251,9 +351,7 @@ async fn run_until_exit(
 ) -> Result<ExitAction> {
     watch_network(&state.announcer, &state.catalogue, &state.jobs, &state.net, tasks);
     state.scrub.start(tasks);
-    restart_after_full_disk(&state, tasks);
-    restart_after_clock_change(&state, tasks);
-    restart_after_crash(&state, tasks);
+    restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.live, tasks);
     let (again, meter) = (state.again.clone(), state.rest.meter().clone());
@@ -363,7 +461,13 @@ fn start_replication(
     });
     audits.start(&sync_deps.tasks);
     let space = sync_deps.share.space.clone();
-    let history = History::new(store.clone(), sync_deps.catalogue.clone(), sync_deps.net.clone(), space);
+    let history = History::new(
+        store.clone(),
+        sync_deps.catalogue.clone(),
+        jobs.safety().clone(),
+        sync_deps.net.clone(),
+        space,
+    );
     history.start(&sync_deps.tasks);
     let deposits = Deposits::new(peer_backup::Deps {
         dir: sync_deps.dir.clone(),
@@ -393,50 +497,6 @@ fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
             jobs.wake();
             live.tell("job", serde_json::json!({}));
         }
-    });
-}
-
-/// Restarts the node after the database could not write, for example because the disk was full. Waits until there is free
-/// space.
-fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
-    let (failed, again) = (state.store.failed(), state.again.clone());
-    let space = state.config.space.clone();
-    tasks.spawn("mend-store", async move {
-        failed.cancelled().await;
-        tracing::error!("the database could not write; the node restarts when the disk has free space");
-        loop {
-            tokio::time::sleep(DISK_CHECK).await;
-            if space.room().is_ok_and(|room| room.free >= SPACE_TO_RESTART)
-                && space.can_write(SPACE_TO_RESTART)
-            {
-                return again.cancel();
-            }
-        }
-    });
-}
-
-/// Restarts the node after the clock was set back. Otherwise many delays would last until the clock reaches the old time again.
-fn restart_after_clock_change(state: &AppState, tasks: &Tasks) {
-    let again = state.again.clone();
-    tasks.spawn("mend-clock", async move {
-        clock::set_back().await;
-        tracing::warn!("the system clock was set back; restarting the node");
-        again.cancel();
-    });
-}
-
-/// Restarts the node after a crash of a task that it needs. Waits first, because the task may crash again.
-fn restart_after_crash(state: &AppState, tasks: &Tasks) {
-    let (died, again) = (tasks.died(), state.again.clone());
-    tasks.spawn("mend-tasks", async move {
-        let begun = clock::steady();
-        died.cancelled().await;
-        // A crash soon after the start will probably happen again after a restart.
-        let soon = clock::steady().ms_since(begun) < 1_800_000;
-        let pause = if soon { CRASH_DELAY * 6 } else { CRASH_DELAY };
-        tracing::error!("a background task crashed; restarting the node in {} min", pause.as_secs() / 60);
-        tokio::time::sleep(pause).await;
-        again.cancel();
     });
 }
 

@@ -13,7 +13,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use horahora_protocol::{
-    Codec, NodeId, Signed, Verified, codec,
+    Cid, Codec, NodeId, Signed, Verified, codec,
     entry::Entry,
     feed::FeedId,
     group::{Genesis, GroupId},
@@ -26,13 +26,16 @@ use serde_bytes::ByteBuf;
 
 use crate::{
     ledger::{announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups},
-    replication::backup::{DEPOSIT, DEPOSIT_KEY},
+    replication::{
+        backup::{DEPOSIT, DEPOSIT_KEY},
+        own_disk,
+    },
     storage::{
         blobs::{Blobs, Bucket},
         db::{Batch, Store, StoreError},
         tables::{
             Block, CAPTURES, DROPPED, DroppedRow, GROUPS, GroupRow, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS,
-            OwnFeed,
+            OwnFeed, VIDEOS,
         },
     },
     system::{clock, events::Events, identity},
@@ -105,9 +108,10 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         Some(Err(error @ (StoreError::InUse | StoreError::TooNew(_)))) => return Err(error.into()),
         old => old.and_then(Result::ok),
     };
+    own_disk::check_videos(dir, old.as_ref(), bucket.is_some())?;
     let (blobs, me) = (Blobs::open(&dir.join("blobs"))?.beside(bucket).await?, key.node_id());
     let found = find(&blobs).await;
-    let own: Vec<_> = found.feeds.keys().filter(|feed| feed.node == me).copied().collect();
+    let mut own: Vec<_> = found.feeds.keys().filter(|feed| feed.node == me).copied().collect();
     ensure!(
         !own.is_empty(),
         "could not rebuild the database: none of the blobs is a feed entry of this node"
@@ -120,7 +124,7 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     }
     let groups = write_groups(&store, &found, me)?;
     let (live, announcer, all) =
-        (Events::default(), DhtAnnouncer::default(), Groups::open(store.clone(), me)?);
+        (Events::default(), DhtAnnouncer::default(), Groups::open(store.clone(), &key)?);
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, all.clone(), me).await?;
     let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue.clone(), all, "").await?;
     let mut unknown: Vec<_> = own.iter().map(|feed| feed.group).collect();
@@ -130,6 +134,8 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     feeds.remember(
         found.feeds.iter().filter(|(feed, _)| feed.node != me).flat_map(|(_, chain)| chain.values()),
     )?;
+    // The node's own public group comes first, because its entries move requests to the local group.
+    own.sort_by_key(|feed| feed.group != feeds.home());
     for feed in own {
         let chain = &found.feeds[&feed];
         // Other members of a group can send the damaged entry and all later ones.
@@ -196,7 +202,7 @@ fn read(block: &[u8]) -> Option<Verified<Entry>> {
     codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES).ok()?.verify().ok()
 }
 
-/// Records the groups to which this node wrote, each with a new incarnation of its feed. The first one that it founded
+/// Records the groups to which this node wrote, each with a new incarnation of its feed. The first public one that it founded
 /// is its own.
 fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
     let mut own: Vec<_> = found
@@ -204,7 +210,7 @@ fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
         .iter()
         .filter(|(group, _)| found.feeds.keys().any(|feed| feed.node == me && feed.group == **group))
         .collect();
-    own.sort_by_key(|(_, (_, genesis))| (genesis.founder != me, genesis.at));
+    own.sort_by_key(|(_, (_, genesis))| (genesis.founder != me, !genesis.public, genesis.at));
     let (mut batch, now) = (Batch::default(), clock::now());
     for (number, (group, (block, genesis))) in own.iter().enumerate() {
         let feed = OwnFeed {
@@ -241,7 +247,17 @@ fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
 /// Counts the stored blobs of each video. Returns the number of videos that this node archived.
 async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<usize> {
     let mut videos = 0;
-    for (_, row) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
+    for (key, mut row) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
+        if row.groups.len() > 1 || row.groups.contains(&catalogue.groups().local()) {
+            order_revisions(blobs, &mut row.revisions).await;
+            let mut batch = Batch::default();
+            batch.put(&CAPTURES, &key, &row);
+            if let Some(mut video) = catalogue.video(&row.video)? {
+                catalogue.show(&mut video, &mut batch)?;
+                batch.put(&VIDEOS, row.video.as_str().as_bytes(), &video);
+            }
+            store.write(batch)?;
+        }
         let Some(last) = row.revisions.last() else { continue };
         if let Ok(block) = blobs.read_verified(*last).await
             && let Ok(manifest) = Manifest::decode(&block)
@@ -280,4 +296,16 @@ fn replace_database(dir: &Path, new: &Path, read: bool) -> Result<Option<PathBuf
         fs::remove_dir_all(unfit)?;
     }
     Ok(old)
+}
+
+/// Sorts revisions by their links. The feeds of several groups each name some of them, and are read one after the other.
+async fn order_revisions(blobs: &Blobs, revisions: &mut [Cid]) {
+    let mut previous = BTreeMap::new();
+    for revision in revisions.iter() {
+        let manifest =
+            blobs.read_verified(*revision).await.ok().and_then(|block| Manifest::decode(&block).ok());
+        previous.extend(manifest.and_then(|manifest| Some((*revision, manifest.previous?))));
+    }
+    revisions
+        .sort_by_key(|revision| std::iter::successors(Some(revision), |later| previous.get(later)).count());
 }

@@ -2,8 +2,13 @@
 
 pub mod audit;
 pub mod backup;
+pub mod handover;
 pub mod mirror;
+pub mod own_disk;
 pub mod peer_backup;
+pub mod preview;
+pub mod recovery;
+pub mod rules;
 pub mod scrub;
 pub mod statistics;
 pub mod verify;

@@ -170,6 +170,24 @@ impl Approve {
 }
 
 impl Rules {
+    /// Adds the changes from `base` to `mine` to these rules, where these rules still have the value of `base`.
+    #[must_use]
+    pub fn merged(&self, base: &Self, mine: &Self) -> Self {
+        fn pick<T: Clone + PartialEq>(now: &T, base: &T, mine: &T) -> T {
+            if now == base { mine.clone() } else { now.clone() }
+        }
+        Self {
+            approve: pick(&self.approve, &base.approve, &mine.approve),
+            categories: pick(&self.categories, &base.categories, &mine.categories),
+            show: pick(&self.show, &base.show, &mine.show),
+            show_since: pick(&self.show_since, &base.show_since, &mine.show_since),
+            further: pick(&self.further, &base.further, &mine.further),
+            copies: pick(&self.copies, &base.copies, &mine.copies),
+            exceptions: pick(&self.exceptions, &base.exceptions, &mine.exceptions),
+            off: pick(&self.off, &base.off, &mine.off),
+        }
+    }
+
     /// The videos that need approval for a step.
     #[must_use]
     pub fn at(&self, step: Step) -> Approve {

@@ -13,6 +13,7 @@ use crate::{
     codec::{self, Cid, CodecError},
     community::{Removal, Said, Views},
     group::{GroupChange, GroupId},
+    handover::Handover,
     id::{NodeId, VideoId},
     limits,
     manifest::Creator,
@@ -21,6 +22,7 @@ use crate::{
     sign::{Signable, Signed},
     summary::Summary,
     time::Timestamp,
+    withdrawal::Withdrawal,
 };
 
 /// An entry of a feed. Each entry contains the hash of the one before it.
@@ -42,8 +44,8 @@ pub struct Entry {
     /// Time of writing, by the node's own clock.
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `listing`, `failure`,
-    /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, or a kind
-    /// from a later version.
+    /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
+    /// `withdrawal`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -92,6 +94,10 @@ pub enum Body {
     Measure(Measure),
     /// Moderators correct the tags of videos.
     Tags(Tags),
+    /// A member is about to leave, so the others copy what only it has.
+    Handover(Handover),
+    /// A node takes its captures and requests out of the group.
+    Withdrawal(Withdrawal),
 }
 
 /// A node's description of itself.
@@ -286,6 +292,14 @@ pub fn body_of(block: &[u8]) -> Option<Cid> {
     codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES).ok().map(|signed| signed.claimed().body)
 }
 
+/// The kind of a signed entry. Does not check the signature, so use it only for blocks that were accepted before.
+#[must_use]
+pub fn kind_of(block: &[u8]) -> Option<String> {
+    codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES)
+        .ok()
+        .map(|signed| signed.claimed().kind.clone())
+}
+
 /// Why the body of an entry was rejected.
 #[derive(Debug, Error)]
 pub enum BodyError {
@@ -327,6 +341,8 @@ impl Body {
             Self::Views(_) => "views",
             Self::Measure(_) => "measure",
             Self::Tags(_) => "tags",
+            Self::Handover(_) => "handover",
+            Self::Withdrawal(_) => "withdrawal",
         }
     }
 
@@ -350,6 +366,8 @@ impl Body {
             Self::Views(body) => codec::block(body),
             Self::Measure(body) => codec::block(body),
             Self::Tags(body) => codec::block(body),
+            Self::Handover(body) => codec::block(body),
+            Self::Withdrawal(body) => codec::block(body),
         }
     }
 
@@ -381,6 +399,8 @@ impl Body {
             "views" => Self::Views(codec::decode(block, cap)?),
             "measure" => Self::Measure(codec::decode(block, cap)?),
             "tags" => Self::Tags(codec::decode(block, cap)?),
+            "handover" => Self::Handover(codec::decode(block, cap)?),
+            "withdrawal" => Self::Withdrawal(codec::decode(block, cap)?),
             other => return Err(BodyError::UnknownKind(other.to_owned())),
         };
         body.check()?;
@@ -407,6 +427,8 @@ impl Body {
             Self::Views(body) => (body.v, "", vec![]),
             Self::Measure(body) => (body.v, "", vec![]),
             Self::Tags(body) => (body.v, "", vec![]),
+            Self::Handover(body) => (body.v, "", vec![]),
+            Self::Withdrawal(body) => (body.v, "", vec![]),
         };
         let known = match self {
             Self::Capture(body) => version == if body.summary.is_some() { 2 } else { 1 },
@@ -424,7 +446,9 @@ impl Body {
             | Self::Removal(_)
             | Self::Views(_)
             | Self::Measure(_)
-            | Self::Tags(_) => version == 1,
+            | Self::Tags(_)
+            | Self::Handover(_)
+            | Self::Withdrawal(_) => version == 1,
         };
         if !known {
             return Err(BodyError::UnknownVersion(version));
@@ -444,6 +468,7 @@ impl Body {
         if matches!(self, Self::Listing(body) if !body.is_bounded())
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())
+            || matches!(self, Self::Withdrawal(body) if !body.is_bounded())
         {
             return Err(BodyError::TooLong("list"));
         }

@@ -23,6 +23,8 @@ mod claims;
 mod community;
 #[path = "golden/groups.rs"]
 mod groups;
+#[path = "golden/keeping.rs"]
+mod keeping;
 #[path = "golden/sent.rs"]
 mod sent;
 #[path = "golden/stored.rs"]
@@ -131,6 +133,13 @@ fn forms() -> Vec<Vectors> {
         ),
         ("said-1.cbor.hex", "body of what a person says: what, address, hex of the block", community::said()),
         ("removal-1.cbor.hex", "body of a removal: what, address, hex of the block", community::removals()),
+        ("handover-1.cbor.hex", "body of a handover: what, address, hex of the block", keeping::handovers()),
+        (
+            "withdrawal-1.cbor.hex",
+            "body of a withdrawal: what, address, hex of the block",
+            keeping::withdrawals(),
+        ),
+        ("preview-1.cbor.hex", "preview of a group: what, address, hex of the message", keeping::previews()),
         ("measure-1.cbor.hex", "body of a measure: what, address, hex of the block", community::measures()),
         ("tags-1.cbor.hex", "body of corrected tags: what, address, hex of the block", community::tags()),
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),

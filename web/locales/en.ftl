@@ -472,7 +472,7 @@ did-rest-end = resumed the node
 archive-what = What do you want to archive?
 archive-hint = Paste a link: video, channel, playlist, tag or search
 archive-go = Archive
-archive-group = Add to group
+archive-group = Visible to
 archive-options = Options
 archive-trusted = <b>Only trusted users can request videos.</b> Ask this node's admin for access.
 archive-login = <b>Log in to request videos.</b> No account is needed to watch. <a href="/login?next={ $next }">Log in</a>, or open the login link printed when the node started. <code>horahora login</code> prints a new one.
@@ -580,7 +580,7 @@ remove = Remove
 ## Set-up, sites, settings, users
 
 setup = Set up this node
-setup-lede = Four short steps. You can change everything later. Nothing is downloaded until someone requests it.
+setup-lede = Five short steps. You can change everything later. Nothing is downloaded until someone requests it.
 setup-you = Your account
 setup-you-why = This is the admin account. Use it to log in from any device. No email address needed.
 setup-your-name = Your name
@@ -666,7 +666,7 @@ settings-waits = <b>Restart the node</b> to apply: { $keys }. This takes a few s
 settings-restart-now = Restart now
 settings-restart = Restart without saving
 cleanup-title = Clean-up rules
-cleanup-why = Delete this node's copies of videos automatically. Copies on other nodes stay. Always kept: videos with “Keep a copy here”, favourites, videos in lists, and copies for groups. The moderation log shows each deletion with its reason.
+cleanup-why = Delete this node's copies of videos automatically. Copies on other nodes stay. Always kept: videos with “Keep a copy here”, favourites, videos in lists or Watch later, unfinished videos, and copies for groups. The moderation log shows each deletion with its reason.
 cleanup-off = Off
 cleanup-watched = Delete watched videos after (days)
 cleanup-watched-help = Counts from the last time that somebody watched the video. It must have been watched to the end. Empty: never.
@@ -675,7 +675,7 @@ cleanup-newest-help = For example 50. Older ones are deleted. Empty: keep all.
 cleanup-unwatched = Delete videos that nobody watched for (days)
 cleanup-unwatched-help = Only videos that other members of your groups have. For example 365. Empty: never.
 cleanup-last = Also delete videos that no other node has
-cleanup-last-help = Applies to the first two rules. These videos are then lost, unless the site still has them.
+cleanup-last-help = Applies to the first two rules. The node first checks that the original site offers the video in the same length.
 cleanup-gone = Also delete videos that are no longer on their original site
 cleanup-gone-help = Includes uploads and imported files.
 cleanup-preview = Show what would be deleted
@@ -713,8 +713,8 @@ cleanup-kept-last =
     }
 cleanup-kept-gone =
     { $n ->
-        [one] 1 matching video stays, because it is no longer on its site.
-       *[other] { $n } matching videos stay, because they are no longer on their site.
+        [one] 1 matching video stays, because it cannot be downloaded again.
+       *[other] { $n } matching videos stay, because they cannot be downloaded again.
     }
 cleanup-why-watched =
     { $n ->
@@ -761,7 +761,7 @@ group-tickets-admins = admins only
 group-only-admins = Allow only admins to invite
 group-let-members = Allow members to invite
 group-bring = Add existing videos
-group-bring-why = Adds the videos this node archived on its own to { $name }. Members can watch them and keep copies as the group's rules say. Nothing is downloaded again.
+group-bring-why = Moves this node's own videos, follows and open requests to { $name }. A private group also gets uploads and other private videos, and nothing stays public. A public group gets no personal videos. Nothing is downloaded again.
 group-bring-go = Add them to { $name }
 group-empty = <b>This group has no videos yet.</b> Members only see videos that were added to the group.
 group-empty-follower = They appear here when a member adds them.
@@ -773,14 +773,11 @@ group-leave-why = This node stops working for { $name }. Videos stored here stay
 group-leave-go = Leave { $name }
 group-members-of = Members of { $name }
 member-now = Status
-member-feed = Feed
 member-version = Version
 member-change = Change
 member-forked = Conflicting history
 member-not-said = unknown
 member-free = { $free } free
-member-entry = entry { $head }
-member-nothing = no entries yet
 member-remove = Remove from the group
 member-remove-why = Everything that { $title } has written so far stays valid. It cannot rejoin with a ticket.
 member-remove-private = It gets nothing new, but keeps what it already has.
@@ -835,14 +832,14 @@ invite-366 = 1 year
 invite-uses = Number of nodes that can join
 invite-go = Create ticket
 invite-person = People without a node can watch on this one: <a href="/people#invite">invite a user</a>.
-invite-videos = Add this node's existing videos<small>New members see them at once.</small>
+invite-videos = Add this node's existing videos and follows<small>New members see them at once. A private group also gets your uploads.</small>
 join = Join a group
 join-hint = Paste the whole ticket that a member of the group gave you.
 join-go = Join
 make-group = Create a group
 make-group-hint = Group name
 make-private = Private<small>Only members can see the group and its videos.</small>
-make-videos = Add this node's existing videos<small>Members can watch them. Nothing is downloaded again.</small>
+make-videos = Add this node's existing videos and follows<small>A private group also gets your uploads, and nothing stays public. Nothing is downloaded again.</small>
 add-hint = The address is on the other node's Nodes page. It ends with <code>/p2p/</code> and the node's ID. This node then stays connected to the other one and follows its public groups.
 add-go = Add
 
@@ -1730,7 +1727,7 @@ error-talk-off = The group of this video has turned this off.
 error-bad-verdict = Select at least one video, creator or tag first.
 error-rules-when = Choose which videos need approval.
 error-rules-needed = The number of nodes that must approve must be 1 or more.
-error-rules-copies = The number of extra copies must be 0 or more.
+error-rules-copies = The number of copies must be 1 or more.
 error-rules-category = “{ $line }” is not a category. Write a name, a colon and keywords separated by commas, such as Music: vocaloid, utau
 error-bad-weight = Trust must be a number from 0 to 100, and the trust needed a number from 1 to 100.
 error-myself = You cannot block this node itself.
@@ -1863,17 +1860,8 @@ health-clock-off =
     }
 health-clock-do = Turn on automatic time synchronisation (NTP) on this computer.
 health-copies = Copies
-health-copies-said = Videos with complete copies on at least two nodes: { $n } of { $all }.
-health-copies-do =
-    { $n ->
-        [one] 1 video is on one node only. Raise the number of copies in the group rules (Moderate).
-       *[other] { $n } videos are on one node only. Raise the number of copies in the group rules (Moderate).
-    }
-health-copies-lost =
-    { $n ->
-        [one] 1 video has no complete copy on any known node.
-       *[other] { $n } videos have no complete copy on any known node.
-    }
+health-copies-said = Videos with enough copies: { $n } of { $all }.
+health-copies-do = Lost: { $lost }. Last copy: { $last }. Too few copies: { $few }. The Safety page and “horahora safety” show what helps.
 health-backup = Backup
 health-backup-said = Last backup: { $date }.
 health-backup-left = { $n ->
@@ -1884,7 +1872,7 @@ health-backup-words = Write down the recovery phrase. The command “horahora wo
 did-backup-left = stored a backup on other members
 health-backup-never = No backup yet.
 health-backup-do = Make a backup, and keep it on another computer or disk.
-health-backup-what = One file with the node's key, settings and database. Videos are not included; the other members have copies of them. Anyone with the file can impersonate this node, so store it as safely as a password.
+health-backup-what = One file with the node's key, settings and database. Videos are not included; the Safety page shows which of them other members have. Anyone with the file can impersonate this node, so store it as safely as a password.
 health-backup-go = Download backup
 health-backup-back = To restore the node on another computer, run <code>horahora restore FILE</code>.
 health-time = Over time
@@ -1899,18 +1887,15 @@ health-sent = sent
 health-videos = Videos
 health-known = all
 health-single = only one copy
-home-vanishing = At risk
-home-vanishing-why = deleted from the original site, only one copy left
-mod-copies = Extra copies of each video
-mod-copies-what = Number of members that keep a copy, in addition to the node that archived the video. They are chosen by free disk space. 0: no extra copies required.
+mod-copies = Copies of each video
+mod-copies-what = Number of members that keep each video, including the node that archived it. They are chosen by free disk space. With 1, a video is lost with that node.
 mod-exceptions = Exceptions to the number of copies
 mod-exceptions-what = One per line: a number, then tag:音MAD, by:niconico/12, site:youtube, votes:10 (or more), request:ID, or a video such as niconico:sm9. The first matching line applies.
 outlook-ask = Estimate disk space and time
 outlook-lead =
     { $n ->
-        [0] With no extra copies:
-        [one] With 1 extra copy of each video:
-       *[other] With { $n } extra copies of each video:
+        [one] With 1 copy of each video:
+       *[other] With { $n } copies of each video:
     }
 outlook-fetches = { $node } would download { $videos } ({ $size }), which takes { $time } at 10 MB/s.
 outlook-nothing = No node would have to download anything.
@@ -1941,7 +1926,7 @@ delete-others =
        *[other] { $n } other nodes have a complete copy.
     }
 delete-last = <b>No other connected member has a complete copy. After this, perhaps no one can watch the video any more.</b>
-delete-sure = Delete it even if this is the last copy
+delete-sure = Delete the last copy of this version: { $version }
 delete-go = Delete
 error-last-copy = No other connected member has a complete copy. To delete the last copy, confirm it in the form.
 error-busy = The node is processing this video. Try again later.
@@ -2083,11 +2068,6 @@ setting-wrong-host = Enter host names, for example attic.local.
 setting-wrong-multiaddr = Enter multiaddresses, for example /ip4/0.0.0.0/tcp/4150 or /dns4/attic.example/tcp/4150.
 setting-wrong-apprise = Enter Apprise URLs, for example ntfy://TOPIC or mailto://NAME:PASSWORD@HOST.
 setting-wrong-choice = Choose one of the options.
-home-safety = { $percent } % of the archive has at least two copies; { $n ->
-    [0] nothing has only one copy
-    [one] 1 video has only one copy
-   *[other] { $n } videos have only one copy
-  }. Free space in the group: { $free }.
 
 ## Messages of the node. The English texts must be the same as in the code: see web/src/lang/messages.rs
 
@@ -2397,3 +2377,203 @@ reason-ffmpeg-coming = ffmpeg is not installed yet. The node installs it automat
 reason-no-space-for-file = This node does not have enough free disk space to prepare the file. You can download the original files under Details.
 reason-upload-longer = The upload is larger than the announced { $n } bytes.
 reason-left-out = { $n } left out: { $names }.
+
+## Safety, handovers and sharing
+
+safety = Safety
+state-lost = Lost
+state-last-copy = Last copy
+state-too-few = Too few copies
+state-safe = Safe
+state-deleted = Deleted
+safety-means-lost = No member has a complete copy.
+safety-means-last = One copy, and no site offers the video.
+safety-means-few = Only one copy, or fewer than the group wants.
+safety-means-safe = Enough copies, on at least two nodes.
+safety-empty = The archive has no videos yet.
+safety-all =
+    { $n ->
+        [one] The only video has enough copies.
+       *[other] All { $n } videos have enough copies.
+    }
+safety-few =
+    { $n ->
+        [one] 1 video has too few copies.
+       *[other] { $n } videos have too few copies.
+    }
+safety-last =
+    { $n ->
+        [one] 1 video exists on only one disk and on no site.
+       *[other] { $n } videos exist on only one disk and on no site.
+    }
+safety-loss =
+    { $n ->
+        [one] 1 video is lost.
+       *[other] { $n } videos are lost.
+    }
+safety-loss-with =
+    { $n ->
+        [one] 1 video is lost. Its last copy was on { $names }.
+       *[other] { $n } videos are lost. Their last copies were on { $names }.
+    }
+safety-share = Safe: { $n } of { $all }.
+safety-rescued =
+    { $n ->
+        [one] 1 video was deleted on its site and is saved here.
+       *[other] { $n } videos were deleted on their sites and are saved here.
+    }
+safety-deleted =
+    { $n ->
+        [one] 1 video was deleted on purpose or given up, and is not counted.
+       *[other] { $n } videos were deleted on purpose or given up, and are not counted.
+    }
+safety-free = The members have { $free } free for more copies.
+safety-members = Members
+safety-this-node = This node
+safety-overview = Back to the overview
+safety-show-all = Show all
+safety-no-videos = No videos.
+safety-only-on = Videos that exist only on { $name }
+safety-copies = { $n } of { $wanted } copies: { $names }.
+safety-copies-one = The only copy is on { $names }.
+safety-copies-none = No member has a complete copy.
+safety-copies-former = The last copy was on { $names }, which has left, is offline for more than three days, or fails storage checks.
+safety-copies-deleted = The last copy was deleted on purpose, or given up.
+safety-of-version = Version { $version }: { $copies }
+safety-downloading = It is being downloaded again.
+safety-give-up = Give up
+version-name = { $length }, { $height }p, archived { $date }
+version-name-audio = { $length }, archived { $date }
+remedy-download = The original site may still offer a new download.
+remedy-download-go = Download again
+remedy-find-file = No site offers this version. Ask the former member to join again, or import a file.
+remedy-find-file-go = Upload a file
+remedy-create-group = A second copy needs a second node. Create a group and invite a friend.
+remedy-add = { $name } keeps copies only of its own videos. Add the videos of this node to the group.
+remedy-two-copies = { $name } keeps no copies. An admin of the group can turn them on.
+remedy-invite = { $name } has too few available members for its number of copies. Invite another node.
+remedy-keep = A copy on this node helps.
+remedy-wait = The other members make copies automatically while they are online and have disk space.
+blank-lost = This video is lost
+copies-lost = No copy
+card-rescued = Saved from deletion
+home-rescued = Saved from deletion
+home-rescued-why = no longer on their original site, but still in this archive
+health-lost = Lost videos
+health-lost-do = The node downloads a lost video again if its site still has it. The Safety page lists the videos.
+health-disk-missing = The disk with this node's videos is missing at { $folder }. Nothing is stored or deleted.
+health-disk-missing-do = Mount the disk. The node then continues automatically.
+reason-disk-missing = The disk with this node's videos is missing. Mount it; the node then continues automatically.
+reason-video-lost = This video was archived, but no member has a copy any more. Try again to download it again.
+mirror-lost = Not stored here, and no member has a copy.
+mirror-no-holder = The group needs more copies, but no member with a copy is available.
+group-no-copies = This group keeps no copies. If a member loses its disk, its videos are lost.
+group-no-copies-ask = Ask an admin of the group to change this.
+group-two-copies = Keep two copies
+group-copies-save = Change
+group-brought-requests =
+    { $n ->
+        [one] 1 follow or open request moves to the group.
+       *[other] { $n } follows and open requests move to the group.
+    }
+group-brought-left-out =
+    { $n ->
+        [one] 1 personal video stays on this node, because the group is public.
+       *[other] { $n } personal videos stay on this node, because the group is public.
+    }
+member-only-here = Only on this member
+member-only-none = Nothing
+join-show = Show the group
+preview-title = Join { $name }
+preview-later = Not now
+preview-space = Disk space on this node
+preview-share = About { $size } of the { $free } that are free
+preview-unknown = The size of the group is unknown, because its members are offline or run an earlier version. You can join anyway.
+preview-too-large = This node has less free space than its share. It copies only what fits.
+preview-public = This group is public. Everybody will see the videos that you add to it.
+handover-only-there =
+    { $n ->
+        [one] 1 video of the group exists only on this member.
+       *[other] { $n } videos of the group exist only on this member.
+    }
+handover-first = The other members make copies first.
+handover-and-leave = Hand over, then leave
+handover-and-remove = Hand over, then remove
+handover-skip =
+    { $n ->
+        [one] Skip and lose 1 video
+       *[other] Skip and lose { $n } videos
+    }
+handover-again = Try again
+handover-cancel = Cancel
+handover-copying = { $name } is handing over its videos before it leaves the group. Copied: { $done } of { $all }. Left: { $size }.
+handover-offline =
+    { $n ->
+        [one] Could not hand over 1 video, because the nodes are not connected. The member is still in the group. Try again when both are online.
+       *[other] Could not hand over { $n } videos, because the nodes are not connected. The member is still in the group. Try again when both are online.
+    }
+handover-stalled =
+    { $n ->
+        [one] Could not hand over 1 video: nothing was copied for two minutes. The other members may lack disk space, be paused, or run an earlier version. The member is still in the group.
+       *[other] Could not hand over { $n } videos: nothing was copied for two minutes. The other members may lack disk space, be paused, or run an earlier version. The member is still in the group.
+    }
+delete-wanted-listed = Delete it although it is a favourite or in a list
+delete-wanted-later = Delete it although somebody wants to watch it later
+delete-wanted-unfinished = Delete it although somebody has not finished it
+error-video-wanted = Somebody on this node wants to keep or watch this video. To delete it anyway, confirm it in the form.
+error-bad-safety = This safety state does not exist.
+error-handover-failed = The videos could not be handed over. The member is still in the group.
+upload-public = Everybody will see these videos. To keep them private, choose “Only on this node” first.
+audience-only-node = Only on this node
+audience-everybody = Everybody
+audience-if-public = Everybody, if public on its site
+audience-public-group = Everybody: public group { $name }
+audience-private-group = Members of { $name }
+audience-public = Public
+audience-group = Group only
+audience-private = Only this node
+audience-public-long = Anybody who knows the address of a node with this video can watch and copy it.
+audience-group-long = Only the nodes in { $names } get this video.
+audience-private-long = Only people with an account on this node can watch. Other nodes get nothing.
+audience-withdraw = Withdraw from the public
+audience-publish = Show to everybody
+audience-add = Add to { $name }
+audience-add-public = Add to { $name }, where everybody sees it
+sharing = Public videos
+sharing-review = Review
+home-review-sharing = Strangers who know this node's address can watch videos of this node, including earlier uploads.
+sharing-nothing = Strangers see nothing in this node's own group.
+sharing-public =
+    { $n ->
+        [one] Strangers can see 1 video. Public requests: { $requests }.
+       *[other] Strangers can see { $n } videos. Public requests: { $requests }.
+    }
+sharing-how = Any node that knows this node's address can list, play and copy them. It needs no account and no ticket.
+sharing-withdraw-all = Make everything private
+sharing-withdraw-personal = Withdraw only these
+sharing-keep = Keep them public
+sharing-limits = Users with an account still see withdrawn videos, and groups keep theirs. Copies that other nodes have made stay there. Nodes with an earlier version keep the titles.
+sharing-personal =
+    { $n ->
+        [one] 1 public video looks personal: an upload, an own file, or a video behind a secret link.
+       *[other] { $n } public videos look personal: uploads, own files, or videos behind a secret link.
+    }
+sharing-withdrawn =
+    { $n ->
+        [one] 1 video is no longer public.
+       *[other] { $n } videos are no longer public.
+    }
+sharing-new-nothing = New videos stay private, unless you choose a group.
+sharing-new-public = Without a group, new videos become public if they are public on their site.
+sharing-new-everything = Without a group, all new videos become public, including uploads.
+setup-publish = Who may see the videos that you archive?
+setup-publish-no = Only people with an account here<small>You can share videos with a group later.</small>
+setup-publish-yes = Everybody who knows this node's address<small>Only videos that are public on their site. Uploads and videos that need a login stay private.</small>
+setting-publish = New videos that everybody may see
+setting-publish-help = Videos for a group go to that group instead.
+setting-choice-publish-nothing = None: only people with an account here see them
+setting-choice-publish-public-videos = Videos that are public on their site
+setting-choice-publish-everything = All videos, including uploads
+did-visibility = changed who sees { $what }
+did-sharing = kept or withdrew the public videos of this node
+did-safety = acted on videos that are not safe

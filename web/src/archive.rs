@@ -61,9 +61,12 @@ pub struct Wish {
 /// A group in a select field.
 #[derive(Debug, Clone, Default)]
 pub struct GroupChoice {
+    /// Value of the field `group`.
     pub id: String,
-    pub name: String,
-    pub private: bool,
+    /// The audience, in words.
+    pub label: String,
+    /// Whether everybody will see the videos.
+    pub public: bool,
     pub chosen: bool,
 }
 

@@ -20,6 +20,8 @@ pub struct Card {
     pub audio_only: bool,
     /// Set only if the video is not complete.
     pub state: Option<StateView>,
+    /// Whether the original site has deleted the video, and this archive still has it.
+    pub rescued: bool,
     pub why: Option<String>,
     /// Shown only in search results.
     pub tags: Vec<String>,

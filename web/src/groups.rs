@@ -10,6 +10,10 @@ use crate::{
 /// A group that this node is in.
 #[derive(Debug, Clone, Default)]
 pub struct GroupView {
+    /// Number of copies of each video, including the first one.
+    pub copies: u64,
+    /// Handovers that are under way or have failed.
+    pub handovers: Vec<HandoverView>,
     pub id: String,
     pub name: String,
     pub private: bool,
@@ -34,6 +38,8 @@ pub struct GroupView {
 /// A node in a group.
 #[derive(Debug, Clone, Default)]
 pub struct MemberRow {
+    /// Number of the group's videos that only this member has.
+    pub only_here: u64,
     pub id: String,
     pub name: String,
     pub role: String,
@@ -44,8 +50,6 @@ pub struct MemberRow {
     pub since: String,
     /// `Horahora 0.2.0`
     pub version: String,
-    /// Number of the last entry in its feed that this node has.
-    pub head: Option<u64>,
     /// Number of complete videos and the size of its data. None until it reports them.
     pub holds: Option<(u64, String)>,
     /// Free disk space, as a number of bytes and as text.
@@ -104,7 +108,10 @@ pub struct TicketView {
 #[derive(Debug, Clone, Default)]
 pub struct GroupForms {
     pub make_name: String,
-    pub make_private: bool,
+    /// Whether the user has turned off “Private”.
+    pub make_public: bool,
+    /// The number of copies, as typed.
+    pub make_copies: Option<String>,
     /// Whether to add the existing videos to the new group. None if there are none.
     pub make_videos: Option<bool>,
     pub make_error: Option<String>,
@@ -120,6 +127,11 @@ pub struct GroupForms {
 }
 
 impl GroupView {
+    /// This node's row.
+    pub(crate) fn own_row(&self) -> Option<&MemberRow> {
+        self.members.iter().find(|row| row.here)
+    }
+
     /// Whether it is the node's own group without other members. The page shows such a group only in a list.
     pub(crate) fn is_quiet(&self) -> bool {
         self.own && self.members.len() < 2
@@ -312,4 +324,19 @@ fn role(role: &str) -> String {
         "follower" => tr("role-follower").into(),
         other => other.to_owned(),
     }
+}
+
+/// A member that hands over its videos before it leaves.
+#[derive(Debug, Clone, Default)]
+pub struct HandoverView {
+    /// Id of the member.
+    pub node: String,
+    /// Whether the member is this node.
+    pub here: bool,
+    /// The progress, or the reason for the failure.
+    pub text: String,
+    /// Progress from 0 to 1. `None` after a failure.
+    pub progress: Option<f64>,
+    /// Number of videos that only the member has.
+    pub remaining: u64,
 }

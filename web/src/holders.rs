@@ -40,6 +40,10 @@ pub struct Deleted {
     pub size: Option<String>,
     /// Number of other members with a complete copy.
     pub others: usize,
+    /// Versions that no other connected member has: the id and a description of each.
+    pub last_versions: Vec<(String, String)>,
+    /// The reason why a user still wants the video.
+    pub wanted: Option<String>,
 }
 
 /// Maximum number of copy symbols.

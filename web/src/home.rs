@@ -10,8 +10,10 @@ pub struct HomePage {
     /// Whether the node is not set up yet, and the viewer can do it.
     pub new: bool,
     pub lede: Lede,
-    /// A sentence about the number of copies. Only for admins.
-    pub safety: Option<String>,
+    /// The safety of the archive: its worst state, and a sentence.
+    pub safety: Option<(StateView, String)>,
+    /// Whether the admin should look at what strangers can see.
+    pub review_sharing: bool,
     /// Running jobs of videos that are not on the page.
     pub jobs: Vec<JobRow>,
     /// Videos that the viewer can continue.
@@ -22,8 +24,8 @@ pub struct HomePage {
     pub here: Vec<Card>,
     /// Most watched videos on all nodes. Empty if the list is the same as for this node.
     pub popular: Vec<Card>,
-    /// Videos that are no longer on their original site and have only one copy.
-    pub vanishing: Vec<Card>,
+    /// Videos that their original site has deleted and this archive still has.
+    pub rescued: Vec<Card>,
     /// Link to older videos.
     pub older: Option<String>,
 }
@@ -31,7 +33,7 @@ pub struct HomePage {
 impl HomePage {
     /// Whether the archive has no videos, and none are in progress.
     fn is_empty(&self) -> bool {
-        [&self.unfinished, &self.videos, &self.here, &self.popular, &self.vanishing]
+        [&self.unfinished, &self.videos, &self.here, &self.popular, &self.rescued]
             .into_iter()
             .all(Vec::is_empty)
             && self.jobs.is_empty()

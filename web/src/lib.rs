@@ -18,6 +18,7 @@ mod health;
 mod holders;
 mod home;
 mod house;
+mod join;
 mod lang;
 mod library;
 mod lists;
@@ -31,9 +32,11 @@ mod people;
 mod qr;
 mod reports;
 mod request;
+mod safety;
 mod search;
 mod settings;
 mod setup;
+mod sharing;
 mod sites;
 mod state;
 mod talk;
@@ -54,11 +57,12 @@ pub use card::{Card, Kept, Own};
 pub use creator::{CreatorPage, creator};
 pub use following::{ArchiveNew, Follow, FollowedSearch, FollowingPage, following};
 pub use frame::{Frame, Lede, Me, ToolRow};
-pub use groups::{FollowedRow, GroupForms, GroupView, JoinView, Link, MemberRow, TicketView};
+pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
 pub use health::{Chart, Curve, Finding, HealthPage, health};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};
 pub use house::{HousePage, house_page};
+pub use join::{JoinPage, join};
 pub use lang::{
     Arg, Html, Lang, Text, api::text as api_text, find as tr_find, messages::translate, scope, scoped, tr,
     tr_html,
@@ -73,11 +77,13 @@ pub use nodes::{Direction, MoveRow, NodeRow, NodesPage, nodes, nodes_live};
 pub use people::{InvitationRow, Invited, PeoplePage, PersonRow, people};
 pub use reports::{Desk, ReportView, ReportsPage, reports};
 pub use request::{RequestPage, request, request_live};
+pub use safety::{Action, SafetyMember, SafetyPage, SafetyRow, SafetySection, safety, safety_live};
 pub use search::{Check, PageLink, SearchPage, Term, search};
 pub use settings::{
     CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SettingsPage, SettingsPart, settings,
 };
 pub use setup::{SetupForm, SetupPage, setup};
+pub use sharing::{AudienceView, SharingPage, sharing};
 pub use sites::{SiteRow, SitesPage, sites};
 pub use state::StateView;
 pub use talk::{Comment, Origin, Talk};

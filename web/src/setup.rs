@@ -6,6 +6,8 @@ use crate::Frame;
 
 #[derive(Debug, Clone, Default)]
 pub struct SetupPage {
+    /// Whether the setting `publish` cannot be changed here.
+    pub publish_fixed: bool,
     pub frame: Frame,
     /// The input, or the default values.
     pub form: SetupForm,
@@ -22,6 +24,10 @@ pub struct SetupPage {
 
 #[derive(Debug, Clone, Default)]
 pub struct SetupForm {
+    /// Whether everybody may see the videos that are public on their site.
+    pub publish: bool,
+    /// Number of copies in a new group, as typed.
+    pub copies: String,
     pub person: String,
     pub node: String,
     /// Storage limit for everything in the data folder, in GB. Empty if there is none.

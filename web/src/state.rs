@@ -25,6 +25,11 @@ impl StateView {
             "failed" => ("bad", "warn", tr("state-failed")),
             "gone" => ("bad", "gone", tr("state-gone")),
             "refused" => ("bad", "x", tr("state-refused")),
+            "lost" => ("bad", "gone", tr("state-lost")),
+            "last-copy" => ("warn", "warn", tr("state-last-copy")),
+            "too-few" => ("", "copy", tr("state-too-few")),
+            "safe" => ("ok", "shield", tr("state-safe")),
+            "deleted" => ("", "x", tr("state-deleted")),
             other => return StateView::new("", "info", other),
         };
         StateView::new(class, icon, word)

@@ -15,6 +15,14 @@ const LONG_LINES: usize = 4;
 
 #[derive(Debug, Clone, Default)]
 pub struct WatchPage {
+    /// The safety state, unless the video is lost or not archived yet.
+    pub safety: Option<StateView>,
+    /// The explanation of a state that is not safe, and the button that helps.
+    pub risk: Option<(String, Option<crate::Action>)>,
+    /// Whether no version of the video has a copy.
+    pub is_lost: bool,
+    /// Who can see the video.
+    pub audience: crate::AudienceView,
     pub frame: Frame,
     /// The video's ID.
     pub id: String,
@@ -258,7 +266,7 @@ impl WatchPage {
     }
 
     pub(crate) fn copies(&self) -> String {
-        holders::copies(&self.holders)
+        if self.is_lost { tr("copies-lost").into() } else { holders::copies(&self.holders) }
     }
 
     /// One value per copy symbol: whether the copy is complete.
@@ -298,6 +306,7 @@ impl WatchPage {
     pub(crate) fn blank_title(&self) -> Text {
         tr(match self.state.class.as_str() {
             _ if self.words_only => "blank-words",
+            _ if self.is_lost && self.deleted.here.is_none() => "blank-lost",
             _ if self.deleted.here.is_some() => "blank-nothing",
             "bad" => "blank-nothing",
             "warn" => "blank-not-yet",

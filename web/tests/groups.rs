@@ -143,8 +143,9 @@ fn a_ticket_has_a_text_and_a_qr_code_but_is_not_in_the_updated_part() {
 #[test]
 fn forms_keep_their_input_after_an_error() {
     let forms = GroupForms {
+        make_copies: None,
         make_name: "夜の音MAD".into(),
-        make_private: true,
+        make_public: false,
         make_videos: Some(true),
         make_error: Some("Bad name.".into()),
         join_ticket: "hh1x".into(),
@@ -184,14 +185,18 @@ fn pending_and_followed_groups_can_be_removed() {
 #[test]
 fn requests_and_videos_show_their_group_unless_it_is_the_own_group() {
     let mark = || GroupMark { id: "bafyg".into(), name: "Keepers".into(), private: true };
-    let choice =
-        |name: &str, chosen| GroupChoice { id: name.into(), name: name.into(), private: chosen, chosen };
+    let choice = |name: &str, chosen: bool| GroupChoice {
+        id: name.into(),
+        label: name.into(),
+        public: !chosen,
+        chosen,
+    };
     let frame = || Frame { logged_in: true, asks: true, decides: true, ..Frame::default() };
     let row = RequestRow { id: "bafyr".into(), retry: true, group: Some(mark()), ..RequestRow::default() };
     let groups = vec![choice("own", false), choice("other", true)];
     let html =
         archive(&ArchivePage { frame: frame(), groups, requests: vec![row], ..ArchivePage::default() });
-    assert!(html.contains("<option value=\"other\" selected>other (private)<"));
+    assert!(html.contains("<option value=\"other\" selected>other<"));
     assert!(html.contains("action=\"/archive/bafyr\"") && html.contains("value=\"retry\""));
     assert!(html.contains("Keepers</a>"));
     let html =

@@ -129,6 +129,9 @@ impl GarbageCollector {
         mut candidates: BTreeSet<Cid>,
         read: &mut BTreeSet<Cid>,
     ) -> Result<BTreeSet<Cid>, GarbageError> {
+        if self.blobs.is_disk_missing() {
+            return Err(unreadable("the disk with the videos is missing"));
+        }
         self.keep_captures(&mut candidates, read).await?;
         self.keep_unpublished_imports(&mut candidates).await?;
         self.keep_growing_renditions(&mut candidates)?;

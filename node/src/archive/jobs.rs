@@ -8,10 +8,10 @@
 
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
-use horahora_protocol::NodeKey;
+use horahora_protocol::{NodeKey, VideoId};
 use tokio::sync::Mutex;
 
-use super::{gc::GarbageCollector, sources::Ingest};
+use super::{audience::Audience, deletion::Gate, gc::GarbageCollector, safety::Safety, sources::Ingest};
 use crate::{
     ledger::{approval::Approvals, catalogue::Catalogue, feeds::Feeds, in_progress::CapturesInProgress},
     net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch},
@@ -42,14 +42,15 @@ mod listing;
 mod look;
 mod lost;
 mod origin;
-mod other_holders;
+mod privacy;
+
 mod priority;
 mod publish;
 mod redo;
 mod rendition;
 mod room;
 mod scheduler;
-mod share_with_group;
+
 mod shared;
 mod source_media;
 mod state;
@@ -59,7 +60,7 @@ mod worker;
 pub use capture::media_type;
 pub use car::{Imported, TakeError};
 pub(crate) use check::check_key;
-pub use delete::DeleteError;
+
 pub(crate) use delta::delta_compress;
 pub use extras::EXTRAS;
 pub use import::{Preview, PreviewedVideo, Standing};
@@ -97,6 +98,12 @@ pub struct Deps {
     pub growing: CapturesInProgress,
     /// Decides which member does which job.
     pub claims: Claims,
+    /// Counts the copies of videos.
+    pub safety: Safety,
+    /// Decides whether a video may be deleted.
+    pub gate: Gate,
+    /// Decides in which groups a video is published.
+    pub audience: Audience,
 
     // Sources and tools.
     /// Downloads from source sites.
@@ -179,6 +186,24 @@ impl Jobs {
         self.0.deps.catalogue.approvals().clone()
     }
 
+    /// The safety of the archive.
+    #[must_use]
+    pub fn safety(&self) -> &Safety {
+        &self.0.deps.safety
+    }
+
+    /// The gate for deletions.
+    #[must_use]
+    pub fn gate(&self) -> &Gate {
+        &self.0.deps.gate
+    }
+
+    /// The rules for who gets new videos.
+    #[must_use]
+    pub fn audience(&self) -> &Audience {
+        &self.0.deps.audience
+    }
+
     /// Quiet hours, in which no new job starts.
     #[must_use]
     pub fn rest(&self) -> &QuietHours {
@@ -189,6 +214,14 @@ impl Jobs {
     #[must_use]
     pub fn encoders(&self) -> usize {
         self.0.deps.encoders
+    }
+
+    /// Publishes this node's captures of these videos in the groups that the videos were added to.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn publish_in_new_groups(&self, videos: &[VideoId]) -> Result<(), Failure> {
+        self.0.share(videos).await
     }
 
     /// Makes idle workers check for new jobs.

@@ -12,6 +12,7 @@ use thiserror::Error;
 use tokio::sync::Mutex;
 
 use super::{
+    audience::Audience,
     jobs::Jobs,
     sources::{Ingest, LinkInfo, SourceError, check_link},
 };
@@ -24,7 +25,7 @@ use crate::{
         feeds::{Feeds, FeedsError},
     },
     storage::{
-        db::{Store, StoreError},
+        db::{Batch, Store, StoreError},
         tables::{Block, Failure, JobKey, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
     },
     system::events::Events,
@@ -168,13 +169,10 @@ impl Requests {
         group: Option<GroupId>,
         options: Options,
     ) -> Result<(Cid, RequestRow), RequestError> {
-        let group = group.unwrap_or_else(|| self.feeds.home());
-        if !self.feeds.writable().await.contains(&group) {
-            return Err(FeedsError::NotAMember.into());
-        }
-        let _one = self.submitting.lock().await;
         let mut url = self.ingest.check(text).await?;
         url.set_fragment(None);
+        let placement = self.jobs.audience().place(text, group).await?;
+        let (group, _one) = (placement.group, self.submitting.lock().await);
         let canonical = canonical(&url, &group);
         let mut known: Option<Block> = self.store.get(&REQUEST_KEYS, canonical.as_bytes())?;
         if known.is_none() && group == self.feeds.home() {
@@ -185,6 +183,9 @@ impl Requests {
             && let Some(row) = self.store.get(&REQUESTS, &key)?
         {
             self.subscribe(&key, &row).await?;
+            let mut batch = Batch::default();
+            Audience::remember(&row.id, placement, &mut batch);
+            self.store.write(batch)?;
             let known = row.clone();
             self.retry_or_relist(&key, row)?;
             self.store.durable().await?;
@@ -199,6 +200,7 @@ impl Requests {
                 let Some(entry) = entry else { return };
                 // This node may start before the options are published, so its row already contains them.
                 let row = insert_request(batch, entry, (text, &url), options);
+                Audience::remember(&row.id, placement, batch);
                 made = Some(RequestRow { options: Some(told), ..row });
             })
             .await?;

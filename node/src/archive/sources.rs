@@ -29,6 +29,7 @@ mod address;
 mod cookies;
 mod folder;
 mod link_file;
+mod login;
 mod metadata;
 mod pace;
 mod site;
@@ -357,6 +358,24 @@ impl Ingest {
         cookies::keep(&self.options(), site, text)?;
         self.reopen(&format!("https://{}/", host_of(site).unwrap_or_default()));
         Ok(())
+    }
+
+    /// Whether downloads from the site of a link use an account.
+    #[must_use]
+    pub fn has_login(&self, url: &str) -> bool {
+        login::is_used(&self.options(), url)
+    }
+
+    /// Whether the site offers a video without an account. This stores its details in `dir`. Any failure counts as no.
+    pub async fn works_without_login(&self, url: &str, dir: &Path) -> bool {
+        let Some(options) = login::removed(&self.options()).filter(|_| std::fs::create_dir_all(dir).is_ok())
+        else {
+            return false;
+        };
+        let access = ytdlp::SiteAccess { options: Arc::new(options), ..self.access() };
+        let (tools, details) =
+            (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
+        ytdlp::fetch(&tools, access, url, dir, details, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.is_ok()
     }
 
     /// Deletes the saved cookies of a site.

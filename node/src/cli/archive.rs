@@ -15,10 +15,11 @@ use serde_json::{Value, json};
 use super::{
     Global,
     client::Client,
-    counted, groups,
+    counted,
     import::unarchived,
     print,
     requests::Wish,
+    sharing::Destination,
     show::{text, wait_for},
 };
 use crate::{
@@ -53,9 +54,8 @@ pub(super) struct Archive {
     /// Wait until everything is archived, and show the progress
     #[arg(long)]
     wait: bool,
-    /// Group name or ID [default: the group that this node joined first]
-    #[arg(long)]
-    group: Option<String>,
+    #[command(flatten)]
+    destination: Destination,
     #[command(flatten)]
     wish: Wish,
 }
@@ -78,7 +78,7 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
         bail!("{}", errors.join("\n"));
     }
     let client = Client::new(global)?;
-    let group = groups::for_videos(&client, args.group.as_deref()).await?;
+    let group = args.destination.resolve(&client).await?;
     if let Some(wish) = wish.filter(|_| !file.channels.is_empty()) {
         let known = if wish.only_new { requested(&client, &group).await? } else { HashSet::new() };
         // An earlier request without a date limit stays unlimited.
@@ -177,7 +177,10 @@ fn ask_for_options(channels: &[Channel]) -> String {
 /// URLs that already have a request in a group.
 async fn requested(client: &Client, group: &str) -> Result<HashSet<String>> {
     let all = client.all("/api/v1/requests").await?;
-    let ours = all.iter().filter(|request| request["group"] == group);
+    // Without a group's id, the request is in one of the node's own groups.
+    let ours = all
+        .iter()
+        .filter(|request| request["group"] == group || group.parse::<horahora_protocol::Cid>().is_err());
     Ok(ours.map(|request| text(&request["url"]).to_owned()).collect())
 }
 

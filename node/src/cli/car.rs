@@ -17,9 +17,9 @@ use serde_json::json;
 use super::{
     Global,
     client::Client,
-    groups,
     maintenance::{progress, save},
     number_of_videos, print,
+    sharing::Destination,
     show::{in_query, text},
 };
 use crate::system::disk::size;
@@ -80,9 +80,9 @@ pub(super) fn is_car(file: &Path) -> bool {
 }
 
 /// Sends a CAR file to the node.
-pub(super) async fn import(global: &Global, file: &Path, group: Option<&str>) -> Result<ExitCode> {
+pub(super) async fn import(global: &Global, file: &Path, destination: &Destination) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let group = format!("?group={}", groups::for_videos(&client, group).await?);
+    let group = format!("?group={}", destination.resolve(&client).await?);
     let open =
         tokio::fs::File::open(file).await.with_context(|| format!("could not read {}", file.display()))?;
     let shows = !global.json && std::io::stderr().is_terminal();

@@ -96,7 +96,8 @@ impl Client {
     pub(super) async fn all(&self, path: &str) -> Result<Vec<Value>> {
         let (mut all, mut after) = (Vec::new(), String::new());
         loop {
-            let page = self.get(&format!("{path}?limit=200{after}")).await?;
+            let separator = if path.contains('?') { '&' } else { '?' };
+            let page = self.get(&format!("{path}{separator}limit=200{after}")).await?;
             all.extend(page["items"].as_array().cloned().unwrap_or_default());
             match page["next"].as_str() {
                 Some(next) => after = format!("&after={next}"),

@@ -6,7 +6,9 @@ use anyhow::{Context, Result, bail};
 use clap::Subcommand;
 use serde_json::{Value, json};
 
+use super::handover::{Handover, confirm_join, depart, print_preview};
 use super::{Global, client::Client, number_of_videos, print};
+use crate::ledger::feeds::DEFAULT_EXTRA_COPIES;
 use crate::system::disk::size;
 
 const DONE: ExitCode = ExitCode::SUCCESS;
@@ -27,6 +29,9 @@ pub(super) enum GroupCommand {
         /// Only members can see the group and its videos
         #[arg(long)]
         private: bool,
+        /// Number of members that keep a copy of each video, besides the node that archived it [default: 1, so two copies in all]
+        #[arg(long, value_name = "N")]
+        copies: Option<u32>,
     },
     /// Create a ticket that another node can join with
     Invite {
@@ -47,6 +52,12 @@ pub(super) enum GroupCommand {
     Join {
         /// The ticket that `horahora group invite` printed
         ticket: String,
+        /// Only show the group's size and the disk space that it would take
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not ask before joining
+        #[arg(long, short)]
+        yes: bool,
     },
     /// List the members of a group
     Members {
@@ -64,23 +75,32 @@ pub(super) enum GroupCommand {
         #[arg(long)]
         group: Option<String>,
     },
-    /// Remove a node from a group
+    /// Remove a node from a group, after the other members have copied the videos that only it has
     Remove {
         /// Node ID
         node: String,
         /// Group name or ID [default: the only group]
         #[arg(long)]
         group: Option<String>,
+        #[command(flatten)]
+        handover: Handover,
     },
-    /// Add the videos that this node archived on its own to a group
+    /// Move this node's own videos, follows and open requests to a group
+    ///
+    /// If the group is private, the videos are no longer public afterwards. A public group gets no personal videos.
     Bring {
         /// Group name or ID [default: the only group]
         group: Option<String>,
+        /// Leave the public videos public
+        #[arg(long)]
+        keep_public: bool,
     },
-    /// Leave a group (videos stored on this node stay)
+    /// Leave a group, after the other members have copied the videos that only this node has (videos stored here stay)
     Leave {
         /// Group name or ID [default: the only group]
         group: Option<String>,
+        #[command(flatten)]
+        handover: Handover,
     },
     /// Remove a group from the list (only if this node is not a member)
     Forget {
@@ -179,15 +199,20 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     let client = Client::new(global)?;
     let answer = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
-        GroupCommand::Create { name, private } => {
-            client.post("/api/v1/groups", &json!({ "name": name, "private": private })).await?
+        GroupCommand::Create { name, private, copies } => {
+            client
+                .post("/api/v1/groups", &json!({ "name": name, "private": private, "copies": copies }))
+                .await?
         }
         GroupCommand::Invite { group, role, expires, uses } => {
             let group = find(&client, group.as_deref()).await?;
             let body = json!({ "role": role, "expires_s": expires, "uses": uses });
             client.post(&format!("/api/v1/groups/{group}/invites"), &body).await?
         }
-        GroupCommand::Join { ticket } => join(&client, ticket, global.json).await?,
+        GroupCommand::Join { ticket, dry_run: true, .. } => {
+            client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?
+        }
+        GroupCommand::Join { ticket, yes, .. } => join(&client, ticket, global.json, *yes).await?,
         GroupCommand::Members { group } => {
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/members")).await?
@@ -196,17 +221,18 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let group = find(&client, group.as_deref()).await?;
             client.post(&format!("/api/v1/groups/{group}/members/{node}"), &json!({ "role": role })).await?
         }
-        GroupCommand::Remove { node, group } => {
-            let group = find(&client, group.as_deref()).await?;
-            client.delete(&format!("/api/v1/groups/{group}/members/{node}")).await?
+        GroupCommand::Remove { node, group, handover } => {
+            depart(&client, &find(&client, group.as_deref()).await?, Some(node), handover, global.json)
+                .await?
         }
-        GroupCommand::Bring { group } => {
+        GroupCommand::Bring { group, keep_public } => {
             let group = find(&client, group.as_deref()).await?;
-            client.post(&format!("/api/v1/groups/{group}/bring"), &json!({})).await?
+            client
+                .post(&format!("/api/v1/groups/{group}/bring?keep_public={keep_public}"), &json!({}))
+                .await?
         }
-        GroupCommand::Leave { group } => {
-            let group = find(&client, group.as_deref()).await?;
-            client.post(&format!("/api/v1/groups/{group}/leave"), &json!({})).await?
+        GroupCommand::Leave { group, handover } => {
+            depart(&client, &find(&client, group.as_deref()).await?, None, handover, global.json).await?
         }
         GroupCommand::Forget { group } => {
             let group = find(&client, Some(group)).await?;
@@ -258,12 +284,17 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
                 ));
             }
         }
-        GroupCommand::Create { .. } => {
+        GroupCommand::Create { private, copies, .. } => {
             print(format_args!("Group {} created.", text(&answer["name"])));
+            let readers = if *private { "Only members" } else { "Everybody" };
+            let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
+            print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
             print("`horahora group invite` creates a ticket for another node.");
             print("`horahora group bring` adds the videos that this node already has.");
         }
         GroupCommand::Invite { .. } => print(text(&answer["ticket"])),
+        GroupCommand::Join { dry_run: true, .. } => print_preview(answer),
+        GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
         GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&answer["name"]))),
         GroupCommand::Members { .. } => {
             for node in answer.as_array().into_iter().flatten() {
@@ -283,12 +314,7 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
         GroupCommand::Remove { .. } => {
             print("Node removed. Its earlier entries stay valid. Later ones are ignored.")
         }
-        GroupCommand::Bring { .. } if answer["videos"] == 0 => {
-            print("The group already has all these videos.")
-        }
-        GroupCommand::Bring { .. } => {
-            print(format_args!("Added {} to the group.", number_of_videos(&answer["videos"])))
-        }
+        GroupCommand::Bring { .. } => print_brought(answer),
         GroupCommand::Leave { .. } => print(
             "You left the group. Its videos on this node stay. `horahora group forget` removes the group from the list.",
         ),
@@ -332,8 +358,31 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
     }
 }
 
+fn print_brought(brought: &Value) {
+    if brought["videos"] != 0 {
+        print(format_args!("Added {} to the group.", number_of_videos(&brought["videos"])));
+    } else if brought["left_out"] == 0 {
+        print("The group already has all these videos.");
+    }
+    if brought["requests"] != 0 {
+        print(format_args!("Follows and open requests that moved to the group: {}.", brought["requests"]));
+    }
+    if brought["left_out"] != 0 {
+        print(format_args!(
+            "Personal videos that stay on this node, because the group is public: {}.",
+            brought["left_out"]
+        ));
+    }
+}
+
 /// Uses a ticket. Waits for a while until a node that can accept it is reachable.
-async fn join(client: &Client, ticket: &str, quiet: bool) -> Result<Value> {
+async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) -> Result<Value> {
+    if !quiet {
+        print_preview(&client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?);
+    }
+    if !quiet && !is_confirmed {
+        confirm_join()?;
+    }
     let mut told = false;
     for _ in 0..MAX_POLLS {
         let answer = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
@@ -390,9 +439,8 @@ pub(super) async fn for_videos(client: &Client, named: Option<&str>) -> Result<S
     let groups = client.get("/api/v1/groups").await?;
     let mut own: Vec<_> = groups.as_array().into_iter().flatten().filter(|group| is_ours(group)).collect();
     own.sort_by_key(|group| group["since"].as_u64());
-    // The oldest group is the node's own one.
-    let group = own.get(1).or(own.first()).context("this node has no group")?;
-    Ok(text(&group["id"]).to_owned())
+    // The oldest group is the node's own one. Naming it would publish personal videos.
+    Ok(own.get(1).map(|group| text(&group["id"]).to_owned()).unwrap_or_default())
 }
 
 pub(super) async fn who(global: &Global, video: &str) -> Result<ExitCode> {

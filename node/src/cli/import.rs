@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use super::{
     Global, car,
     client::Client,
-    counted, groups, number_of_videos, print,
+    counted, number_of_videos, print,
+    sharing::Destination,
     show::{end_progress, follow, in_query, progress, text},
 };
 use crate::archive::sources::to_text;
@@ -21,9 +22,8 @@ const NOT_ARCHIVED: [&str; 4] = ["failed", "gone", "refused", "needs-operator"];
 pub(super) struct Import {
     /// Folder or video file on the node's computer, or a .car file written by `horahora export`
     path: PathBuf,
-    /// Group name or ID [default: the group that this node joined first]
-    #[arg(long)]
-    group: Option<String>,
+    #[command(flatten)]
+    destination: Destination,
     /// Only show what would be imported, what is already archived, and what would be skipped and why
     #[arg(long)]
     dry_run: bool,
@@ -31,15 +31,15 @@ pub(super) struct Import {
 
 /// Imports a folder and waits until all videos are archived. The import continues if the command is stopped.
 pub(super) async fn import(global: &Global, asked: &Import) -> Result<ExitCode> {
-    let Import { path, group, dry_run } = asked;
+    let Import { path, destination, dry_run } = asked;
     if car::is_car(path) {
         if *dry_run {
             bail!("--dry-run is for folders and video files, not for .car files");
         }
-        return car::import(global, path, group.as_deref()).await;
+        return car::import(global, path, destination).await;
     }
     let client = Client::new(global)?;
-    let group = groups::for_videos(&client, group.as_deref()).await?;
+    let group = destination.resolve(&client).await?;
     let path = path.canonicalize().with_context(|| format!("could not find {}", path.display()))?;
     let dir = to_text(path);
     if *dry_run {

@@ -38,6 +38,7 @@ pub(super) async fn run(global: &Global, options: RunOptions) -> Result<ExitCode
 async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     raise_file_limit();
     let data_dir = global.own_dir();
+    crate::replication::own_disk::check_data_folder(&data_dir)?;
     std::fs::create_dir_all(&data_dir)
         .with_context(|| format!("could not create the data folder {}", data_dir.display()))?;
     let data_dir = data_dir.canonicalize()?;

@@ -270,9 +270,11 @@ async fn verify_directly(global: &Global, video: Option<&str>, options: RunOptio
     let key = Arc::new(node_key(&dir)?);
     let video = video.map(str::parse).transpose()?;
     let store = Store::open(&dir.join("db"))?;
-    let blobs = Blobs::open(&dir.join("blobs"))?.beside(Config::load(&dir, options)?.bucket).await?;
+    let bucket = Config::load(&dir, options)?.bucket;
+    crate::replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
+    let blobs = Blobs::open(&dir.join("blobs"))?.beside(bucket).await?;
     let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), me)?;
+    let groups = Groups::open(store.clone(), &key)?;
     let catalogue =
         Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups.clone(), me).await?;
     let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue, groups, "").await?;

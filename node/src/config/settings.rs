@@ -49,6 +49,11 @@ const ADOPT: &[(&str, &str)] = &[
     ("any", "Also any other node, once the video is gone from the site"),
     ("never", "Never: always download from the site"),
 ];
+const PUBLISH: &[(&str, &str)] = &[
+    ("nothing", "None: only people with an account here see them"),
+    ("public-videos", "Videos that are public on their site"),
+    ("everything", "All videos, including uploads"),
+];
 const HARDWARE: &[(&str, &str)] = &[
     ("auto", "Automatic"),
     ("never", "None: CPU only, with identical files on every node"),
@@ -151,6 +156,12 @@ pub const SETTINGS: [(&str, &[Setting]); 4] = [
     (
         "Sites and tools",
         &[
+            of(
+                "publish",
+                "New videos that everybody may see",
+                Kind::OneOf(PUBLISH),
+                "Videos for a group go to that group instead.",
+            ),
             of(
                 "adopt",
                 "Copy from other nodes instead of downloading",
@@ -272,6 +283,7 @@ impl RunOptions {
             "proxy" => self.proxy.clone(),
             "ytdlp_args" => self.ytdlp_args.clone(),
             "allow_private_sources" => on(self.allow_private_sources),
+            "publish" => named(self.publish.as_ref().and_then(ValueEnum::to_possible_value)),
             "adopt" => named(self.adopt.as_ref().and_then(ValueEnum::to_possible_value)),
             "name" => self.name.clone(),
             "hosts" => lines(&self.hosts),

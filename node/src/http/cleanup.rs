@@ -7,7 +7,7 @@ use horahora_web::{Lang, Text, scope, tr};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    archive::jobs::DeleteError,
+    archive::deletion::{Cause, DeleteError},
     http::{
         auth::audit::{ActionText, CLEANUP, why},
         error::ApiError,
@@ -22,6 +22,8 @@ use crate::{
 const EVERY: Duration = Duration::from_secs(1_800);
 /// Maximum number of videos deleted in one check. Each deletion has to read all manifests on this node.
 const BATCH: usize = 100;
+/// Interval between two attempts to free space while a download waits for it.
+const MAKE_WAY_INTERVAL: Duration = Duration::from_secs(10);
 /// Time until the freed space is measured.
 const MEASURED: Duration = Duration::from_secs(60);
 
@@ -34,7 +36,7 @@ pub(super) fn start(state: &Arc<AppState>, tasks: &Tasks) {
                 return;
             }
             changes.mark_unchanged();
-            cleaner.delete_old_downloads();
+
             // Somebody may have raised the storage limit.
             if let Err(error) = cleaner.jobs.try_again(&[Code::DiskFull]) {
                 tracing::error!("could not retry the jobs that wait for disk space: {error}");
@@ -44,10 +46,13 @@ pub(super) fn start(state: &Arc<AppState>, tasks: &Tasks) {
             }
         }
     });
+    state.delete_unfinished_downloads();
     let state = Arc::clone(state);
     tasks.spawn("make-way", async move {
         loop {
-            state.config.space.limit_reached().await;
+            // An attempt fails while a copy is still being fetched or its other holder is offline, so it is repeated.
+            let _ = timeout(MAKE_WAY_INTERVAL, state.config.space.limit_reached()).await;
+            state.delete_unwanted_downloads();
             if let Err(error) = state.make_way().await {
                 tracing::error!("could not free disk space for a download: {}", error.message);
             }
@@ -83,19 +88,26 @@ impl AppState {
 
     async fn clean_up(&self) -> Result<(), ApiError> {
         let rules = self.cleanup().rules()?;
-        for removal in self.cleanup_plan(rules).await?.removals.into_iter().take(BATCH) {
+        let mut deleted = 0;
+        for removal in self.cleanup_plan(rules).await?.removals {
             // Somebody may have changed the rules meanwhile.
-            if self.cleanup().rules()? != rules {
+            if deleted >= BATCH || self.cleanup().rules()? != rules {
                 return Ok(());
             }
             let Removal { video, last, why: because, .. } = removal;
             let reason = scope(Lang::En, || cleanup_reason(&because).to_string());
-            let freed = match self.jobs.delete(&video, CLEANUP, &reason, last).await {
+            let freed = match self.jobs.delete(&video.id, Cause::Rule(last), CLEANUP, &reason).await {
                 Ok(freed) => freed,
                 // The other copies are on nodes that are offline, or a job needs the video. The next check tries again.
-                Err(DeleteError::Last | DeleteError::Busy) => continue,
+                Err(DeleteError::Last(_) | DeleteError::Busy | DeleteError::Wanted(_)) => continue,
+                Err(DeleteError::ChangedOnSite) => {
+                    // The check records the change, so that the next plan leaves this video out.
+                    self.jobs.look_again(&video)?;
+                    continue;
+                }
                 Err(error) => return Err(error.into()),
             };
+            deleted += 1;
             tracing::info!(video = %video.id, freed, reason, "deleted a video according to the clean-up rules");
             let words = || tr("did-delete").with("title", &video.title).with("size", size(freed));
             let done = ActionText::new(|| words().with("why", why(&cleanup_reason(&because).to_string())));
@@ -104,9 +116,13 @@ impl AppState {
         Ok(())
     }
 
-    /// Deletes copies for groups for a download that the storage limit refused, and retries the download.
+    /// Frees space for a download that the storage limit refused, and retries the download.
     async fn make_way(&self) -> Result<(), ApiError> {
-        if self.mirror.make_way().await? == 0 {
+        if self.config.share.needed_for_downloads() == 0 {
+            return Ok(());
+        }
+        // Files for downloads can be made again, so they go before any copy.
+        if self.delete_finished_downloads() == 0 && self.mirror.make_way().await? == 0 {
             return Ok(());
         }
         let measured = async {

@@ -15,10 +15,11 @@ use horahora_web::{Text, tr, tr_find, translate};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::archive::deletion::DeleteError;
 use crate::{
     archive::{
         gc::GarbageError,
-        jobs::{DeleteError, TakeError},
+        jobs::TakeError,
         requests::RequestError,
         sources::{CookiesError, SourceError},
     },
@@ -59,7 +60,18 @@ impl From<DeleteError> for ApiError {
         let message = error.to_string();
         match error {
             DeleteError::Reason => Self::bad("reason-needed", message),
-            DeleteError::Last => Self::new(StatusCode::CONFLICT, "last-copy", message),
+            DeleteError::Last(versions) => {
+                let named = versions.iter().map(|version| {
+                    format!("{} ({})", version.id(), crate::http::format::duration(version.duration_ms))
+                });
+                let named = named.collect::<Vec<_>>().join(", ");
+                let message = format!(
+                    "No other connected member has a complete copy of these versions: {named}. To delete them anyway, name them in `versions`."
+                );
+                Self::new(StatusCode::CONFLICT, "last-copy", message)
+            }
+            DeleteError::ChangedOnSite => Self::new(StatusCode::CONFLICT, "last-copy", message),
+            DeleteError::Wanted(_) => Self::new(StatusCode::CONFLICT, "video-wanted", message),
             DeleteError::Busy => Self::new(StatusCode::CONFLICT, "busy", message),
             DeleteError::Garbage(GarbageError::Stopped) => {
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", message)

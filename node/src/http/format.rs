@@ -59,7 +59,7 @@ pub(crate) fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option
 
 /// Replaces paths in a reason by file names. Rows of older versions and reasons of other nodes can contain paths.
 pub(crate) fn without_folders(reason: &str) -> String {
-    Folders::default().hide(reason)
+    Folders::default().hide(&crate::system::secrets::hide(reason))
 }
 
 /// The words in brackets at the end of a reason: `sm9: removed` of `It is gone. (sm9: removed)`.

@@ -34,17 +34,20 @@ pub(in crate::http) struct TestResult {
     pub error: Option<String>,
 }
 
-/// Runs the health checks every few minutes and after each change of the settings. Also starts the clean-up tasks, because they
+/// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
+/// Also starts the clean-up tasks, because they
 /// need the same state.
 pub fn notify(state: &Arc<AppState>, tasks: &Tasks) {
     cleanup::start(state, tasks);
     let (state, mut changes) = (Arc::clone(state), state.config.tuned.changes());
     tasks.spawn("notices", async move {
         // Addresses that were set before the start do not get a welcome message.
-        let mut known = changes.borrow_and_update().notify.clone();
+        let (mut known, mut lost) = (changes.borrow_and_update().notify.clone(), state.lost.clone());
         loop {
-            if let Ok(Err(_)) = tokio::time::timeout(EVERY, changes.changed()).await {
-                return;
+            tokio::select! {
+            () = tokio::time::sleep(EVERY) => {}
+            Ok(()) = lost.changed() => {}
+            changed = changes.changed() => if changed.is_err() { return },
             }
             let to = changes.borrow_and_update().notify.clone();
             // An address that returns later gets a welcome message again.

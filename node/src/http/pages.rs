@@ -5,6 +5,7 @@ use horahora_protocol::group::GroupId;
 use horahora_web::{Card, GroupMark, StateView};
 use serde::Deserialize;
 
+use crate::archive::safety::SafetyState;
 use crate::{
     http::{
         error::ApiError,
@@ -26,10 +27,12 @@ pub(super) mod creators;
 pub(super) mod deletion;
 pub(super) mod following;
 pub(super) mod groups;
+pub(super) mod handover;
 pub(super) mod health;
 pub(super) mod holders;
 pub(super) mod home;
 pub(super) mod jobs;
+pub(super) mod join;
 pub(super) mod library;
 pub(super) mod lists;
 pub(super) mod logs;
@@ -45,12 +48,14 @@ pub(super) mod replies;
 pub(super) mod reports;
 pub(super) mod request_options;
 pub(super) mod requests;
+pub(super) mod safety;
 pub(super) mod search;
 pub(super) mod selection;
 pub(super) mod settings;
 pub(super) mod setup;
 pub(super) mod share;
 pub(super) mod shared_links;
+pub(super) mod sharing;
 pub(super) mod sites;
 pub(super) mod tokens;
 pub(super) mod uploads;
@@ -77,7 +82,14 @@ pub(crate) struct PageOptions {
 }
 
 /// The card of a video, for grids and lists.
-fn card(video: &VideoRow) -> Card {
+fn card(state: &AppState, video: &VideoRow) -> Card {
+    let assessment = state.jobs.safety().assess(video).ok().flatten();
+    let safety = assessment.as_ref().and_then(|found| match found.state() {
+        SafetyState::Lost if !found.has_any_copy() => Some(safety::lost_state(found)),
+        // Uploads never had a site, so only a removal there is news.
+        SafetyState::LastCopy if video.gone.is_some() => Some(StateView::of("last-copy")),
+        _ => None,
+    });
     let title = if video.title.is_empty() { video.id.to_string() } else { video.title.clone() };
     Card {
         id: video.id.to_string(),
@@ -90,7 +102,10 @@ fn card(video: &VideoRow) -> Card {
         site: video.id.site().to_owned(),
         year: video.published_at.map(|at| date(at.0)[..4].to_owned()),
         audio_only: video.audio_only,
-        state: (video.state != Stand::Done).then(|| StateView::of(video.state.name())),
+        rescued: video.gone.is_some() && assessment.is_some_and(|found| found.has_any_copy()),
+        state: safety
+            .filter(|_| video.state.ended())
+            .or_else(|| (video.state != Stand::Done).then(|| StateView::of(video.state.name()))),
         why: reason_text(video.code, video.reason.as_ref())
             .filter(|_| video.state.ended() && video.state != Stand::Done),
         tags: Vec::new(),
@@ -109,9 +124,12 @@ fn watch_path(video: &VideoRow) -> String {
 }
 
 impl AppState {
-    /// Name and ID of a group. None for the node's own group, which pages do not mention.
+    /// Name and ID of a group. None for the node's own groups, which pages do not mention.
     fn group_mark(&self, group: &GroupId) -> Option<GroupMark> {
-        let view = self.groups.get(group).filter(|view| view.id != self.feeds.home())?;
+        let view = self
+            .groups
+            .get(group)
+            .filter(|view| ![self.feeds.home(), self.groups.local()].contains(&view.id))?;
         Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
     }
 }

@@ -7,14 +7,17 @@ use tokio_util::sync::CancellationToken;
 
 use self::{auth::Auth, popular::Popular, replies::Replies, withheld::Withheld};
 use crate::{
-    archive::{jobs::Jobs, requests::Requests},
+    archive::{jobs::Jobs, requests::Requests, sharing::Sharing},
     config::Config,
     ledger::{
         announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
         in_progress::CapturesInProgress,
     },
     net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch},
-    replication::{audit::Audits, mirror::Mirror, peer_backup::Deposits, scrub::Scrub, statistics::History},
+    replication::{
+        audit::Audits, handover::Handovers, mirror::Mirror, peer_backup::Deposits, scrub::Scrub,
+        statistics::History,
+    },
     storage::{blobs::Blobs, db::Store},
     system::{events::Events, logs::Logs, notify::Notify, opaque::Opaque, tools::Tools},
     users::{
@@ -99,6 +102,12 @@ pub struct Services {
     pub measures: Measures,
     /// Copies kept for groups.
     pub mirror: Mirror,
+    /// Members that hand over their videos before they leave.
+    pub handovers: Handovers,
+    /// Number of lost videos. It notifies when the number rises.
+    pub lost: tokio::sync::watch::Receiver<u64>,
+    /// Adds archived videos to groups, and withdraws them.
+    pub sharing: Sharing,
     /// Storage checks of other nodes.
     pub audits: Audits,
     /// Check and repair of all stored data.

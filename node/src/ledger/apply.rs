@@ -15,7 +15,8 @@ use super::{
         creators::{describe, introduce},
     },
     groups::View,
-    measures,
+    handovers, measures,
+    withdrawals::Withdrawn,
 };
 use crate::{
     storage::{
@@ -31,6 +32,7 @@ use crate::{
 pub mod admission;
 pub mod comments;
 pub mod requests;
+pub mod withdrawal;
 
 impl Catalogue {
     /// Adds the effects of another node's entry to the batch.
@@ -93,7 +95,14 @@ impl Catalogue {
             Body::Tags(said) if view.group.counts(&entry.node) => {
                 self.apply_tags((at, entry.node), Some(entry.group), said, batch)?;
             }
-            Body::Request(_)
+            Body::Handover(handover)
+                if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
+            {
+                handovers::apply(&entry.group, (at, entry.node), handover, batch);
+            }
+            Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, batch)?,
+            Body::Handover(_)
+            | Body::Request(_)
             | Body::Tags(_)
             | Body::Measure(_)
             | Body::Said(_)
@@ -236,6 +245,8 @@ impl Catalogue {
         }
         row.disputed = false;
         batch.put(&CAPTURES, &key, &row);
+        self.copies().note_published(&entry.group, &entry.node, &body.capture, entry.at);
+        Withdrawn::of(&self.store, &entry.group, &entry.node).set_video(&body.video, false, batch);
         batch.remove(&ELSEWHERE, &key);
         let made = ManifestRow { capture: body.capture, video: body.video.clone(), by: entry.node };
         batch.put(&MANIFESTS, &body.manifest.to_bytes(), &made);
@@ -350,7 +361,7 @@ impl Catalogue {
     }
 
     /// Chooses the shown capture of a video again after its captures changed.
-    fn update_shown(&self, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
+    pub(super) fn update_shown(&self, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
         let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, video.as_str().as_bytes())?;
         if let Some(mut video) = known {
             self.show(&mut video, batch)?;
@@ -359,7 +370,7 @@ impl Catalogue {
         Ok(())
     }
 
-    fn drop_capture(
+    pub(super) fn drop_capture(
         &self,
         key: &[u8],
         row: &CaptureRow,

@@ -14,7 +14,7 @@ use super::{
     announce::DhtAnnouncer,
     approval::Approvals,
     copies::Copies,
-    groups::{Groups, View},
+    groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
 };
 use crate::{
@@ -38,6 +38,7 @@ mod keepers;
 mod manifests;
 mod missing;
 mod tags;
+mod versions;
 
 pub use canonical::is_excerpt;
 pub use clips::id_of_clip;
@@ -46,6 +47,7 @@ pub use creators::{NameRow, describe, introduce};
 pub use manifests::ManifestCache;
 pub use missing::note_rendered;
 pub use tags::TagsRow;
+pub use versions::{StoredCapture, Version, is_same_length};
 
 /// Names of creators, under `site ‖ 0 ‖ id ‖ 0 ‖ name`.
 pub const CREATOR_NAMES: Table<NameRow> = Table::named("creator_names");
@@ -201,14 +203,22 @@ impl Catalogue {
     /// # Errors
     /// When the database fails.
     pub fn is_public(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        let mut groups = match &video.capture {
-            Some(capture) => self.groups_of(capture)?,
-            None => Vec::new(),
-        };
-        if groups.is_empty() {
-            groups.clone_from(&video.groups);
-        }
-        Ok(groups.is_empty() || groups.iter().any(|group| self.groups.is_public(group)))
+        Ok(self.visibility(video)? == Visibility::Public)
+    }
+
+    /// The widest audience of a video: that of the shown capture, or else that of the groups that want it.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn visibility(&self, video: &VideoRow) -> Result<Visibility, StoreError> {
+        let groups = video.capture.map(|capture| self.groups_of(&capture)).transpose()?.unwrap_or_default();
+        Ok(self.groups.visibility(if groups.is_empty() { &video.groups } else { &groups }))
+    }
+
+    /// The groups that this node knows.
+    #[must_use]
+    pub fn groups(&self) -> &Groups {
+        &self.groups
     }
 
     /// BLAKE3 hash of a group's members, rules and captures. Nodes with the same entries get the same hash.

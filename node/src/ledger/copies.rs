@@ -46,6 +46,9 @@ use held::HeldCaptures;
 /// Reported copies of all nodes, under `group ‖ node`.
 pub const COPIES: Table<CopiesRow> = Table::named("copies");
 
+/// Time after the entry of a capture in which the reports of its author may still lack it.
+const REPORT_DELAY_MS: u64 = 5_000;
+
 /// A row of [`COPIES`]: the latest report of a node about a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopiesRow {
@@ -81,6 +84,8 @@ struct NodeCopies {
     /// The other fields of the report. The list of shelves is empty here.
     row: CopiesRow,
     held: HeldCaptures,
+    /// Captures that the node published after its latest report, each with the time of its entry.
+    published: BTreeMap<u64, Timestamp>,
 }
 
 type All = BTreeMap<GroupId, BTreeMap<NodeId, NodeCopies>>;
@@ -135,7 +140,7 @@ impl Copies {
         for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
             let Some((group, node)) = copies_of(&key) else { continue };
             let held = HeldCaptures::from_stored(&std::mem::take(&mut row.shelves));
-            all.entry(group).or_default().insert(node, NodeCopies { row, held });
+            all.entry(group).or_default().insert(node, NodeCopies { row, held, ..NodeCopies::default() });
         }
         Ok(Self {
             audits: Arc::new(Mutex::new(audits::read(&store)?)),
@@ -230,6 +235,33 @@ impl Copies {
             }
         }
         holders
+    }
+
+    /// Records that a node published a capture. A node publishes only what it has, but its next report arrives later.
+    pub fn note_published(&self, group: &GroupId, node: &NodeId, capture: &Cid, at: Timestamp) {
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let known = all.get_mut(group).and_then(|nodes| nodes.get_mut(node));
+        if let Some(known) = known.filter(|known| at.plus_ms(REPORT_DELAY_MS) > known.row.at) {
+            known.published.insert(mark(capture), at);
+        }
+    }
+
+    /// Whether the author of a capture has not reported its copies since it made the capture at `made`.
+    #[must_use]
+    pub fn is_unreported(&self, group: &GroupId, author: &NodeId, capture: &Cid, made: Timestamp) -> bool {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        all.get(group).and_then(|nodes| nodes.get(author)).is_none_or(|known| {
+            let is_newer = known.row.at < made || known.published.contains_key(&mark(capture));
+            is_newer && !known.row.refuses(&[*capture])
+        })
+    }
+
+    /// Whether a node has reported that it deleted one of these captures.
+    #[must_use]
+    pub fn is_deleted_somewhere(&self, groups: &[GroupId], captures: &[Cid]) -> bool {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let mut nodes = groups.iter().filter_map(|group| all.get(group)).flat_map(BTreeMap::values);
+        nodes.any(|known| known.row.refuses(captures))
     }
 
     /// BLAKE3 hash of all copies in a group on nodes for which `counts` is true. Nodes with the same information get
@@ -327,7 +359,8 @@ impl Copies {
             || row.domain != known.row.domain
             || row.never != known.row.never
             || row.audits != known.row.audits;
-        *known = NodeCopies { row, held };
+        known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > said.at);
+        (known.row, known.held) = (row, held);
         if changed {
             let row = CopiesRow { shelves: known.held.to_stored(), ..known.row.clone() };
             drop(all);

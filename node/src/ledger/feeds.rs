@@ -27,7 +27,7 @@ mod membership;
 mod remote;
 
 pub use key_use::KeyUse;
-pub use membership::{JoinRefusal, MembershipError};
+pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
 pub use remote::{AcceptError, Followed};
 
 use crate::{
@@ -71,7 +71,7 @@ pub struct Feeds {
     groups: Groups,
     own: Arc<Mutex<BTreeMap<GroupId, OwnFeed>>>,
     home: GroupId,
-    home_name: Arc<str>,
+
     name: Arc<str>,
     moved: watch::Sender<()>,
     applied: broadcast::Sender<AppliedEntry>,
@@ -132,14 +132,15 @@ impl Feeds {
         {
             return Err(FeedsError::OtherKey);
         }
-        let home = known.unwrap_or_else(|| new_group(&key, node_name, true).0);
+        let home = known.unwrap_or_else(|| own_feed(&new_genesis(&key, node_name, true)));
         groups.add(&home.genesis.0)?;
-        let (group, home_name) = (home.group, home.group_name.as_str().into());
+        let group = home.group;
         let joined: Vec<(Vec<u8>, OwnFeed)> = store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
         let own: BTreeMap<_, _> =
             joined.into_iter().map(|(_, own)| own).chain([home]).map(|own| (own.group, own)).collect();
         let met = !store.scan(&PEERS, b"", None, 1)?.is_empty();
-        let written = own.values().filter(|own| met && own.head.is_some()).map(|own| own.group).collect();
+        let is_shared = |own: &&OwnFeed| met && own.head.is_some() && own.group != groups.local();
+        let written = own.values().filter(is_shared).map(|own| own.group).collect();
         let feeds = Self {
             key,
             store,
@@ -148,7 +149,6 @@ impl Feeds {
             groups,
             own: Arc::new(Mutex::new(own)),
             home: group,
-            home_name,
             name: node_name.into(),
             moved: watch::Sender::new(()),
             applied: broadcast::Sender::new(APPLIED),
@@ -195,12 +195,6 @@ impl Feeds {
     #[must_use]
     pub fn home(&self) -> GroupId {
         self.home
-    }
-
-    /// Name of this node's own first group.
-    #[must_use]
-    pub fn home_name(&self) -> &str {
-        &self.home_name
     }
 
     /// Groups that this node writes to, its own first one first.
@@ -420,12 +414,13 @@ impl Feeds {
     /// When an entry is missing or invalid. The message describes the first problem.
     pub async fn check(&self) -> Result<u64, String> {
         let mut count = 0;
-        for (id, head, _) in self.own_feeds().await.map_err(|error| error.to_string())? {
+        for (id, head, genesis) in self.own_feeds().await.map_err(|error| error.to_string())? {
             let entries = self.store.scan(&ENTRIES, &feed_key(&id), None, usize::MAX);
             let mut feed = Feed::new(id, None);
             for (_, row) in entries.map_err(|error| error.to_string())? {
                 let entry = feed.accept(&row.entry).map_err(|error| error.to_string())?;
-                if !row.body.is_some_and(|body| entry.body.matches(&body)) {
+                // Feeds that came back from other nodes lack the bodies of withdrawn entries.
+                if !row.body.map_or(genesis.is_none(), |body| entry.body.matches(&body)) {
                     return Err(format!("the body of entry {} is missing or changed", entry.seq));
                 }
             }
@@ -463,27 +458,15 @@ impl Feeds {
     }
 }
 
-fn new_group(key: &NodeKey, name: &str, public: bool) -> (OwnFeed, Verified<Genesis>) {
-    let at = clock::now();
-    let genesis = key.sign(Genesis {
-        v: 1,
-        founder: key.node_id(),
-        name: name.to_owned(),
-        public,
-        at,
-        nonce: clock::random::<16>().to_vec(),
-    });
-    let (group, block) = genesis.block();
-    let Timestamp(incarnation) = at;
-    let own = OwnFeed {
-        group,
-        genesis: Block(block),
-        group_name: name.to_owned(),
-        incarnation,
-        head: None,
-        left: false,
-    };
-    (own, genesis)
+fn new_genesis(key: &NodeKey, name: &str, public: bool) -> Verified<Genesis> {
+    let (founder, nonce) = (key.node_id(), clock::random::<16>().to_vec());
+    key.sign(Genesis { v: 1, founder, name: name.to_owned(), public, at: clock::now(), nonce })
+}
+
+fn own_feed(genesis: &Verified<Genesis>) -> OwnFeed {
+    let ((group, block), Timestamp(incarnation)) = (genesis.block(), clock::now());
+    let group_name = genesis.name.clone();
+    OwnFeed { group, genesis: Block(block), group_name, incarnation, head: None, left: false }
 }
 
 fn feed_id(key: &NodeKey, own: &OwnFeed) -> FeedId {

@@ -9,7 +9,8 @@ use std::{
 };
 
 use horahora_protocol::{
-    Cid, NodeId,
+    Cid, NodeId, NodeKey, Timestamp, Verified,
+    approval::Rules,
     community::Talk,
     entry::{Body, Entry},
     feed::FeedId,
@@ -25,10 +26,41 @@ use crate::storage::{
     },
 };
 
+/// The widest audience of some content. Earlier variants are wider.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, serde::Serialize)]
+pub enum Visibility {
+    /// Every node and every visitor.
+    #[default]
+    Public,
+    /// Every user with an account on this node.
+    Accounts,
+    /// Users of this node who have at least the role `trusted`.
+    Trusted,
+}
+
+impl Visibility {
+    /// All variants, the widest first.
+    pub const ALL: [Self; 3] = [Self::Public, Self::Accounts, Self::Trusted];
+}
+
+/// Genesis of the group for content that stays on one node. It depends only on the key, so that the group keeps its id after
+/// every kind of restore.
+pub(super) fn local_genesis(key: &NodeKey) -> Verified<Genesis> {
+    key.sign(Genesis {
+        v: 1,
+        founder: key.node_id(),
+        name: "Only this node".to_owned(),
+        public: false,
+        at: Timestamp::default(),
+        nonce: b"horahora/local/1".to_vec(),
+    })
+}
+
 /// Handle to all known groups. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Groups {
     me: NodeId,
+    local: GroupId,
     store: Store,
     known: Arc<Mutex<BTreeMap<GroupId, Arc<View>>>>,
 }
@@ -86,6 +118,24 @@ impl View {
         last.map(|((node, incarnation), seq)| (*node, *incarnation, *seq)).collect()
     }
 
+    /// The latest rules that `admin` wrote, if another admin changed the rules at the same time: their number, the rules
+    /// that both started from, and the rules of `admin`.
+    #[must_use]
+    pub fn contested_rules(&self, admin: &NodeId) -> Option<(u32, Rules, &Rules)> {
+        let all = self.facts.iter().filter_map(|(place, fact)| match fact {
+            Fact::Rules { number, rules } => Some((place, *number, rules)),
+            _ => None,
+        });
+        let (own, others): (Vec<_>, Vec<_>) = all.partition(|(place, ..)| place.node == *admin);
+        let is_contested =
+            |number: &u32| [&own, &others].iter().all(|side| side.iter().any(|one| one.1 == *number));
+        let (_, latest, mine) = own.iter().max_by_key(|one| one.1).filter(|one| is_contested(&one.1))?;
+        let first = (1..=*latest).rev().take_while(is_contested).last()?;
+        let mut earlier = self.facts.clone();
+        earlier.retain(|_, fact| !matches!(fact, Fact::Rules { number, .. } if *number >= first));
+        Some((*latest, fold(&self.first, &earlier, &self.group.forks).rules, mine))
+    }
+
     /// Number of nodes that used an invitation, and whether `comer` is one of them.
     #[must_use]
     pub fn used(&self, invitation: &Cid, comer: &NodeId) -> (usize, bool) {
@@ -99,8 +149,9 @@ impl Groups {
     ///
     /// # Errors
     /// When the database fails.
-    pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
-        let groups = Self { me, store, known: Arc::default() };
+    pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
+        let groups =
+            Self { me: key.node_id(), local: local_genesis(key).block().0, store, known: Arc::default() };
         let rows: Vec<(Vec<u8>, GroupRow)> = groups.store.scan(&GROUPS, b"", None, usize::MAX)?;
         let mut geneses: Vec<_> = rows.into_iter().map(|(_, row)| row.genesis).collect();
         let own: Option<OwnFeed> = groups.store.get(&OWN_FEED, OWN_FEED_KEY)?;
@@ -167,6 +218,23 @@ impl Groups {
     #[must_use]
     pub fn is_public(&self, group: &GroupId) -> bool {
         self.get(group).is_some_and(|view| view.group.public)
+    }
+
+    /// Id of the local group: the private group for content that stays on this node. It is created when it is first needed.
+    #[must_use]
+    pub fn local(&self) -> GroupId {
+        self.local
+    }
+
+    /// The widest audience of content in these groups. Content without a group was made before groups existed and is public.
+    #[must_use]
+    pub fn visibility(&self, groups: &[GroupId]) -> Visibility {
+        let of = |group: &GroupId| match self.is_public(group) {
+            true => Visibility::Public,
+            false if *group == self.local => Visibility::Accounts,
+            false => Visibility::Trusted,
+        };
+        groups.iter().map(of).min().unwrap_or_default()
     }
 
     /// Whether a node's entries count for a group.

@@ -225,9 +225,14 @@ impl Fetch {
 
     /// Connected nodes that have at least a part of a manifest, and how much. Answers are cached for 15 s.
     pub async fn holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
-        if let Some(known) = self.cached_holders(&manifest) {
-            return known;
+        match self.cached_holders(&manifest) {
+            Some(known) => known,
+            None => self.current_holders(manifest).await,
         }
+    }
+
+    /// The same as [`Fetch::holders`], but never from the cache.
+    pub async fn current_holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
         let request = Request::Holding { manifests: vec![manifest] };
         let answers = self.0.net.ask_everyone(&request, HOLDINGS).await.into_iter();
         let held: Vec<_> = answers

@@ -183,10 +183,12 @@ impl FeedSync {
         &self.deps().tasks
     }
 
-    /// Free disk space in bytes.
+    /// Free disk space in bytes, within the storage limit of this node.
     #[must_use]
     pub fn free(&self) -> u64 {
-        rustix::fs::statvfs(&self.deps().dir).map_or(0, |disk| disk.f_bavail * disk.f_frsize)
+        let disk = &self.deps().share.space;
+        let free = disk.room().map_or(0, |room| room.free);
+        disk.usage().map_or(free, |limit| limit.left().min(free))
     }
 
     async fn event_loop(&self, NetEvents(mut events): NetEvents) {

@@ -207,7 +207,7 @@ fn unpack(dir: &Path, from: impl Read) -> Result<()> {
 
 /// Queues all videos that were complete on the old node. The start counts which blobs exist. Unfinished captures start
 /// again, and so do the feeds, because other nodes may have later entries than the backup.
-fn queue_videos(store: &Store) -> Result<usize> {
+pub(super) fn queue_videos(store: &Store) -> Result<usize> {
     let (mut batch, mut videos) = (Batch::default(), BTreeSet::new());
     batch.put(&RESTORED, RESTORED_KEY, &true);
     for (key, capture) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
@@ -223,9 +223,8 @@ fn queue_videos(store: &Store) -> Result<usize> {
         // Videos that were only watched or mirrored here may be deleted again when disk space is low.
         let capture = store.get(&CAPTURES, &made.capture.to_bytes())?;
         let own = capture.is_some_and(|capture| capture.by.is_none());
-        let table = if own { &KEPT } else { &MIRRORED };
-        if store.get(&KEPT, id)?.is_none() && store.get(table, id)?.is_none() {
-            batch.put(table, id, &clock::now());
+        if !own && store.get(&KEPT, id)?.is_none() && store.get(&MIRRORED, id)?.is_none() {
+            batch.put(&MIRRORED, id, &clock::now());
         }
         jobs::keep_job(&video).put(&mut batch);
         videos.insert(made.video);

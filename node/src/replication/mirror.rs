@@ -22,10 +22,10 @@ use tokio::{sync::broadcast::error::RecvError, time::sleep};
 use crate::{
     archive::jobs::Jobs,
     ledger::{
-        catalogue::Catalogue,
-        copies::CopiesRow,
+        catalogue::{Catalogue, Version},
         feeds::Feeds,
         groups::{Groups, View},
+        handovers::{self, Leaving},
     },
     net::{Net, Peers},
     storage::{
@@ -38,9 +38,11 @@ use crate::{
 mod make_way;
 mod outlook;
 mod scarce;
+mod snapshot;
 
 pub use outlook::{Outlook, Part};
 use scarce::Search;
+use snapshot::{Lacking, Snapshot};
 
 /// Interval between full checks, in addition to those triggered by changes.
 const ROUND_MS: u64 = 60_000;
@@ -76,6 +78,8 @@ pub enum Why {
     Placed,
     /// This node has too little disk space for a copy.
     NoRoom,
+    /// No available member has a copy to fetch.
+    NoHolder,
 }
 
 /// Handle to the mirror. Cheap to clone.
@@ -114,19 +118,6 @@ pub struct Deps {
 /// Time in which a newly connected node reports its copies. Until then no decision is made without it.
 const INTRODUCED_MS: u64 = 10_000;
 
-/// State of the groups and nodes, for checking many videos consistently.
-struct Snapshot {
-    /// Free disk space for copies on this node, in bytes.
-    room: u64,
-    /// Whether a node connected a moment ago and has not reported its copies yet.
-    awaited: bool,
-    connected: BTreeSet<NodeId>,
-    alive: BTreeSet<NodeId>,
-    /// Available members of each group whose copies count.
-    members: BTreeMap<GroupId, Vec<Member>>,
-    said: BTreeMap<GroupId, BTreeMap<NodeId, CopiesRow>>,
-}
-
 /// Placement of a video's copies.
 struct Places {
     /// Number of existing copies.
@@ -159,12 +150,18 @@ impl Mirror {
     /// Checks for missing copies after each change, but limits the share of time spent on it.
     async fn run(&self) {
         let deps = &self.deps;
-        if let Err(error) = deps.catalogue.copies().forget(|group, node| deps.groups.counts(group, node)) {
+        // The reports of former members show which videos were lost with them.
+        let is_known = |group: &GroupId, node: &NodeId| {
+            deps.groups
+                .get(group)
+                .is_some_and(|view| view.group.counts(node) || view.group.gone.contains_key(node))
+        };
+        if let Err(error) = deps.catalogue.copies().forget(is_known) {
             tracing::error!("could not update the stored copies of other nodes: {error}");
         }
         let (mut learned, mut moved) = (deps.catalogue.new_manifests(), deps.net.peers_changed());
         let (mut told, mut fed) = (deps.catalogue.copies().others_changed(), deps.feeds.moved());
-        let (mut rules, mut soonest) = (Vec::new(), clock::steady());
+        let (mut rules, mut soonest) = (Default::default(), clock::steady());
         let mut due = soonest.plus_ms(SOON_MS);
         loop {
             let pause = Duration::from_millis(due.ms_since(clock::steady()));
@@ -194,7 +191,8 @@ impl Mirror {
                 heard = learned.recv() => if matches!(heard, Err(RecvError::Closed)) { return },
                 _ = fed.changed() => {
                     // Feed entries matter here only if they change the rules or the members.
-                    let now = deps.catalogue.approvals().numbers();
+                    let members: Vec<_> = deps.groups.all().iter().map(|view| view.group.members.len()).collect();
+                    let now = (deps.catalogue.approvals().numbers(), members, self.leaving());
                     if now == rules {
                         continue;
                     }
@@ -239,7 +237,7 @@ impl Mirror {
         while waiting + found.len() < WAITING {
             let Some(id) = next.pop() else { return Ok((found, !all)) };
             let Some(video) = self.deps.catalogue.video(&id)? else { continue };
-            let size = self.deps.catalogue.size_of(&video)?;
+            let size = self.missing_bytes(&video)?;
             // Skip videos of unknown size, because nobody can tell whether they fit.
             if size > 0 && size <= room && self.is_next(&video, &snapshot)? {
                 room -= size;
@@ -280,13 +278,28 @@ impl Mirror {
     /// Whether a video can be fetched now: a node with a copy is connected, and the video is neither being fetched nor
     /// failed recently.
     fn can_come(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<bool, StoreError> {
-        let maker = video.capture.map(|capture| self.deps.catalogue.maker(&capture)).transpose()?.flatten();
-        let holders = self.deps.catalogue.keepers(video)?.into_iter().chain(maker);
-        if !holders.into_iter().any(|node| snapshot.connected.contains(&node)) {
+        let versions = self.missing_versions(video)?;
+        let mut holders = versions.iter().flat_map(|version| self.deps.catalogue.reported_holders(version));
+        if !holders.any(|node| snapshot.connected.contains(&node)) {
             return Ok(false);
         }
         let tried = self.deps.jobs.kept(&video.id)?;
         Ok(tried.is_none_or(|job| job.state.ended() && clock::now().ms_since(job.updated) > RETRY_MS))
+    }
+
+    /// The versions of a video that this node has no complete copy of.
+    fn missing_versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
+        let mut missing = Vec::new();
+        for version in self.deps.catalogue.versions(video)? {
+            if !self.deps.catalogue.is_stored(&version)? {
+                missing.push(version);
+            }
+        }
+        Ok(missing)
+    }
+
+    fn missing_bytes(&self, video: &VideoRow) -> Result<u64, StoreError> {
+        Ok(self.missing_versions(video)?.iter().map(|version| version.bytes).fold(0, u64::saturating_add))
     }
 
     /// Number of copies that are being fetched, and their missing bytes. Jobs that wait for an offline node do not
@@ -300,7 +313,8 @@ impl Mirror {
             jobs += 1;
             if let Some(video) = job.video.map(|id| self.deps.catalogue.video(&id)).transpose()?.flatten() {
                 let held = video.manifest.map(|cid| self.deps.catalogue.holding(&cid)).transpose()?;
-                bytes += self.deps.catalogue.size_of(&video)?.saturating_sub(held.unwrap_or_default().bytes);
+                let partial = held.filter(|held| !held.is_whole()).map_or(0, |held| held.bytes);
+                bytes += self.missing_bytes(&video)?.saturating_sub(partial);
             }
         }
         Ok((jobs, bytes))
@@ -324,17 +338,31 @@ impl Mirror {
     }
 
     fn why_at(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<Why, StoreError> {
-        let Some(manifest) = video.manifest else { return Ok(Why::NoPolicy) };
-        if self.deps.catalogue.holding(&manifest)?.is_whole() {
+        if video.manifest.is_none() {
+            return Ok(Why::NoPolicy);
+        }
+        let missing = self.missing_versions(video)?;
+        if missing.is_empty() {
             return Ok(Why::Here);
         }
-        let dropped = self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some();
-        if dropped || self.deps.catalogue.is_taken_down(&video.id)? {
+        if self.deps.catalogue.is_taken_down(&video.id)? {
             return Ok(Why::Deleted);
         }
+        if self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some() {
+            // The deletion relied on another copy. This node takes the video back if that copy would otherwise go.
+            let is_needed = missing.iter().any(|version| {
+                snapshot.has_no_taker(
+                    video,
+                    version,
+                    &self.deps.catalogue.reported_holders(version),
+                    self.deps.me,
+                )
+            });
+            return Ok(if is_needed { Why::Placed } else { Why::Deleted });
+        }
         let mut why = Why::NoPolicy;
-        for group in self.deps.catalogue.groups_of_video(video)? {
-            let Some(view) = self.deps.groups.get(&group).filter(|view| self.keeps(view)) else { continue };
+        for group in missing.iter().flat_map(|version| &version.groups).collect::<BTreeSet<_>>() {
+            let Some(view) = self.deps.groups.get(group).filter(|view| self.keeps(view)) else { continue };
             match self.placed_in(&view, video, snapshot)? {
                 Why::NoPolicy => {}
                 Why::Placed => return Ok(Why::Placed),
@@ -346,14 +374,15 @@ impl Mirror {
 
     fn placed_in(&self, view: &View, video: &VideoRow, snapshot: &Snapshot) -> Result<Why, StoreError> {
         let copies = self.deps.catalogue.copies_of(&view.group.rules, video)?;
-        // The first copy is the one of the node that archived the video, even if that node has not reported it yet.
-        if copies == 0 {
+        if copies == 0 && !snapshot.leaving.iter().any(|one| one.group == view.id) {
             return Ok(Why::NoPolicy);
         }
         let members = snapshot.members(&view.id);
         let places = self.places(view, video, copies, snapshot, |placing| takers(members, placing))?;
         Ok(match places.chosen.contains(&self.deps.me) {
+            _ if copies == 0 && places.chosen.is_empty() => Why::NoPolicy,
             _ if places.there >= places.wanted => Why::Enough(places.there, places.wanted),
+            _ if places.size == 0 => Why::NoHolder,
             true => Why::Placed,
             false if snapshot.room <= places.size => Why::NoRoom,
             false => Why::Others,
@@ -370,10 +399,10 @@ impl Mirror {
         choose: impl FnOnce(&Placing<'_>) -> Vec<NodeId>,
     ) -> Result<Places, StoreError> {
         let wanted = usize::try_from(copies).unwrap_or(usize::MAX).saturating_add(1);
-        // All nodes must use the same size, so take the one published with the manifest.
-        let size = self.deps.catalogue.size_of(video)?;
-        let mut there = self.deps.catalogue.keepers(video)?;
-        there.retain(|node| snapshot.alive.contains(node));
+        let Lacking { there, size } = Lacking::of(&self.deps.catalogue, video, &view.id, wanted, snapshot)?;
+        if size == 0 {
+            return Ok(Places { there: there.len(), wanted, size, chosen: Vec::new() });
+        }
         let refused = if there.len() < wanted { snapshot.refused(&view.id, video) } else { Vec::new() };
         let subject = Subject::named(video.id.as_str());
         let chosen = choose(&Placing { subject, bytes: size, wanted, there: &there, refused: &refused });
@@ -382,7 +411,13 @@ impl Mirror {
 
     /// Whether this node stores copies for a group.
     fn keeps(&self, view: &View) -> bool {
-        view.group.rules.wants_copies() && self.deps.groups.takes_part(view)
+        let is_needed =
+            view.group.rules.wants_copies() || self.leaving().iter().any(|one| one.group == view.id);
+        is_needed && self.deps.groups.takes_part(view)
+    }
+
+    fn leaving(&self) -> Vec<Leaving> {
+        handovers::leaving(&self.deps.store, &self.deps.groups).unwrap_or_default()
     }
 
     /// Last time at which this node had no connections. Until then, other nodes only seemed to be offline, which must not cause
@@ -401,7 +436,7 @@ impl Mirror {
         let (now, peers): (_, Peers) = (clock::now(), self.deps.net.peers());
         let book = self.deps.net.book();
         let excused = |since: Timestamp| now.ms_since(since) < self.deps.share.repair_after_ms;
-        let alone = self.last_alone();
+        let (alone, leaving) = (self.last_alone(), self.leaving());
         let there = |node: &NodeId| {
             let met =
                 peers.contains_key(node) || book.get(node).is_some_and(|row| excused(row.seen.max(alone)));
@@ -431,28 +466,11 @@ impl Mirror {
                 }
                 None => Member { node: *node, domain: String::new(), capacity: 0, room: 0 },
             };
-            let counted = here.into_iter().filter(|node| view.group.counts(node));
+            let stays = |node: &NodeId| !leaving.iter().any(|one| one.group == view.id && one.node == *node);
+            let counted = here.into_iter().filter(|node| view.group.counts(node) && stays(node));
             members.insert(view.id, counted.map(of).collect::<Vec<_>>());
             said.insert(view.id, known);
         }
-        Snapshot { room, awaited, connected: peers.into_keys().collect(), alive, members, said }
-    }
-}
-
-impl Snapshot {
-    /// Members of a group whose copies count.
-    fn members(&self, group: &GroupId) -> &[Member] {
-        self.members.get(group).map_or(&[], Vec::as_slice)
-    }
-
-    fn member(&self, group: &GroupId, node: &NodeId) -> Option<&Member> {
-        self.members(group).iter().find(|member| member.node == *node)
-    }
-
-    /// Members that refuse to store a video.
-    fn refused(&self, group: &GroupId, video: &VideoRow) -> Vec<NodeId> {
-        let captures: Vec<_> = video.all_captures().collect();
-        let said = self.said.get(group).into_iter().flatten();
-        said.filter(|(_, row)| row.refuses(&captures)).map(|(node, _)| *node).collect()
+        Snapshot { room, awaited, connected: peers.into_keys().collect(), alive, leaving, members, said }
     }
 }

@@ -256,6 +256,10 @@ impl Scrub {
     }
 
     async fn check_capture(&self, capture: &CaptureRow, round: &mut Round) -> Result<(), ScrubError> {
+        // The node restarts when the disk is back.
+        if self.0.blobs.is_disk_missing() {
+            std::future::pending::<()>().await;
+        }
         let maker = capture.by.unwrap_or(self.0.catalogue.me());
         let source = Source { maker: Some(maker), ..Source::default() };
         let woke = clock::steady();

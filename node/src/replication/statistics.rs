@@ -9,12 +9,10 @@ use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    archive::safety::{Safety, SafetyState},
     ledger::catalogue::Catalogue,
     net::Net,
-    storage::{
-        db::{Batch, Store, StoreError, Table},
-        tables::{VIDEOS, VideoRow},
-    },
+    storage::db::{Batch, Store, StoreError, Table},
     system::{clock, disk::Disk, tasks::Tasks},
 };
 
@@ -26,8 +24,6 @@ const HOUR_MS: u64 = 3_600_000;
 /// Ages after which only one sample per hour, and then only one per day, is kept.
 const FINE_MS: u64 = 2 * clock::DAY_MS;
 const COARSE_MS: u64 = 60 * clock::DAY_MS;
-/// Number of videos read from the database at once.
-const PAGE: usize = 500;
 
 /// Statistics at one point in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -58,6 +54,7 @@ pub struct Sample {
 pub struct History {
     store: Store,
     catalogue: Catalogue,
+    safety: Safety,
     net: Net,
     space: Disk,
     /// Bytes received and sent up to the last sample.
@@ -68,8 +65,8 @@ pub struct History {
 impl History {
     /// Creates the statistics with these parts of the node.
     #[must_use]
-    pub fn new(store: Store, catalogue: Catalogue, net: Net, space: Disk) -> Self {
-        Self { store, catalogue, net, space, transferred: Arc::default(), latest: Arc::default() }
+    pub fn new(store: Store, catalogue: Catalogue, safety: Safety, net: Net, space: Disk) -> Self {
+        Self { store, catalogue, safety, net, space, transferred: Arc::default(), latest: Arc::default() }
     }
 
     /// Starts the background task.
@@ -108,34 +105,18 @@ impl History {
     /// When the database fails.
     pub fn now(&self) -> Result<Sample, StoreError> {
         let ((received, sent), before) = (self.transferred(), *self.last());
-        let mut sample = Sample {
+        let summary = self.safety.summary()?;
+        Ok(Sample {
             at: clock::now(),
             held: self.catalogue.totals().bytes,
             free: self.space.room().map_or(0, |room| room.free),
+            videos: summary.archived,
+            ours: summary.in_groups,
+            single: summary.single,
+            lost: summary.count(SafetyState::Lost),
             received: received.saturating_sub(before.0),
             sent: sent.saturating_sub(before.1),
-            ..Sample::default()
-        };
-        let is_ours = self.catalogue.ours();
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(sample) };
-            after = Some(last.clone());
-            for (_, video) in page.iter().filter(|(_, video)| video.manifest.is_some()) {
-                sample.videos += 1;
-                // Members do not report their copies to followers, and followers have no say in the number of copies.
-                if !is_ours(video)? {
-                    continue;
-                }
-                sample.ours += 1;
-                match self.catalogue.keepers(video)?.len() {
-                    0 => sample.lost += 1,
-                    1 => sample.single += 1,
-                    _ => {}
-                }
-            }
-        }
+        })
     }
 
     /// Bytes received and sent since the start.

@@ -29,6 +29,7 @@ mod write_out;
 pub use bucket::{Bucket, Standing};
 pub use buffer::Buffer;
 use journal::Journal;
+pub use layout::is_in_folder;
 use open_files::OpenFiles;
 pub use read::Found;
 use write_out::WriteOut;
@@ -143,6 +144,12 @@ impl Blobs {
     #[must_use]
     pub fn within(self, space: Disk) -> Self {
         Self { space: Some(space), ..self }
+    }
+
+    /// Whether the disk has disappeared. Its blobs then seem absent, but are not lost.
+    #[must_use]
+    pub fn is_disk_missing(&self) -> bool {
+        self.space.as_ref().is_some_and(|space| space.label().is_missing())
     }
 
     /// Free and reserved disk space, if a disk limit is set.
@@ -324,7 +331,10 @@ impl Blobs {
     }
 
     fn check_room(&self, codec: Codec, bytes: usize) -> Result<(), BlobError> {
-        let Some(space) = self.space.as_ref().filter(|_| codec == Codec::Raw) else { return Ok(()) };
+        let Some(space) = self.space.as_ref().filter(|_| codec == Codec::Raw || self.is_disk_missing())
+        else {
+            return Ok(());
+        };
         space
             .check(bytes as u64)
             .map_err(|lacks| BlobError::Full(io::Error::new(io::ErrorKind::StorageFull, lacks)))

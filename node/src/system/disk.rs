@@ -17,8 +17,10 @@ use tokio::sync::Notify;
 
 use super::{clock, settings::LiveSettings};
 
+mod label;
 mod usage;
 
+pub use label::{BLOBS, Label};
 use usage::Usage;
 
 /// The disk of the data folder, and the space to keep free. Cheap to clone.
@@ -30,6 +32,7 @@ pub struct Disk {
     /// Maximum size of the folder in bytes. `u64::MAX` if there is none.
     limit: Arc<AtomicU64>,
     usage: Usage,
+    label: Label,
 }
 
 /// Requests for space that were refused. Code that can free space waits for them.
@@ -42,6 +45,8 @@ struct RefusedSpace {
     limited: Notify,
 }
 
+/// Folders of the data folder that grow while a video is archived, besides that of the videos.
+const WORK_FOLDERS: [&str; 3] = ["db", "jobs", "uploads"];
 /// Time for which space is kept for a refused request. Jobs that wait for space ask more often.
 const PENDING_MS: u64 = 60_000;
 
@@ -203,6 +208,8 @@ pub struct DiskFull {
     pub wanted: u64,
     /// The limit for the data folder, if that is the reason.
     pub limit: Option<SpaceLimit>,
+    /// Whether the reason is that the disk with the videos is missing.
+    pub is_missing: bool,
 }
 
 impl Disk {
@@ -210,7 +217,14 @@ impl Disk {
     #[must_use]
     pub fn new(dir: PathBuf, tuned: LiveSettings) -> Self {
         let limit = Arc::new(AtomicU64::new(u64::MAX));
-        Self { dir: Arc::new(dir), tuned, refused_space: Arc::default(), limit, usage: Usage::default() }
+        Self {
+            label: Label::new(&dir),
+            dir: Arc::new(dir),
+            tuned,
+            refused_space: Arc::default(),
+            limit,
+            usage: Usage::default(),
+        }
     }
 
     /// Sets the maximum size of the folder in bytes.
@@ -238,12 +252,41 @@ impl Disk {
         if clock::steady().ms_since(at) < PENDING_MS { bytes } else { 0 }
     }
 
-    /// The current disk space.
+    /// The current space on the disk that has the videos.
     ///
     /// # Errors
     /// If the operating system cannot read it.
     pub fn room(&self) -> io::Result<DiskSpace> {
-        let found = rustix::fs::statvfs(&**self.dir)?;
+        self.room_in(BLOBS).or_else(|_| self.room_in(""))
+    }
+
+    /// The label of the disk that has the videos.
+    #[must_use]
+    pub fn label(&self) -> &Label {
+        &self.label
+    }
+
+    /// The folder for videos, if its disk was missing at the last check.
+    #[must_use]
+    pub fn missing(&self) -> Option<PathBuf> {
+        self.label.was_missing().then(|| self.dir.join(BLOBS))
+    }
+
+    /// Whether a temporary file fits into a folder of the data folder. Nothing is deleted to make space for it.
+    #[must_use]
+    pub fn fits(&self, folder: &str, bytes: u64) -> bool {
+        let has_room =
+            !self.room_in(folder).is_ok_and(|room| room.free < room.keep_free.saturating_add(bytes));
+        let fits =
+            has_room && self.usage().is_none_or(|limit| limit.left().saturating_sub(self.pending()) >= bytes);
+        if fits {
+            self.usage.request(bytes);
+        }
+        fits
+    }
+
+    fn room_in(&self, folder: &str) -> io::Result<DiskSpace> {
+        let found = rustix::fs::statvfs(self.dir.join(folder))?;
         let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
         let keep_free = self.tuned.now().keep_free;
         Ok(DiskSpace { free: bytes(found.f_bavail), total: bytes(found.f_blocks), keep_free })
@@ -255,6 +298,15 @@ impl Disk {
     /// If there is not enough space.
     pub fn check(&self, wanted: u64) -> Result<(), DiskFull> {
         let Ok(room) = self.room() else { return Ok(()) };
+        let refused = |room| DiskFull { room, wanted, limit: None, is_missing: false };
+        if self.label.is_missing() {
+            return Err(DiskFull { is_missing: true, ..refused(room) });
+        }
+        // Each folder can be on a disk of its own, and every disk keeps the reserve.
+        let mut others = WORK_FOLDERS.iter().filter_map(|folder| self.room_in(folder).ok());
+        if let Some(other) = others.find(|other| other.free < other.keep_free && other.total != room.total) {
+            return Err(refused(other));
+        }
         let full = room.free < room.keep_free.saturating_add(wanted);
         let limit = self.usage().filter(|limit| !full && limit.left() < wanted.max(1));
         if !full && limit.is_none() {
@@ -268,7 +320,7 @@ impl Disk {
         });
         self.refused_space.wanted.fetch_max(wanted.max(1).saturating_add(lacking), Ordering::Relaxed);
         self.refused_space.changed.notify_one();
-        Err(DiskFull { room, wanted, limit })
+        Err(DiskFull { limit, ..refused(room) })
     }
 
     /// Notes a request that the limit refused, so that copies for groups are deleted for it. A larger one counts first.
@@ -315,6 +367,12 @@ impl std::error::Error for DiskFull {}
 
 impl fmt::Display for DiskFull {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_missing {
+            return write!(
+                f,
+                "The disk with this node's videos is missing. Mount it; the node then continues automatically."
+            );
+        }
         let DiskSpace { free, keep_free, .. } = self.room;
         if let Some(SpaceLimit { used, most }) = self.limit {
             write!(f, "The node uses {} of at most {} (total_gb). ", size(used), size(most))?;

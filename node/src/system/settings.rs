@@ -74,6 +74,25 @@ pub enum Adopt {
     Never,
 }
 
+/// The new videos that a node without a chosen group shares with everybody.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Publish {
+    /// No videos: only users with an account on this node see them
+    Nothing,
+    /// Videos that are public on their site
+    #[default]
+    PublicVideos,
+    /// Also uploads, personal files, and videos that need cookies or a secret link
+    Everything,
+}
+
+impl Written for Publish {
+    fn read(text: &str) -> Result<Self, String> {
+        written::choice(text)
+    }
+}
+
 impl Written for Adopt {
     fn read(text: &str) -> Result<Self, String> {
         written::choice(text)
@@ -81,7 +100,8 @@ impl Written for Adopt {
 }
 
 /// Keys of `config.toml` that take effect without a restart. Options for single sites do as well.
-pub const APPLIED_AT_ONCE: [&str; 10] = [
+pub const APPLIED_AT_ONCE: [&str; 11] = [
+    "publish",
     "keep_free_mb",
     "mirror_gb",
     "up_kb_s",
@@ -111,6 +131,8 @@ pub struct SettingValues {
     pub rest_hours: Option<Hours>,
     /// Addresses for notifications: Apprise URLs.
     pub notify: Vec<String>,
+    /// The new videos that go to the node's own public group.
+    pub publish: Publish,
     /// How video sites are accessed.
     pub source: Arc<SourceOptions>,
 }

@@ -8,13 +8,13 @@ use std::{
 use horahora_protocol::{Cid, Timestamp, VideoId, request::Stand};
 use serde::{Deserialize, Serialize};
 
-use super::accounts::{People, Shelf};
+use super::accounts::People;
 use crate::{
-    archive::jobs::Jobs,
+    archive::{deletion::LastCopies, jobs::Jobs},
     ledger::catalogue::Catalogue,
     storage::{
         db::{Batch, Store, StoreError, Table},
-        tables::{KEPT, LISTS, MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
+        tables::{MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
     },
     system::clock::DAY_MS,
 };
@@ -69,14 +69,14 @@ pub struct Removal {
     pub bytes: u64,
     /// The reason.
     pub why: Why,
-    /// Whether it may be deleted if no other node has a copy.
-    pub last: bool,
+    /// The treatment of a version that no other member proves to have.
+    pub last: LastCopies,
 }
 
 /// Number of videos that a rule matches but that stay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Protected {
-    /// Somebody wants to keep them: a copy here, a favourite, or a video in a list.
+    /// Somebody wants to keep them: a copy here, a favourite, a list, Watch later, or unfinished playback.
     pub wanted: u64,
     /// This node keeps them for a group.
     pub group: u64,
@@ -124,7 +124,6 @@ struct Facts {
     watched: BTreeMap<VideoId, Timestamp>,
     /// Videos outside the newest ones of their source, with the title of the source.
     older: BTreeMap<VideoId, String>,
-    wanted: BTreeSet<VideoId>,
     busy: BTreeSet<VideoId>,
 }
 
@@ -172,22 +171,12 @@ impl Cleanup {
     }
 
     fn facts(&self, rules: Rules, now: Timestamp) -> Result<Facts, StoreError> {
-        let mut wanted = BTreeSet::new();
-        for person in self.people.all()? {
-            wanted.extend(
-                self.people.shelf(&person.id, Shelf::Favourites)?.into_iter().map(|(video, _)| video),
-            );
-        }
-        for (_, list) in self.store.scan(&LISTS, b"", None, usize::MAX)? {
-            wanted.extend(list.videos);
-        }
         Ok(Facts {
             rules,
             now,
             finished: self.people.last_watched(true)?,
             watched: self.people.last_watched(false)?,
             older: rules.newest.map_or_else(|| Ok(BTreeMap::new()), |newest| self.older(newest))?,
-            wanted,
             busy: self.jobs.worked_on()?,
         })
     }
@@ -212,17 +201,26 @@ impl Cleanup {
         }
         let Some(why) = self.why(&video, &manifest, facts) else { return Ok(()) };
         let key = video.id.as_str().as_bytes();
-        let last = facts.rules.last_copies && !matches!(why, Why::Unwatched(_));
-        let me = self.catalogue.me();
-        let protected = &mut plan.protected;
-        if self.store.get(&KEPT, key)?.is_some() || facts.wanted.contains(&video.id) {
+        let last = match (facts.rules.last_copies && !matches!(why, Why::Unwatched(_)), facts.rules.gone) {
+            (false, _) => LastCopies::Keep,
+            (true, false) => LastCopies::DeleteIfOnSite,
+            (true, true) => LastCopies::Delete,
+        };
+        let (gate, protected) = (self.jobs.gate(), &mut plan.protected);
+        let only_here: Vec<_> =
+            gate.stored_versions(&video)?.into_iter().filter(|copies| copies.holders.len() < 2).collect();
+        // Uploads and imported files were never on a site.
+        let is_off_site = video.gone.is_some()
+            || !video.url.starts_with("http")
+            || (!only_here.is_empty() && self.jobs.is_imported(&video.id)?)
+            || only_here.iter().any(|copies| !copies.on_site);
+        if gate.interest(&video.id)?.is_some() {
             protected.wanted += 1;
         } else if self.store.get(&MIRRORED, key)?.is_some() {
             protected.group += 1;
-        // Uploads and imported files were never on a site.
-        } else if !facts.rules.gone && (video.gone.is_some() || !video.url.starts_with("http")) {
+        } else if !facts.rules.gone && is_off_site {
             protected.gone += 1;
-        } else if !last && !self.catalogue.keepers(&video)?.iter().any(|node| *node != me) {
+        } else if last == LastCopies::Keep && !only_here.is_empty() {
             protected.last += 1;
         } else {
             plan.removals.push(Removal { video, bytes: held.bytes, why, last });
@@ -245,7 +243,13 @@ impl Cleanup {
             return Some(Why::Older(newest, source.clone()));
         }
         let days = rules.unwatched_days?;
-        let here = Timestamp(u64::try_from(self.catalogue.here_since(manifest)).unwrap_or_default() * 1_000);
+        // A new revision, such as one with preview images, does not make a video new.
+        let revisions =
+            video.capture.and_then(|capture| self.catalogue.revisions(&capture).ok()).unwrap_or_default();
+        let stored =
+            revisions.iter().map(|revision| self.catalogue.here_since(revision)).filter(|since| *since > 0);
+        let since = stored.fold(self.catalogue.here_since(manifest), i64::min);
+        let here = Timestamp(u64::try_from(since).unwrap_or_default() * 1_000);
         let past = days_since(watched.unwrap_or_default().max(here));
         (past >= u64::from(days)).then_some(Why::Unwatched(past))
     }

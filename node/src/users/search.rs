@@ -18,6 +18,7 @@ use serde::Serialize;
 use tantivy::TantivyError;
 use thiserror::Error;
 
+use crate::ledger::groups::Visibility;
 use crate::{
     ledger::catalogue::Catalogue,
     storage::{
@@ -50,7 +51,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Maximum number of documents per write. Between two writes, searches can already find the first ones.
 const BATCH: usize = 5_000;
 /// Version of the index format. Each version has its own folder and is built from the database.
-const FORMAT: &str = "4";
+const FORMAT: &str = "5";
 
 /// An error of the search.
 #[derive(Debug, Error)]
@@ -83,8 +84,8 @@ pub struct Query {
     pub published: (Option<u64>, Option<u64>),
     /// Only videos that are no longer on the original site.
     pub gone: bool,
-    /// Whether to include videos that are only in private groups.
-    pub everything: bool,
+    /// The narrowest visibility to include.
+    pub sees: Visibility,
     /// Whether to exclude videos that are hidden or wait for approval.
     pub shown: bool,
     /// Only videos that have one of the tags or creators in each of these lists, by [`mark_key`].
@@ -213,7 +214,7 @@ struct Document {
     published: Option<u64>,
     added: u64,
     duration_ms: u64,
-    public: bool,
+    visibility: Visibility,
     shown: bool,
     gone: bool,
     views: u64,
@@ -315,25 +316,28 @@ impl Search {
     pub async fn related(
         &self,
         video: &VideoRow,
-        everything: bool,
+        sees: Visibility,
         limit: usize,
     ) -> Result<Vec<VideoId>, SearchError> {
         let creator = video.creator_id.as_ref().map(|id| (video.id.site().to_owned(), id.clone()));
         let (id, tags) = (video.id.clone(), video.tags.clone());
-        let near =
-            move |search: &Self| Ok(search.index.near(&tags, creator.as_ref(), everything, limit + 1)?);
+        let near = move |search: &Self| Ok(search.index.near(&tags, creator.as_ref(), sees, limit + 1)?);
         let mut found = self.clone().run_blocking(near).await?;
         found.retain(|other| *other != id);
         found.truncate(limit);
         Ok(found)
     }
 
-    /// The number of videos that can be watched: all videos, or only public ones.
+    /// The number of videos that can be watched: those that a viewer with this access sees.
     ///
     /// # Errors
     /// If the index fails.
-    pub fn total(&self, everything: bool) -> Result<u64, SearchError> {
-        Ok(if everything { self.count.load(Ordering::Relaxed) } else { self.index.public()? })
+    pub fn total(&self, sees: Visibility) -> Result<u64, SearchError> {
+        Ok(if sees == Visibility::Trusted {
+            self.count.load(Ordering::Relaxed)
+        } else {
+            self.index.visible(sees)?
+        })
     }
 
     /// Runs work that waits for the disk on a separate thread.
@@ -407,7 +411,7 @@ impl Search {
             return Ok(None);
         }
         let shown = row.unseen.is_none() && self.catalogue.standings().of_video(&row)?.is_none();
-        let public = shown && self.catalogue.is_public(&row)?;
+        let visibility = if shown { self.catalogue.visibility(&row)? } else { Visibility::Trusted };
         let groups = self.catalogue.groups_of_video(&row)?;
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
@@ -419,7 +423,7 @@ impl Search {
             published: row.published_at.map(|at| at.0),
             added: row.added.0,
             duration_ms: row.duration_ms,
-            public,
+            visibility,
             shown,
             gone: row.gone.is_some(),
             views: coarse(tally.viewed()),

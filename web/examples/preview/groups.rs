@@ -44,7 +44,7 @@ pub(crate) fn pages(frame: &Frame, few: &NodesPage, alone: &NodesPage) -> Vec<(&
     };
     let refused = GroupForms {
         make_name: "x".repeat(64),
-        make_private: true,
+        make_public: false,
         make_error: Some("A group needs a name of at most 512 bytes.".into()),
         join_ticket: "hh1notaticket".into(),
         join_error: Some("This is not a valid ticket. Copy the whole ticket, which begins with hh1.".into()),
@@ -83,6 +83,8 @@ fn group(name: &str, members: usize, private: bool) -> GroupView {
         approve: if private { "always".into() } else { "never".into() },
         videos: if members > 1 { 212 } else { 0 },
         others: 14,
+        copies: 2,
+        handovers: Vec::new(),
     }
 }
 
@@ -111,7 +113,7 @@ fn member(number: usize) -> MemberRow {
         state: StateView { class: class.into(), icon: icon.into(), word: word.into() },
         since: if reach == Link::Lost { "last seen 2 h ago".into() } else { String::new() },
         version: "Horahora 0.2.0".into(),
-        head: (number != 6).then_some(4_102 + number as u64),
+        only_here: u64::from(number == 4) * 12,
         holds: (number != 6).then(|| (61_204 / (number as u64 + 1), "3.10 TB".into())),
         free: (number != 6).then(|| (1_000 + 1_900 * (number as u64 % 5), "1.90 TB".into())),
         forked: number == 8,

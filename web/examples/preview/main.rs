@@ -223,10 +223,11 @@ fn jobs() -> Vec<JobRow> {
 
 fn home_page() -> HomePage {
     HomePage {
-        safety: Some("84 % of the archive has at least two copies; 12 videos have only one copy. Free space in the group: 3.1 TB.".to_owned()),
+        safety: Some((StateView::of("too-few"), "12 videos have too few copies.".to_owned())),
         new: false,
         unfinished: Vec::new(),
-        vanishing: Vec::new(),
+        review_sharing: false,
+        rescued: Vec::new(),
         here: Vec::new(),
         popular: Vec::new(),
         frame: frame(),

@@ -9,7 +9,10 @@ use std::collections::BTreeSet;
 use horahora_protocol::{Cid, Codec, codec};
 
 use super::{GarbageCollector, GarbageError, unreadable};
-use crate::storage::blobs::BlobError;
+use crate::storage::{
+    blobs::BlobError,
+    tables::{DROPPED, HOLDINGS},
+};
 
 /// Number of bits that are set for each blob. Its hash selects them.
 const HASHES: usize = 4;
@@ -25,6 +28,7 @@ impl GarbageCollector {
     /// # Errors
     /// If the database fails, or if a block cannot be read, because it might link any blob. Nothing is deleted then.
     pub async fn collect_strays(&self) -> Result<u64, GarbageError> {
+        self.check_manifests_exist()?;
         let here = self.blobs.clone();
         let listed = tokio::task::spawn_blocking(move || {
             let mut count = 0_usize;
@@ -51,6 +55,20 @@ impl GarbageCollector {
         });
         let strays = strays.await.map_err(|_| GarbageError::Stopped)?;
         self.collect(strays).await
+    }
+
+    /// Fails if the disk has lost the manifest of a capture that is stored here. Its media would look like strays.
+    fn check_manifests_exist(&self) -> Result<(), GarbageError> {
+        for (key, _) in self.store.readable(&HOLDINGS)?.into_iter().filter(|(_, held)| held.blobs > 0) {
+            let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !self.blobs.is_on_disk(cid)) else {
+                continue;
+            };
+            let Some(made) = self.catalogue.manifest(&manifest)? else { continue };
+            if self.store.get(&DROPPED, made.video.as_str().as_bytes())?.is_none() {
+                return Err(unreadable(format!("the manifest of {} is missing", made.video)));
+            }
+        }
+        Ok(())
     }
 }
 

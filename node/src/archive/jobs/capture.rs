@@ -24,6 +24,7 @@ use tokio::sync::{Notify, oneshot};
 use super::{
     Inner, disk,
     import::versions_of,
+    privacy,
     source_media::{Probed, SourceMedia},
     work_folder::{load_fetched, save_fetched},
 };
@@ -67,7 +68,8 @@ impl Inner {
         let (dir, journal) = self.open_folder(&capture)?;
         let text = job.key.text();
 
-        let fetched = self.download(video, job, &dir).await?;
+        let mut fetched = self.download(video, job, &dir).await?;
+        privacy::protect(&self.deps, video, job, &mut fetched, &dir).await?;
         let before = versions_of(&fetched.media);
         // Probing and storing read the same file. At the same time, it is read from the disk only once.
         let (is_media, told) = oneshot::channel();
@@ -298,7 +300,7 @@ impl Inner {
         }
         row.draft = Some(draft.clone());
         let mut video = self.video(&draft.video)?;
-        row.groups.clone_from(&video.groups);
+        row.groups = self.deps.audience.groups_for(&video, &[], true).map_err(disk)?;
         // A complete capture stays visible until this one is complete and better.
         let mut batch = Batch::default();
         if video.manifest.is_none() {

@@ -23,6 +23,7 @@ use super::{
     import::{Local, note_local},
     publish::first_blobs,
 };
+use crate::{archive::audience::Placement, ledger::feeds::FeedsError};
 use crate::{
     storage::{
         blobs::{
@@ -97,17 +98,17 @@ impl Jobs {
         file: impl Stream<Item = io::Result<Bytes>>,
         group: Option<GroupId>,
     ) -> Result<Imported, TakeError> {
-        let group = group.unwrap_or_else(|| self.0.deps.feeds.home());
-        if !self.0.deps.feeds.writable().await.contains(&group) {
-            return Err(TakeError::Group);
-        }
+        let placement = self.0.deps.audience.place("", group).await.map_err(|error| match error {
+            FeedsError::NotAMember => TakeError::Group,
+            error => TakeError::Disk(error.to_string()),
+        })?;
         // If the import is interrupted, the garbage collector deletes the leftovers after the next start.
         let dir = self.0.deps.dir.join(format!("car-{}", clock::now().0));
         fs::create_dir_all(&dir).map_err(BlobError::from)?;
         let journal = Journal::open(&dir.join(journal::NAME)).map_err(BlobError::from)?;
         let mut import = CarImport {
             jobs: self,
-            group,
+            placement,
             dir,
             journal,
             roots: BTreeSet::new(),
@@ -131,7 +132,7 @@ impl Jobs {
 /// An import that is in progress.
 struct CarImport<'a> {
     jobs: &'a Jobs,
-    group: GroupId,
+    placement: Placement,
     dir: PathBuf,
     journal: Journal,
     roots: BTreeSet<Cid>,
@@ -258,10 +259,10 @@ impl CarImport<'_> {
         let captures = inner.deps.catalogue.captures(video)?;
         let is_full = captures.len() >= limits::CAPTURES_SHOWN;
         for (capture, row) in captures {
-            let is_here = row.groups.is_empty() || row.groups.contains(&self.group);
+            let is_here = row.groups.is_empty() || row.groups.contains(&self.placement.group);
             let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
             let known = inner.deps.catalogue.original_of(&capture, latest)?;
-            if (known.is_empty() || known == original) && inner.is_kept(video, &capture, &row)? {
+            if (known.is_empty() || known == original) && inner.is_kept(video, &capture)? {
                 return Ok(true);
             }
         }
@@ -280,8 +281,9 @@ impl CarImport<'_> {
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
         };
+        let group = self.placement.group_for(&inner.deps.audience, &manifest.video, &manifest.source_url);
         let waits = inner.is_other_brought(&manifest.video, cid)?
-            || !note_local(inner, &manifest.video, local, &self.group, &mut batch)?;
+            || !note_local(inner, &manifest.video, local, &group, &mut batch)?;
         inner.note_brought(&manifest.video, cid, waits, &mut batch);
         Ok(inner.deps.store.write(batch)?)
     }

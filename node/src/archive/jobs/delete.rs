@@ -1,19 +1,22 @@
 //! Deletes videos from this node, either because a person wants it or because the disk space is needed and other nodes
 //! have copies.
 //!
+//! The gate (`archive::deletion`) decides whether a video may be deleted.
 //! First the database rows record that the video is gone. Then the garbage collector deletes the blobs that only this
 //! video needed. The entries in the feeds and the video's manifests stay.
 
 use std::collections::BTreeSet;
 
 use horahora_protocol::VideoId;
-use thiserror::Error;
+
 use tokio::sync::oneshot;
 
 use super::Jobs;
 use crate::{
-    archive::gc::GarbageError,
-    net::PendingRemoval,
+    archive::{
+        deletion::{Cause, Clearance, DeleteError},
+        gc::GarbageError,
+    },
     storage::{
         db::{Batch, StoreError, if_readable},
         tables::{DROPPED, DroppedRow, JobKey, JobRow, KEPT, MIRRORED, OPEN_JOBS, State, VideoRow},
@@ -21,58 +24,30 @@ use crate::{
     system::clock,
 };
 
-/// The reason why a video was not deleted.
-#[derive(Debug, Error)]
-pub enum DeleteError {
-    /// No reason was given.
-    #[error("Enter a reason. Anyone who looks for this video on this node can read it.")]
-    Reason,
-    /// No other node is known to have a complete copy.
-    #[error(
-        "No other connected member has a complete copy of this video. To delete it anyway, allow deleting the last copy."
-    )]
-    Last,
-    /// A job is processing the video.
-    #[error("This video is being processed right now. Try again when that is done.")]
-    Busy,
-    /// The garbage collector could not delete the blobs.
-    #[error(transparent)]
-    Garbage(#[from] GarbageError),
-    /// The database failed.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
 impl Jobs {
     /// Deletes everything of a video except its manifests. It is not fetched again until somebody wants to keep it.
     /// Returns the number of bytes freed.
     ///
     /// # Errors
-    /// See [`DeleteError`]. The last copy is only deleted if `last` is true.
+    /// See [`DeleteError`].
     pub async fn delete(
         &self,
-        video: &VideoRow,
+        video: &VideoId,
+        cause: Cause,
         by: &str,
         reason: &str,
-        last: bool,
     ) -> Result<u64, DeleteError> {
         let reason = reason.trim();
         if reason.is_empty() {
             return Err(DeleteError::Reason);
         }
-        // Announced first, so that nodes that delete the same video at this moment do not rely on this copy.
-        let pending = self.hide_copy(video);
-        if !last && self.proven_holders(video).await?.is_empty() {
-            return Err(DeleteError::Last);
-        }
+        let clearance = self.0.deps.gate.clear(video, cause).await?;
         let row = DroppedRow { at: clock::now(), by: by.to_owned(), reason: reason.to_owned() };
-        let (jobs, video) = (self.clone(), video.clone());
+        let jobs = self.clone();
         // Runs in a separate task, so that it finishes even if the caller is gone.
-        let (tell, deleted) = oneshot::channel();
+        let (sender, deleted) = oneshot::channel();
         self.0.deps.tasks.spawn("delete", async move {
-            let done = jobs.delete_now(&video, &row).await;
-            drop(pending);
-            let _ = tell.send(done);
+            let _ = sender.send(jobs.delete_now(&clearance, &row).await);
         });
         deleted.await.unwrap_or(Err(GarbageError::Stopped.into()))
     }
@@ -82,18 +57,13 @@ impl Jobs {
     ///
     /// # Errors
     /// See [`DeleteError`].
-    pub async fn delete_copies(&self, videos: &[VideoRow]) -> Result<u64, DeleteError> {
+    pub async fn delete_copies(&self, mut cleared: Vec<Clearance>) -> Result<u64, DeleteError> {
         let busy = self.worked_on()?;
-        let videos: Vec<_> = videos.iter().filter(|video| !busy.contains(&video.id)).cloned().collect();
+        cleared.retain(|one| !busy.contains(&one.video.id) && self.0.deps.gate.confirm(one).is_ok());
+        let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
         let garbage = self.0.garbage.find_garbage_of(&videos).await?;
-        let undo = self.stop_mirroring(&videos)?;
+        let undo = self.stop_mirroring(&cleared)?;
         Ok(garbage.delete(undo).await?)
-    }
-
-    /// Answers other nodes as if the video were not on this node, until the returned value is dropped.
-    #[must_use]
-    pub fn hide_copy(&self, video: &VideoRow) -> Option<PendingRemoval> {
-        self.0.deps.fetch.mark_pending_removal(video)
     }
 
     /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not
@@ -120,11 +90,12 @@ impl Jobs {
         self.0.garbage.collect_strays().await
     }
 
-    async fn delete_now(&self, video: &VideoRow, row: &DroppedRow) -> Result<u64, DeleteError> {
+    async fn delete_now(&self, clearance: &Clearance, row: &DroppedRow) -> Result<u64, DeleteError> {
+        let video = &clearance.video;
         self.open_jobs_of(video)?;
         self.0.garbage.set_aside_damaged_manifests(video).await?;
         let garbage = self.0.garbage.find_garbage_of(std::slice::from_ref(video)).await?;
-        let (undo, refused) = self.note_deletion(video, row)?;
+        let (undo, refused) = self.note_deletion(clearance, row)?;
         let freed = garbage.delete(undo).await?;
         if let Some(job) = refused {
             // The state of the video follows from the states of its jobs.
@@ -154,11 +125,12 @@ impl Jobs {
     /// job.
     fn note_deletion(
         &self,
-        video: &VideoRow,
+        clearance: &Clearance,
         row: &DroppedRow,
     ) -> Result<(Batch, Option<JobRow>), DeleteError> {
-        let store = &self.0.deps.store;
+        let (store, video) = (&self.0.deps.store, &clearance.video);
         let _changing = store.changing();
+        self.0.deps.gate.confirm(clearance)?;
         let key = video.id.as_str().as_bytes();
         let (mut batch, mut undo) = (Batch::default(), Batch::default());
         let mut refused = None;
@@ -183,15 +155,13 @@ impl Jobs {
     }
 
     /// Records that these videos are no longer mirrored. Returns the changes that undo this.
-    fn stop_mirroring(&self, videos: &[VideoRow]) -> Result<Batch, DeleteError> {
+    fn stop_mirroring(&self, cleared: &[Clearance]) -> Result<Batch, DeleteError> {
         let store = &self.0.deps.store;
         let _changing = store.changing();
         let (mut batch, mut undo) = (Batch::default(), Batch::default());
-        for key in videos.iter().map(|video| video.id.as_str().as_bytes()) {
-            // Somebody asked to keep the video after it was selected for deletion.
-            if store.get(&KEPT, key)?.is_some() {
-                return Err(DeleteError::Busy);
-            }
+        for clearance in cleared {
+            self.0.deps.gate.confirm(clearance)?;
+            let key = clearance.video.id.as_str().as_bytes();
             if let Some(since) = store.get(&MIRRORED, key)? {
                 undo.put(&MIRRORED, key, &since);
                 batch.remove(&MIRRORED, key);

@@ -19,7 +19,7 @@ use url::Url;
 use super::{Inner, Jobs, capture::DANMAKU, disk};
 use crate::{
     archive::sources::{Fetched, Found, are_parts, are_title, padding, scan},
-    ledger::apply,
+    ledger::{apply, feeds::FeedsError},
     media::{chain::chain, danmaku, probe, texts},
     storage::{
         db::{Batch, StoreError, Table},
@@ -66,7 +66,7 @@ const DANMAKU_BYTES: u64 = 64 << 10;
 const CHUNK: usize = 100;
 
 impl Jobs {
-    /// Imports one file into a group's archive, by default this node's own. Returns the id of the video.
+    /// Imports an uploaded file. Without a group, it stays on this node. Returns the id of the video.
     ///
     /// # Errors
     /// If the file cannot be read, or this node may not write in the group.
@@ -76,14 +76,16 @@ impl Jobs {
         files: Fetched,
         group: Option<GroupId>,
     ) -> Result<VideoId, Failure> {
-        let group = group.unwrap_or_else(|| self.0.deps.feeds.home());
-        if !self.0.deps.feeds.writable().await.contains(&group) {
-            return Err(Failure::new(
+        let audience = &self.0.deps.audience;
+        let placement = audience.place("", group).await.map_err(|error| match error {
+            FeedsError::NotAMember => Failure::new(
                 Code::Unsupported,
                 "This node is not a member of that group, so it cannot add videos to it.",
-            ));
-        }
+            ),
+            error => disk(error),
+        })?;
         let id = known::hashed(&files.media.first().cloned().unwrap_or_default()).await?;
+        let group = placement.group_for(audience, &id, "");
         let found = Found { id: None, title: title.to_owned(), url: None, files, described: None };
         let is_new_here = {
             let _changing = self.0.deps.store.changing();
@@ -104,6 +106,16 @@ impl Jobs {
         self.wake();
         self.0.deps.live.tell("video", serde_json::json!({ "id": id }));
         Ok(id)
+    }
+
+    /// Whether files of a video were imported on this node. No site is known to offer the same files.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_imported(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let job = self.get(&JobKey::Capture { video: video.clone() })?;
+        Ok(job.is_some_and(|job| apply::requests::is_local(&job.url))
+            || self.0.deps.store.get(&IMPORTS, video.as_str().as_bytes())?.is_some())
     }
 
     /// Whether the capture of a video is still to be made.
@@ -169,7 +181,7 @@ impl Inner {
             let size = chunk.len();
             let chunk = self.identify(chunk, &group, report, &mut leave_out).await?;
             identified += chunk.len();
-            let news = self.note_found(key, chunk, &group)?;
+            let news = self.note_found(key, chunk)?;
             self.share(&news).await?;
             number += size;
         }
@@ -205,17 +217,15 @@ impl Inner {
     }
 
     /// Adds the found videos to the request. Returns those that were only in another group before.
-    fn note_found(
-        &self,
-        key: &[u8],
-        found: Vec<Identified>,
-        group: &GroupId,
-    ) -> Result<Vec<VideoId>, Failure> {
+    fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<VideoId>, Failure> {
         let _changing = self.deps.store.changing();
         let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key).map_err(disk)?;
         let Some(mut row) = row else { return Ok(Vec::new()) };
         let (mut batch, mut shared) = (Batch::default(), Vec::new());
+        let placement = self.deps.audience.placement_of(&row).map_err(disk)?;
         for Identified { id, found, is_archived } in found {
+            let group =
+                &placement.group_for(&self.deps.audience, &id, found.url.as_deref().unwrap_or_default());
             let is_new = self.note_copy(&id, found, is_archived, (group, Some(&mut row)), &mut batch)?;
             shared.extend(is_new.then_some(id));
         }
@@ -418,10 +428,7 @@ fn enlist(
     if let Some(request) = request {
         apply::requests::add_video(request, &mut video, batch);
     }
-    let is_new_here = !video.groups.contains(group);
-    if is_new_here {
-        video.groups.push(*group);
-    }
+    let is_new_here = inner.deps.audience.add(&mut video, *group).map_err(disk)?;
     Ok((video, is_new_here))
 }
 

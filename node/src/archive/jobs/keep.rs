@@ -6,6 +6,7 @@ use tokio::sync::broadcast::error::RecvError;
 
 use super::{Inner, Jobs, disk, fetch_blobs::failure};
 use crate::{
+    ledger::catalogue::{StoredCapture, Version},
     net::fetch::{FetchError, Source},
     storage::{
         db::{Batch, StoreError, Table, if_readable},
@@ -18,34 +19,72 @@ use crate::{
 };
 
 impl Inner {
+    /// Fetches every version of a video. One that nobody has does not fail the others, and a user does not wait for one whose holders
+    /// are offline.
     pub(super) async fn keep(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        let text = job.key.text();
-        let row = self.what_to_keep(self.video(video)?).await.map_err(disk)?;
-        let Some(cid) = row.manifest else {
+        // A deletion that is under way would remove blobs that this job has already found.
+        drop(self.garbage.lock_revisions().await);
+        let row = self.video(video)?;
+        let Some(assessment) = self.deps.safety.assess(&row).map_err(disk)? else {
             return Err(Failure::new(
                 Code::NotYet,
                 "Another node is still archiving this video. The copy is made when that is done.",
             ));
         };
-        self.deps.live.progress(&text, 0.0, "asks who holds it");
+        let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes()).map_err(disk)?.is_some();
+        let (mut failures, mut missing, mut has_one) = (Vec::new(), Vec::new(), false);
+        for copies in &assessment.versions {
+            match self.keep_version(video, &copies.version, &job.key.text()).await {
+                Ok(()) => has_one = true,
+                Err(failure)
+                    if failure.code == Code::NoHolder && (copies.holders.is_empty() || is_pinned) =>
+                {
+                    missing.push(failure);
+                }
+                Err(failure) => failures.push(failure),
+            }
+        }
+        self.deps.live.tell("video", json!({ "id": video.to_string() }));
+        failures.into_iter().chain(missing.into_iter().filter(|_| !has_one)).next().map_or(Ok(()), Err)
+    }
+
+    /// Fetches the first capture of a version that is available.
+    async fn keep_version(&self, video: &VideoId, version: &Version, text: &str) -> Result<(), Failure> {
+        let mut captures = version.captures.clone();
+        if captures.len() > 1 {
+            let mut available = Vec::new();
+            for capture in &captures {
+                available
+                    .extend(self.is_available(capture.manifest).await.map_err(disk)?.then_some(capture.id));
+            }
+            captures.sort_by_key(|capture| !available.contains(&capture.id));
+        }
+        self.keep_capture(video, &captures[0], text).await
+    }
+
+    async fn keep_capture(
+        &self,
+        video: &VideoId,
+        capture: &StoredCapture,
+        text: &str,
+    ) -> Result<(), Failure> {
+        let StoredCapture { manifest: cid, author, bytes: reported, .. } = *capture;
+        self.deps.live.progress(text, 0.0, "asks who holds it");
         let manifest = self.deps.fetch.manifest(cid).await.map_err(failure)?;
         // The group chose this node because of the reported size, so refuse a larger video.
         let bytes: u64 = manifest.blobs().iter().map(|blob| blob.bytes).sum();
-        let said = self.deps.catalogue.size_of(&row).map_err(disk)?;
-        if bytes > said && self.deps.store.get(&KEPT, video.as_str().as_bytes()).map_err(disk)?.is_none() {
+        let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes()).map_err(disk)?.is_some();
+        if bytes > reported && !is_pinned && author != self.deps.catalogue.me() {
             let why = format!(
-                "This video takes {bytes} bytes, but {said} were reported. To copy it anyway, choose “Keep a copy here”."
+                "This video takes {bytes} bytes, but {reported} were reported. To copy it anyway, choose “Keep a copy here”."
             );
             return Err(Failure::new(Code::Damaged, why));
         }
-        let maker = self.deps.catalogue.maker(&manifest.capture).map_err(disk)?;
-        let source = Source { manifest: Some(cid), capture: None, maker };
+        let source = Source { manifest: Some(cid), capture: None, maker: Some(author) };
         self.deps.fetch.holders(cid).await;
-        self.fetch_blobs(&text, source, manifest.blobs(), || self.is_wanted(video)).await?;
+        self.fetch_blobs(text, source, manifest.blobs(), || self.is_wanted(video)).await?;
         self.deps.catalogue.count(cid, &manifest).map_err(disk)?;
-        self.fetch_earlier_revisions(&text, &manifest, cid, video).await?;
-        self.deps.live.tell("video", json!({ "id": video.to_string() }));
-        Ok(())
+        self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 
     /// Fetches earlier revisions of a capture that this node made itself and then lost. Missing ones are skipped if no
@@ -76,9 +115,12 @@ impl Inner {
     }
 
     fn is_wanted(&self, video: &VideoId) -> Result<bool, Failure> {
-        let key = video.as_str().as_bytes();
-        let kept = self.deps.store.get(&KEPT, key).map_err(disk)?;
-        Ok(kept.is_some() || self.deps.store.get(&MIRRORED, key).map_err(disk)?.is_some())
+        let (store, key) = (&self.deps.store, video.as_str().as_bytes());
+        if store.get(&KEPT, key).map_err(disk)?.or(store.get(&MIRRORED, key).map_err(disk)?).is_some() {
+            return Ok(true);
+        }
+        let is_own = !self.deps.catalogue.own_captures(&self.video(video)?).map_err(disk)?.is_empty();
+        Ok(is_own && store.get(&DROPPED, key).map_err(disk)?.is_none())
     }
 }
 
@@ -89,7 +131,7 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub async fn keep(&self, video: &VideoRow) -> Result<(), StoreError> {
-        self.keep_for(&KEPT, video).await
+        self.keep_for(Some(&KEPT), video).await
     }
 
     /// Keeps a complete copy of a video because the group chose this node to store one.
@@ -97,15 +139,22 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub async fn mirror(&self, video: &VideoRow) -> Result<(), StoreError> {
-        self.keep_for(&MIRRORED, video).await
+        self.keep_for(Some(&MIRRORED), video).await
     }
 
-    async fn keep_for(&self, table: &Table<Timestamp>, video: &VideoRow) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(table, video.id.as_str().as_bytes(), &clock::now());
-        batch.remove(&DROPPED, video.id.as_str().as_bytes());
-        keep_job(video).put(&mut batch);
-        self.0.deps.store.write(batch)?;
+    /// Queues the job, and records its reason in `table`. Without a table, the reason stays as it is.
+    async fn keep_for(&self, table: Option<&Table<Timestamp>>, video: &VideoRow) -> Result<(), StoreError> {
+        {
+            // A deletion checks the pins under this lock.
+            let _changing = self.0.deps.store.changing();
+            let (key, mut batch) = (video.id.as_str().as_bytes(), Batch::default());
+            if let Some(table) = table {
+                batch.put(table, key, &clock::now());
+                batch.remove(&DROPPED, key);
+            }
+            keep_job(video).put(&mut batch);
+            self.0.deps.store.write(batch)?;
+        }
         self.0.deps.store.durable().await?;
         self.wake();
         self.0.deps.live.tell("video", json!({ "id": video.id }));
@@ -117,11 +166,10 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub async fn bring_back(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
-        let key = video.id.as_str().as_bytes();
-        if self.0.deps.store.get(&MIRRORED, key)?.is_some() {
-            self.mirror(video).await
-        } else if own || self.0.deps.store.get(&KEPT, key)?.is_some() {
-            self.keep(video).await
+        let (store, key) = (&self.0.deps.store, video.id.as_str().as_bytes());
+        let is_kept = store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some();
+        if is_kept || (own && store.get(&DROPPED, key)?.is_none()) {
+            self.keep_for(None, video).await
         } else {
             Ok(())
         }
@@ -154,7 +202,8 @@ impl Jobs {
         let key = video.as_str().as_bytes();
         let kept =
             self.0.deps.store.get(&KEPT, key)?.is_some() || self.0.deps.store.get(&MIRRORED, key)?.is_some();
-        if kept { self.get(&JobKey::Keep { video: video.clone() }) } else { Ok(None) }
+        // A video of this node that is being restored has a job without a pin.
+        Ok(self.get(&JobKey::Keep { video: video.clone() })?.filter(|job| kept || !job.state.ended()))
     }
 
     /// Reacts to new revisions in the catalogue. Those of kept videos are fetched. For others, the blobs that are already
@@ -186,15 +235,14 @@ impl Jobs {
         let grew_here = self.0.deps.growing.elsewhere(&made.capture).is_some();
         self.0.deps.growing.end(&made.capture);
         let video: Option<VideoRow> = self.0.deps.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
-        let Some(video) = video.filter(|video| video.manifest == Some(manifest)) else { return Ok(()) };
+        let is_latest = self.0.deps.catalogue.revisions(&made.capture)?.last() == Some(&manifest);
+        let Some(video) = video.filter(|_| is_latest) else { return Ok(()) };
         let key = video.id.as_str().as_bytes();
         let dropped = self.0.deps.store.get(&DROPPED, key)?.is_some();
         // If this node made the video but no longer has it, the data was lost.
         let lost = made.by == self.0.deps.key.node_id() && !dropped && !self.0.deps.blobs.has(&manifest);
-        if lost || self.0.deps.store.get(&KEPT, key)?.is_some() {
-            self.keep(&video).await?;
-        } else if self.0.deps.store.get(&MIRRORED, key)?.is_some() {
-            self.mirror(&video).await?;
+        if lost || self.0.deps.store.get(&KEPT, key)?.or(self.0.deps.store.get(&MIRRORED, key)?).is_some() {
+            self.keep_for(None, &video).await?;
         } else if grew_here
             || self.0.deps.blobs.has(&manifest)
             || self.0.deps.catalogue.holds_earlier(&made.capture, &manifest)?

@@ -320,10 +320,7 @@ impl Inner {
         let Some(mut video) = known else { return Ok(false) };
         let listed = apply::requests::add_video(row, &mut video, batch);
         let told = self.introduce(&mut video, item, batch)?;
-        let news = !video.groups.contains(&group);
-        if news {
-            video.groups.push(group);
-        }
+        let news = self.deps.audience.add(&mut video, group)?;
         if listed || news || told {
             batch.put(&VIDEOS, id, &video);
         }
@@ -334,12 +331,13 @@ impl Inner {
         introduce(&self.deps.store, video, item.title.as_deref(), item.about().as_ref(), batch)
     }
 
-    /// Whether a group needs no capture of its own. For this node's own group, the copy of a followed node is enough. For
+    /// Whether a group needs no capture of its own. For this node's own groups, the copy of a followed node is enough. For
     /// other groups it is not, because their members do not see that copy.
     fn is_captured(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
         let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
-        Ok(*group == self.deps.feeds.home() || self.deps.catalogue.has_in(&video, group, batch)?)
+        let is_own = [self.deps.feeds.home(), self.deps.audience.local()].contains(group);
+        Ok(is_own || self.deps.catalogue.has_in(&video, group, batch)?)
     }
 
     /// Whether the video is captured for a group, or was captured by this node, which can then share it.

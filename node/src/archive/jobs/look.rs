@@ -20,8 +20,8 @@ use crate::{
         blobs::journal::Journal,
         db::{Batch, StoreError},
         tables::{
-            CAPTURES, CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, Reaction, VIDEOS,
-            VideoRow, due_key, due_of,
+            CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, Reaction, VIDEOS, VideoRow,
+            due_key, due_of,
         },
     },
     system::{clock, tasks::Tasks},
@@ -126,7 +126,7 @@ impl Inner {
         }
         let groups = self.capture_row(&capture)?.groups;
         match looked {
-            Err(failure) if matches!(failure.code, Code::Gone | Code::Legal) => {
+            Err(failure) if failure.is_removal() => {
                 if row.gone.is_none() {
                     self.publish_origin_in(&groups, video.clone(), true).await?;
                 }

@@ -3,15 +3,21 @@
 
 use std::time::Duration;
 
-use horahora_protocol::{Cid, NodeId, VideoId};
+use horahora_protocol::{Cid, VideoId};
 use tokio::time::timeout;
 
-use super::{Inner, Jobs, disk};
-use crate::storage::{
-    db::StoreError,
-    tables::{CaptureRow, Failure, VideoRow},
+use super::{Deps, Inner, Jobs, disk};
+use crate::{
+    archive::safety::VersionCopies,
+    storage::{
+        db::{Batch, StoreError},
+        tables::{CaptureRow, DROPPED, Failure, JobKey, JobRow, State, VIDEOS, VideoRow},
+    },
+    system::clock::{self, DAY_MS},
 };
 
+/// Time after which a failed download of a lost video is tried again automatically.
+const RETRY_MS: u64 = 30 * DAY_MS;
 /// Maximum time to wait for other nodes, because a page may be waiting for the result.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -29,6 +35,54 @@ impl Jobs {
             }
         }
         Ok(false)
+    }
+
+    /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
+    /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
+        let Deps { store, catalogue, safety, .. } = &self.0.deps;
+        let _changing = store.changing();
+        let (key, now) = (video.as_str().as_bytes(), clock::now());
+        let Some(mut row) = catalogue.video(video)?.filter(|row| row.url.starts_with("http")) else {
+            return Ok(false);
+        };
+        let Some(assessment) =
+            safety.assess(&row)?.filter(|found| found.can_download_again() || !found.has_any_copy())
+        else {
+            return Ok(false);
+        };
+        let job = JobKey::Capture { video: video.clone() };
+        let blocks = |known: &JobRow| {
+            let is_recent = known.state != State::Done && now.ms_since(known.updated) < RETRY_MS;
+            !known.state.ended() || (is_recent && !is_requested)
+        };
+        let joined = catalogue.groups().joined();
+        let groups = assessment.versions.iter().flat_map(|copies| &copies.version.groups);
+        let groups: Vec<_> = groups.filter(|group| joined.contains(group)).collect();
+        if groups.is_empty()
+            || self.get(&job)?.as_ref().is_some_and(blocks)
+            || catalogue.is_taken_down(video)?
+            || (!is_requested && store.get(&DROPPED, key)?.is_some())
+        {
+            return Ok(false);
+        }
+        for group in groups {
+            if !row.groups.contains(group) {
+                row.groups.push(*group);
+            }
+        }
+        let mut batch = Batch::default();
+        batch.put(&VIDEOS, key, &row);
+        batch.remove(&DROPPED, key);
+        store.write(std::mem::take(&mut batch))?;
+        // This becomes a separate capture. The remains of the first one stay.
+        self.0.put_job(&mut batch, JobRow::queued(job, Some(video.clone()), row.url, row.title, now))?;
+        store.write(batch)?;
+        self.wake();
+        Ok(true)
     }
 
     /// Returns a video with a capture that is available. If no reachable node has a complete copy of the shown one, it is
@@ -72,7 +126,7 @@ impl Inner {
     }
 
     /// Whether this node or a connected one has all blobs of a manifest.
-    async fn is_available(&self, manifest: Cid) -> Result<bool, StoreError> {
+    pub(super) async fn is_available(&self, manifest: Cid) -> Result<bool, StoreError> {
         if self.deps.catalogue.holding(&manifest)?.is_whole() {
             return Ok(true);
         }
@@ -81,52 +135,25 @@ impl Inner {
         Ok(self.deps.fetch.holders(manifest).await.iter().any(|(_, held)| held.blobs >= of))
     }
 
-    /// Returns the video with the capture to keep: the shown one, unless it is lost and another one is available.
-    pub(super) async fn what_to_keep(&self, video: VideoRow) -> Result<VideoRow, StoreError> {
-        let (shown, others): (Vec<_>, Vec<_>) = self
-            .deps
-            .catalogue
-            .captures(&video)?
-            .into_iter()
-            .partition(|(cid, _)| video.capture == Some(*cid));
-        let makers = shown.iter().filter_map(|(_, row)| row.by);
-        let away =
-            |node: NodeId| self.deps.fetch.was_there_lately(&node) && !self.deps.fetch.is_connected(&node);
-        let keepers = self.deps.catalogue.keepers(&video)?;
-        // A node that was online recently will probably return with its copy.
-        if keepers.into_iter().chain(makers).any(away) {
-            Ok(video)
-        } else {
-            self.available_version(video, others).await
-        }
-    }
-
-    /// Whether a video was archived, but neither this node nor one that was online recently has a complete capture of it.
+    /// Whether a request for an archived video needs a new download. Somebody who asks for a video does not want to wait for
+    /// members that are offline, so this is true sooner than the state `lost`.
     pub(super) fn is_lost(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        let captures = self.deps.catalogue.captures(video)?;
-        for (capture, row) in &captures {
-            if self.is_kept(video, capture, row)? {
-                return Ok(false);
-            }
-        }
-        Ok(!captures.is_empty())
+        Ok(self.deps.safety.assess(video)?.is_some_and(|assessment| {
+            assessment.can_download_again()
+                || !assessment.versions.iter().any(|copies| self.is_at_hand(copies))
+        }))
     }
 
-    /// Whether this node, or one that was online recently, has a complete copy of a capture.
-    pub(super) fn is_kept(
-        &self,
-        video: &VideoRow,
-        capture: &Cid,
-        row: &CaptureRow,
-    ) -> Result<bool, StoreError> {
-        let Some(last) = row.revisions.last() else { return Ok(false) };
-        if self.deps.catalogue.holding(last)?.is_whole() {
-            return Ok(true);
-        }
-        let keepers = self.deps.catalogue.keepers(&VideoRow { capture: Some(*capture), ..video.clone() })?;
-        let there =
-            |node: &NodeId| *node != self.deps.catalogue.me() && self.deps.fetch.was_there_lately(node);
-        Ok(keepers.iter().chain(&row.by).any(there))
+    /// Whether this node, or a member that was online recently, has a complete copy of a capture's version.
+    pub(super) fn is_kept(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
+        let versions =
+            self.deps.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
+        Ok(versions.iter().any(|copies| copies.version.has(capture) && self.is_at_hand(copies)))
+    }
+
+    fn is_at_hand(&self, copies: &VersionCopies) -> bool {
+        let me = self.deps.catalogue.me();
+        copies.holders.iter().any(|node| *node == me || self.deps.fetch.was_there_lately(node))
     }
 
     /// Counts the blobs of earlier captures again. A new capture may have restored missing ones, because sites usually

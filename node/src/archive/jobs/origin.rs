@@ -41,7 +41,7 @@ impl Inner {
             let doing = format!("asks for what is not listed any more, {number} of {}", lost.len());
             self.deps.live.progress(job, 1.0, &doing);
             match self.deps.ingest.ask(&video.url).await {
-                Err(failure) if matches!(failure.code, Code::Gone | Code::Legal) => {
+                Err(failure) if failure.is_removal() => {
                     self.publish_origin(group, video.id.clone(), true).await?;
                 }
                 // The site wants fewer requests. The next listing continues here.

@@ -37,7 +37,10 @@ impl Inner {
         let mut row = self.capture_row(&manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
         row.rungs = later_jobs(plan);
-        if !apply::requests::is_local(&job.url) || manifest.adopted.is_some() {
+        // A link without its secret leads nowhere, which a check would take for a deletion.
+        let is_stripped = job.url != manifest.source_url
+            && !self.deps.audience.secret_links(&self.video(&manifest.video)?).map_err(disk)?.is_empty();
+        if (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some() {
             let mut batch = Batch::default();
             plan_look(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
             self.deps.store.write(batch).map_err(disk)?;
@@ -126,7 +129,8 @@ impl Inner {
         let done = job.clone().done(clock::now());
         let body = capture_entry(&manifest, cid, &row.rungs);
         let told = ManifestSummary::of(&body);
-        let groups = self.groups_for(&mut row, &video).await;
+        let (_groups, is_first) = (self.deps.audience.lock_groups().await, row.revisions.len() == 1);
+        let groups = self.groups_for(&mut row, is_first).await?;
         let mut written = Ok(());
         let write = |_: Option<&_>, batch: &mut Batch| {
             batch.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
@@ -182,17 +186,14 @@ impl Inner {
         self.deps.catalogue.show(video, batch).map(|_| ())
     }
 
-    /// Returns the groups to publish a capture of this video in. Groups that this node has left are skipped.
-    async fn groups_for(&self, row: &mut CaptureRow, video: &VideoRow) -> Vec<GroupId> {
-        let writable = self.deps.feeds.writable().await;
-        let wanted =
-            if video.groups.is_empty() { vec![self.deps.feeds.home()] } else { video.groups.clone() };
-        for group in wanted {
-            if !row.groups.contains(&group) {
-                row.groups.push(group);
-            }
+    /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
+    async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
+        row.groups =
+            self.deps.audience.groups_for(&self.video(&row.video)?, &row.groups, is_new).map_err(disk)?;
+        if row.groups.contains(&self.deps.audience.local()) {
+            self.deps.feeds.local_group().await.map_err(disk)?;
         }
-        row.groups.iter().copied().filter(|group| writable.contains(group)).collect()
+        Ok(self.deps.feeds.places(row.groups.clone(), false).await)
     }
 
     /// Publishes captures of this node in groups that requested the videos later.
@@ -206,13 +207,18 @@ impl Inner {
 
     async fn share_one(&self, video: &VideoId) -> Result<bool, Failure> {
         let _revisions = self.garbage.lock_revisions().await;
+        let _groups = self.deps.audience.lock_groups().await;
         let mut video = self.video(video)?;
         let mut shared = false;
         for (capture, mut row) in self.deps.catalogue.own_captures(&video).map_err(disk)? {
             let before = row.groups.clone();
-            let groups = self.groups_for(&mut row, &video).await;
+            let groups = self.groups_for(&mut row, true).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
+            // A group must not take a deleted video for archived.
+            if !self.deps.catalogue.holding(&last).map_err(disk)?.is_whole() {
+                continue;
+            }
             let manifest = self.last_manifest(&row).await?;
             let body = capture_entry(&manifest, last, &row.rungs);
             let told = ManifestSummary::of(&body);

@@ -40,7 +40,7 @@ impl Room {
 
     /// Makes a job wait that failed because the disk was full.
     pub(super) fn wait(&self, job: String, failure: &Failure) {
-        self.waiting().insert(job, failure.lacks.max(LEAST));
+        self.waiting().insert(job, if failure.lacks > 0 { failure.lacks } else { LEAST });
     }
 
     /// Returns the earliest time at which a job may start, as far as disk space is concerned. A job with enough space

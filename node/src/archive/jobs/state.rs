@@ -10,7 +10,7 @@ use crate::{
         db::{Batch, StoreError},
         tables::{Code, Failure, JOBS, JobKey, JobRow, Reaction, State, VIDEOS, VideoRow},
     },
-    system::{clock, tasks::Tasks},
+    system::{clock, secrets, tasks::Tasks},
 };
 
 /// Maximum delay between two attempts.
@@ -98,7 +98,9 @@ impl Inner {
             _ => {}
         }
         tracing::warn!(job = job.key.text(), code = ?failure.code, "{failure}");
-        (job.code, job.reason, job.updated) = (Some(failure.code), Some(failure.reason.clone()), now);
+        // Reasons are shown to visitors and published to groups.
+        let reason = secrets::hide(&failure.reason).into_owned();
+        (job.code, job.reason, job.updated) = (Some(failure.code), Some(reason), now);
         if failure.went_on {
             job.attempts = 0;
         }

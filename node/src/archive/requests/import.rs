@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use horahora_protocol::{Cid, Codec, codec, group::GroupId, request::Options, request::Stand};
 use url::Url;
 
-use super::{FeedsError, RequestError, Requests};
+use super::{RequestError, Requests};
 use crate::{
-    archive::jobs::Preview,
+    archive::{
+        audience::{Audience, Placement},
+        jobs::Preview,
+    },
     ledger::apply::requests::{find, list_job, put},
     storage::{
         db::Batch,
@@ -24,10 +27,14 @@ impl Requests {
     /// # Errors
     /// If the path cannot be read, this node may not write in the group, or the disk fails.
     pub async fn import(&self, dir: &Path, group: Option<GroupId>) -> Result<Cid, RequestError> {
-        let (dir, group) = self.folder(dir, group).await?;
+        let (dir, placement) = self.folder(dir, group).await?;
+        let group = placement.group;
         let url = if dir.is_dir() { Url::from_directory_path(&dir) } else { Url::from_file_path(&dir) };
         let url = url.map_err(|()| unreadable_path(&dir))?.to_string();
         let id = Cid::of(Codec::DagCbor, &codec::encode(&("import", &url, group)));
+        let mut choice = Batch::default();
+        Audience::remember(&id, placement, &mut choice);
+        self.store.write(choice)?;
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != Stand::Active) {
             self.change(&id, Some(Stand::Active), None).await?;
@@ -64,8 +71,8 @@ impl Requests {
     /// # Errors
     /// If the folder cannot be read, this node may not write in the group, or the database fails.
     pub async fn preview_import(&self, dir: &Path, group: Option<GroupId>) -> Result<Preview, RequestError> {
-        let (dir, group) = self.folder(dir, group).await?;
-        let preview = self.jobs.preview_import(&dir, &group).await;
+        let (dir, placement) = self.folder(dir, group).await?;
+        let preview = self.jobs.preview_import(&dir, &placement.group).await;
         preview.map_err(|failure| match failure.code {
             Code::Gone => unreadable_path(&dir),
             _ => failure.into(),
@@ -73,12 +80,9 @@ impl Requests {
     }
 
     /// Resolves the path of a local folder or file, and the group to import it into.
-    async fn folder(&self, dir: &Path, group: Option<GroupId>) -> Result<(PathBuf, GroupId), RequestError> {
-        let group = group.unwrap_or_else(|| self.feeds.home());
-        if !self.feeds.writable().await.contains(&group) {
-            return Err(FeedsError::NotAMember.into());
-        }
-        Ok((dir.canonicalize().map_err(|_| unreadable_path(dir))?, group))
+    async fn folder(&self, dir: &Path, group: Option<GroupId>) -> Result<(PathBuf, Placement), RequestError> {
+        let placement = self.jobs.audience().place("", group).await?;
+        Ok((dir.canonicalize().map_err(|_| unreadable_path(dir))?, placement))
     }
 }
 

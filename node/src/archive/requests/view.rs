@@ -29,6 +29,10 @@ const MAX_IDS: usize = 1_000;
 /// Time for which the view of a long request is reused, as a multiple of the time that it took to build.
 const REUSE_FACTOR: u64 = 20;
 
+/// Reason of a request whose video is lost.
+const LOST: &str =
+    "This video was archived, but no member has a copy any more. Try again to download it again.";
+
 /// A request as the API returns it.
 #[derive(Debug, Clone, Serialize)]
 pub struct RequestView {
@@ -207,12 +211,20 @@ impl Requests {
 
     /// Adds up the states of all videos of a request. `first` is the first page of them.
     fn sum(&self, row: &RequestRow, first: Vec<(Vec<u8>, VideoId)>) -> Result<Sum, StoreError> {
-        let mut sum = Sum::default();
+        let (mut sum, census) = (Sum::default(), self.jobs.safety().census());
         let (mut after, mut page) = (None, first);
         while let Some((last, _)) = page.last().cloned() {
             let full = page.len() == MAX_IDS;
             for (_, id) in page {
-                if let Some(video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
+                if let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
+                    if video.state == State::Done
+                        && census
+                            .assess(&video)?
+                            .is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
+                    {
+                        (video.state, video.code, video.reason) =
+                            (State::NeedsOperator, Some(Code::NoHolder), Some(LOST.to_owned()));
+                    }
                     if row.is_list() && is_too_old(&video) {
                         sum.skip();
                     } else {

@@ -114,7 +114,7 @@ fn waiting(video: VideoRow, category: Option<String>) -> Waiting {
     Waiting {
         id: video.id.to_string(),
         title: video.title,
-        url: video.url,
+        url: crate::system::secrets::hide(&video.url).into_owned(),
         creator: video.creator,
         creator_id: video.creator_id,
         tags: video.tags,

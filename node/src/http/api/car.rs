@@ -42,9 +42,9 @@ pub(crate) async fn import(
     Query(into): Query<ImportQuery>,
     body: Body,
 ) -> Result<Json<Imported>, ApiError> {
-    let group = into.group.as_deref().map(|group| state.group(group)).transpose()?;
+    let group = state.destination(into.group.as_deref().unwrap_or_default())?;
     let pieces = body.into_data_stream().map(|piece| piece.map_err(io::Error::other));
-    let taken = state.jobs.take_car(pieces, group.map(|view| view.id)).await?;
+    let taken = state.jobs.take_car(pieces, group).await?;
     Ok(Json(Imported {
         videos: taken.videos,
         others: taken.others,
@@ -67,7 +67,9 @@ impl AppState {
         } else {
             let asked = SearchQuery::read(raw)?;
             asked.check_group(self, viewer)?;
-            let all = usize::try_from(self.search.total(true)?).unwrap_or(usize::MAX).max(1);
+            let all = usize::try_from(self.search.total(crate::ledger::groups::Visibility::Trusted)?)
+                .unwrap_or(usize::MAX)
+                .max(1);
             let found = self.search.find(asked.query(viewer), Page { skip: 0, limit: all }).await?;
             let rows = found.ids.iter().map(|id| self.catalogue.video(id)).collect::<Result<Vec<_>, _>>()?;
             rows.into_iter().flatten().collect::<Vec<_>>()

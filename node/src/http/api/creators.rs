@@ -74,7 +74,8 @@ impl AppState {
     ) -> Result<(Vec<String>, Option<RequestView>), ApiError> {
         let names = self.catalogue.creator_names(site, id)?;
         let sources = uploads_of(site, id, names.iter().filter_map(|row| row.url.as_deref()));
-        let groups: Vec<_> = self.groups_for(viewer).iter().map(|view| view.id).collect();
+        let mut groups: Vec<_> = self.groups_for(viewer).iter().map(|view| view.id).collect();
+        groups.extend(viewer.is_insider().then(|| self.groups.local()));
         let request = self.requests.for_any(&sources, &groups)?;
         Ok((sources, request))
     }
@@ -93,7 +94,10 @@ impl AppState {
             return Err(ApiError::bad("unsupported-source", message));
         };
         let since = (request.is_none() && !existing).then(clock::now);
-        let group = request.as_ref().and_then(|request| request.group.parse().ok());
+        let group = match &request {
+            Some(request) => request.group.parse().ok().filter(|group| *group != self.feeds.home()),
+            None => self.joined_groups().await.first().map(|view| view.id),
+        };
         let wish = |known: Options| {
             Ok::<_, ApiError>(match (&request, existing) {
                 (None, _) => Options { since, newest: since.map(|_| NEWEST), ..default_options() },

@@ -9,6 +9,7 @@ use axum::{
 use horahora_web::tr;
 use serde::Deserialize;
 
+use crate::archive::deletion::Cause;
 use crate::{
     http::{
         api::types::measures::Freed,
@@ -24,11 +25,15 @@ use crate::{
 #[serde(default)]
 pub(crate) struct Deletion {
     pub(crate) reason: String,
-    /// Whether to delete the copy even if no other is known.
+    /// Whether to delete the shown version even if no other member has it, or a user wants it.
     pub(crate) last: bool,
+    /// Captures whose versions are deleted even if no other member has them.
+    pub(crate) versions: Vec<String>,
+    /// Whether to delete the video even if a user wants it.
+    pub(crate) wanted: bool,
 }
 
-/// `DELETE /api/v1/videos/{video}` `{"reason", "last"}`
+/// `DELETE /api/v1/videos/{video}` `{"reason", "last", "versions", "wanted"}`
 pub(crate) async fn api(
     State(state): Shared,
     Path(id): Path<String>,
@@ -47,7 +52,11 @@ impl AppState {
         asked: &Deletion,
     ) -> Result<(u64, ActionText), ApiError> {
         let by = self.sender_name(headers);
-        let freed = self.jobs.delete(row, &by, &asked.reason, asked.last).await?;
+        let named = asked.versions.iter().filter_map(|version| version.parse().ok());
+        let versions = named.chain(row.capture.filter(|_| asked.last)).collect();
+        let cause = Cause::Admin { versions, wanted: asked.wanted || asked.last };
+        let freed = self.jobs.delete(&row.id, cause, &by, &asked.reason).await?;
+        self.delete_unwanted_downloads();
         if let Some(manifest) = &row.manifest {
             self.forget_thumbnails(manifest);
         }

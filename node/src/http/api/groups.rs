@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{
     Json,
     body::Bytes,
-    extract::{Path, State},
+    extract::{Path, Query, State},
     http::StatusCode,
     response::{IntoResponse, Response},
 };
@@ -18,6 +18,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::{
+    archive::sharing::Added,
     http::{
         api::{
             node_id, read,
@@ -26,12 +27,16 @@ use crate::{
                 groups::{
                     Brought, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Policy, Waits,
                 },
+                safety::{GroupSize, TicketPreview},
             },
         },
         error::ApiError,
         state::{AppState, Shared, viewer::Viewer},
     },
-    ledger::{feeds::MembershipError, groups::View},
+    ledger::{
+        feeds::{DEFAULT_EXTRA_COPIES, MembershipError},
+        groups::View,
+    },
     net::Joining,
     system::clock,
 };
@@ -63,14 +68,20 @@ pub(crate) async fn list(State(state): Shared, viewer: Viewer) -> Result<Json<Ve
     Ok(Json(all))
 }
 
-/// `POST /api/v1/groups {"name", "private"}`
+/// `POST /api/v1/groups {"name", "private", "copies"}`
 pub(crate) async fn create(
     State(state): Shared,
     body: Bytes,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
     let body = read(&body)?;
     let name = body["name"].as_str().unwrap_or_default();
-    let id = state.feeds.create(name, body["private"] == true).await?;
+    let copies = match &body["copies"] {
+        serde_json::Value::Null => Some(DEFAULT_EXTRA_COPIES),
+        copies => copies.as_u64().and_then(|copies| u32::try_from(copies).ok()),
+    };
+    let copies =
+        copies.ok_or_else(|| ApiError::bad("bad-rules", "`copies` must be a whole number, 0 or more."))?;
+    let id = state.feeds.create(name, body["private"] == true, copies).await?;
     state.live.tell("node", json!({}));
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))
@@ -149,38 +160,49 @@ pub(crate) async fn rule(
 ) -> Result<Json<Nothing>, ApiError> {
     let role = serde_json::from_value(read(&body)?["role"].clone())
         .map_err(|_| ApiError::bad("bad-role", "`role` must be admin, member or follower."))?;
-    state.set_role(&group, &node, Some(role)).await?;
+    state.set_role(&group, &node, role).await?;
     Ok(Json(Nothing {}))
 }
 
-/// `DELETE /api/v1/groups/{group}/members/{node}`
-pub(crate) async fn remove(
-    State(state): Shared,
-    Path((group, node)): Path<(String, String)>,
-) -> Result<Json<Nothing>, ApiError> {
-    state.set_role(&group, &node, None).await?;
-    state.live.tell("node", json!({}));
-    Ok(Json(Nothing {}))
-}
-
-/// `POST /api/v1/groups/{group}/leave`
-pub(crate) async fn leave(
-    State(state): Shared,
-    Path(group): Path<String>,
-) -> Result<Json<Nothing>, ApiError> {
-    state.leave_group(&group).await?;
-    state.live.tell("node", json!({}));
-    Ok(Json(Nothing {}))
+#[derive(Debug, Deserialize)]
+pub(crate) struct BringOptions {
+    #[serde(default)]
+    keep_public: bool,
 }
 
 /// `POST /api/v1/groups/{group}/bring`
 pub(crate) async fn bring(
     State(state): Shared,
     Path(group): Path<String>,
+    Query(options): Query<BringOptions>,
 ) -> Result<(StatusCode, Json<Brought>), ApiError> {
     let view = state.group(&group)?;
-    let videos = state.bring(&view).await?;
-    Ok((StatusCode::ACCEPTED, Json(Brought { videos: videos as u64 })))
+    let Added { videos, requests, left_out } = state.bring(&view, options.keep_public).await?;
+    Ok((
+        StatusCode::ACCEPTED,
+        Json(Brought { videos: videos as u64, requests: requests as u64, left_out: left_out as u64 }),
+    ))
+}
+
+/// `POST /api/v1/groups/preview {"ticket"}`
+pub(crate) async fn preview(State(state): Shared, body: Bytes) -> Result<Json<TicketPreview>, ApiError> {
+    Ok(Json(preview_of(&state, read(&body)?["ticket"].as_str().unwrap_or_default()).await?))
+}
+
+/// The group of a ticket, without joining it.
+pub(crate) async fn preview_of(state: &AppState, ticket: &str) -> Result<TicketPreview, ApiError> {
+    let (ticket, preview) = state.sync.preview(ticket).await?;
+    let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
+    let group = preview.map(|preview| GroupSize {
+        private: preview.private,
+        members: preview.members.into(),
+        videos: preview.videos,
+        bytes: preview.bytes,
+        copies: preview.copies.into(),
+        share_bytes: if keeps_copies { preview.share_bytes() } else { 0 },
+        free_bytes: state.config.share.room(state.catalogue.totals().bytes),
+    });
+    Ok(TicketPreview { name: ticket.name, group })
 }
 
 /// `DELETE /api/v1/groups/{group}`: removes a group that this node is not in.
@@ -229,19 +251,15 @@ pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Resu
 }
 
 impl AppState {
-    /// Adds the videos of this node's own group to another group. Returns the number of videos that were new there.
-    pub(crate) async fn bring(&self, view: &View) -> Result<usize, ApiError> {
-        Ok(self.jobs.share_with_group(view.id).await.map_err(MembershipError::Feeds)?)
+    /// Moves this node's own videos, follows and open requests to a group.
+    pub(crate) async fn bring(&self, view: &View, keep_public: bool) -> Result<Added, ApiError> {
+        Ok(self.sharing.add_all(view.id, keep_public).await.map_err(MembershipError::Feeds)?)
     }
 
-    /// Sets the role of a node in a group. Without a role, removes the node.
-    pub(crate) async fn set_role(&self, group: &str, node: &str, role: Option<Role>) -> Result<(), ApiError> {
+    /// Sets the role of a node in a group.
+    pub(crate) async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
         let (view, node) = (self.group(group)?, node_id(node)?);
-        Ok(self.feeds.rule(&view.id, &node, role).await?)
-    }
-
-    pub(crate) async fn leave_group(&self, group: &str) -> Result<(), ApiError> {
-        Ok(self.feeds.leave(&self.group(group)?.id).await?)
+        Ok(self.feeds.rule(&view.id, &node, Some(role)).await?)
     }
 
     /// Sets whether members can invite nodes.
@@ -309,13 +327,13 @@ impl AppState {
         Ok((ticket.to_string(), expires))
     }
 
-    /// The groups that this node can add videos to. The first one is the default. Joined groups come before the node's own
-    /// group, because people who join a group want to archive with it.
-    pub(crate) async fn own_groups(&self) -> Vec<Arc<View>> {
-        let home = self.feeds.home();
-        let writable = self.feeds.writable().await;
-        let mut groups: Vec<_> = writable.iter().filter_map(|id| self.groups.get(id)).collect();
-        groups.sort_by_key(|view| (view.id == home, self.joined(&view.id)));
+    /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
+    /// videos, because people who join a group want to archive with it.
+    pub(crate) async fn joined_groups(&self) -> Vec<Arc<View>> {
+        let own = [self.feeds.home(), self.groups.local()];
+        let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
+        let mut groups: Vec<_> = writable.filter_map(|id| self.groups.get(&id)).collect();
+        groups.sort_by_key(|view| self.joined(&view.id));
         groups
     }
 }

@@ -14,10 +14,13 @@ use horahora_web::{Finding, Text, tr};
 use tokio_util::io::ReaderStream;
 
 use crate::{
-    archive::sources::COOKIES_THERE,
+    archive::{
+        safety::{SafetyState, Summary},
+        sources::COOKIES_THERE,
+    },
     http::{
         api::{
-            ROWS,
+            ROWS, safety,
             types::measures::{self, Health, LeftWith, LostParts, Scrubbed},
         },
         auth::audit::ActionText,
@@ -186,7 +189,7 @@ impl AppState {
     pub(crate) async fn examine(self: &Arc<Self>) -> Result<(Sample, Vec<Finding>), ApiError> {
         let state = Arc::clone(self);
         let now = tokio::task::spawn_blocking(move || state.measured()).await.map_err(ApiError::ours)??;
-        let findings = self.findings(&now)?;
+        let findings = self.findings(&safety::summary(self).await.unwrap_or_default())?;
         Ok((now, findings))
     }
 
@@ -198,18 +201,22 @@ impl AppState {
         }
     }
 
-    /// The results of all health checks. The check of copies uses the figures in `now`.
-    pub(super) fn findings(&self, now: &Sample) -> Result<Vec<Finding>, ApiError> {
+    /// The results of all health checks. The checks of copies use the figures in `summary`.
+    pub(super) fn findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
         let mut findings = vec![
             self.look_at_disk(),
             self.look_at_bytes()?,
             self.look_at_tools(),
             self.look_at_peers(),
             self.look_at_clock(),
-            copies(now),
+            copies(summary),
             backup_age(self.store.get(&BACKUP_AT, BACKUP_KEY)?, self.deposits.left()?),
         ];
         findings.push(self.look_from_outside());
+        findings.extend(
+            safety::loss(self, summary)
+                .map(|loss| finding("bad", "health-lost", loss, Some(tr("health-lost-do")))),
+        );
         findings.extend(self.look_at_key());
         findings.extend(self.look_at_month());
         findings.extend(self.look_at_cookies());
@@ -222,6 +229,10 @@ impl AppState {
     }
 
     fn look_at_disk(&self) -> Finding {
+        if let Some(folder) = self.config.space.missing() {
+            let said = tr("health-disk-missing").with("folder", folder.display().to_string());
+            return finding("bad", "health-disk", said, Some(tr("health-disk-missing-do")));
+        }
         let Some(room) = self.blobs.room() else {
             return finding("warn", "health-disk", tr("health-disk-unknown"), None);
         };
@@ -372,12 +383,13 @@ fn bucket(standing: Standing) -> Finding {
     }
 }
 
-fn copies(now: &Sample) -> Finding {
-    let said = tr("health-copies-said").with("n", now.ours - now.single - now.lost).with("all", now.ours);
-    match (now.single, now.lost) {
-        (0, 0) => finding("ok", "health-copies", said, None),
-        (0, lost) => finding("warn", "health-copies", said, Some(tr("health-copies-lost").with("n", lost))),
-        (single, _) => finding("warn", "health-copies", said, Some(tr("health-copies-do").with("n", single))),
+fn copies(summary: &Summary) -> Finding {
+    let [lost, last, few, safe] = SafetyState::ALL.map(|state| summary.count(state));
+    let said = tr("health-copies-said").with("n", safe).with("all", summary.total());
+    let todo = tr("health-copies-do").with("lost", lost).with("last", last).with("few", few);
+    match lost + last + few {
+        0 => finding("ok", "health-copies", said, None),
+        _ => finding("warn", "health-copies", said, Some(todo)),
     }
 }
 

@@ -81,6 +81,12 @@ impl AppState {
     /// Explains why this node does or does not store a copy.
     pub(crate) fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
         Ok(match self.mirror.why(row)? {
+            Why::NoPolicy | Why::NoHolder
+                if self.jobs.safety().assess(row)?.is_some_and(|found| !found.has_any_copy()) =>
+            {
+                tr("mirror-lost")
+            }
+            Why::NoHolder => tr("mirror-no-holder"),
             Why::NoPolicy => tr("mirror-free"),
             Why::Deleted => tr("mirror-deleted"),
             Why::Here => match self.copies_wanted(row)? {

@@ -18,6 +18,7 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 
+use crate::archive::safety::SafetyState;
 use crate::{
     http::{
         error::ApiError,
@@ -111,7 +112,16 @@ impl AppState {
             refused.collect(),
         );
         let level = |state: &str| ["ok", "warn"].iter().position(|known| *known == state).unwrap_or(2) as i64;
-        let findings = self.findings(&now)?.into_iter();
+        let summary = self.jobs.safety().summary().unwrap_or_default();
+        let states =
+            SafetyState::ALL.map(|state| (state.name().to_owned(), summary.count(state).cast_signed()));
+        all.put_each(
+            "videos_by_safety",
+            "Videos of the node's archive in each safety state",
+            "state",
+            states.into(),
+        );
+        let findings = self.findings(&summary)?.into_iter();
         let findings = findings.map(|finding| (finding.name.to_owned(), level(&finding.state))).collect();
         all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
         self.measure_work(&mut all)?;

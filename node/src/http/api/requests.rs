@@ -17,6 +17,7 @@ use horahora_web::tr;
 use serde_json::Value;
 use url::Url;
 
+use crate::system::secrets;
 use crate::{
     archive::requests::RequestView,
     http::{
@@ -49,13 +50,14 @@ impl AppState {
         limit: usize,
     ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), ApiError> {
         let shown = |request: &RequestView| {
-            Cid::from_str(&request.group).is_ok_and(|group| self.shows_group(viewer, &group))
+            viewer.is_insider()
+                || Cid::from_str(&request.id).is_ok_and(|id| self.is_public_request(&id).unwrap_or(false))
         };
         let (mut items, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
         // The key of the next page contains the id of the last request. This is always one that the viewer may see.
         loop {
             let (found, next) = self.requests.page(after.as_deref(), limit - items.len())?;
-            items.extend(found.into_iter().filter(shown));
+            items.extend(found.into_iter().filter(shown).map(|view| without_secrets(viewer, view)));
             if next.is_none() || items.len() == limit {
                 return Ok((items, next));
             }
@@ -207,12 +209,22 @@ impl AppState {
 }
 
 /// A request as the viewer may see it. Only admins see where a folder is on this computer.
-fn shown_to(viewer: Viewer, mut view: RequestView) -> types::requests::Request {
+fn shown_to(viewer: Viewer, view: RequestView) -> types::requests::Request {
+    let mut view = without_secrets(viewer, view);
     if is_local(&view.url) && !viewer.is(Rank::Admin) {
         view.url = format!("file:{}", without_path(&view.url));
     }
     view.reason = view.reason.map(|reason| without_folders(&reason));
     view.into()
+}
+
+/// Only admins see the secret in a link.
+pub(crate) fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestView {
+    if !viewer.is(Rank::Admin) {
+        view.url = secrets::hide(&view.url).into_owned();
+        view.title = view.title.map(|title| secrets::hide(&title).into_owned());
+    }
+    view
 }
 
 /// The path of a file or folder on this computer, or None for other links.
@@ -224,7 +236,7 @@ pub(crate) fn local_path(url: &str) -> Option<String> {
 /// The name of a file or folder without the folders above it. Other texts stay unchanged.
 pub(crate) fn without_path(text: &str) -> String {
     if !is_local(text) {
-        return text.to_owned();
+        return secrets::hide(text).into_owned();
     }
     let path = local_path(text).unwrap_or_default();
     let name = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
@@ -306,8 +318,8 @@ pub(crate) fn read(body: &[u8]) -> Result<Value, ApiError> {
 /// The group in a request body, or the default one.
 pub(crate) async fn group_of(state: &AppState, body: &Value) -> Result<Option<GroupId>, ApiError> {
     match &body["group"] {
-        Value::Null => Ok(state.own_groups().await.first().map(|view| view.id)),
-        group => Ok(Some(state.group(group.as_str().unwrap_or_default())?.id)),
+        Value::Null => Ok(state.joined_groups().await.first().map(|view| view.id)),
+        group => state.destination(group.as_str().unwrap_or("?")),
     }
 }
 

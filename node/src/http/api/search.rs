@@ -98,7 +98,7 @@ impl SearchQuery {
             length: self.length,
             published: (self.from.map(new_year), self.to.map(|year| new_year(year.saturating_add(1)))),
             gone: self.gone,
-            everything: viewer.is_insider(),
+            sees: viewer.sees(),
             sort: self.sort,
             ..Query::default()
         }

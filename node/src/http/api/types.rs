@@ -10,6 +10,7 @@ pub(crate) mod measures;
 pub(crate) mod people;
 pub(crate) mod progress;
 pub(crate) mod requests;
+pub(crate) mod safety;
 pub(crate) mod talk;
 pub(crate) mod videos;
 

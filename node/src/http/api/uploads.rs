@@ -66,9 +66,10 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
     let told = metadata(headers)?;
     let text = |key: &str| told.get(key).cloned().unwrap_or_default();
     let words = told.contains_key("title").then(|| said(&text("title"), &text("description"), &text("tags")));
-    let words = words.map(|words| state.in_group(words, &text("group"))).transpose()?;
+    let named = state.upload_group(text("group")).await;
+    let words = words.map(|words| state.in_group(words, &named)).transpose()?;
     let from_file = words.is_none() && text("details") == "file";
-    let group = if from_file { state.in_group(Words::default(), &text("group"))?.group } else { None };
+    let group = if from_file { state.in_group(Words::default(), &named)?.group } else { None };
     let id = state.uploads.begin(&state.sender(headers)?, &text("filename"), length).await?;
     if let Some(said) = headers.get(&METADATA).and_then(|said| said.to_str().ok()) {
         state.uploads.set_metadata(&id, said).await.map_err(UploadError::from)?;
@@ -251,6 +252,7 @@ async fn describe(
 ) -> Result<Json<talk::Upload>, ApiError> {
     state.upload(headers, id)?;
     let UploadFields { title, description, tags, group } = said;
+    let group = state.upload_group(group).await;
     let words = state.in_group(Words { title, description, tags, group: None }, &group)?;
     Ok(Json(answer(state.uploads.describe(id, words).await?)))
 }
@@ -349,8 +351,14 @@ impl AppState {
     }
 
     pub(crate) fn in_group(self: &Arc<Self>, words: Words, group: &str) -> Result<Words, ApiError> {
-        let group = if group.is_empty() { None } else { Some(self.group(group)?.id) };
+        let group = self.destination(group)?;
         Ok(Words { group, ..words })
+    }
+
+    /// The named group, or else the first joined group if it is private, so that the upload gets its copies.
+    async fn upload_group(&self, named: String) -> String {
+        let first = self.joined_groups().await.into_iter().next();
+        first.filter(|view| named.is_empty() && !view.group.public).map_or(named, |view| view.id.to_string())
     }
 
     pub(crate) async fn judge_upload(

@@ -1,6 +1,7 @@
 //! Videos: details, copies on this node, checks of the original site, and re-encoding.
 
 use crate::http::Arc;
+use crate::{system::secrets, users::accounts::Rank};
 use std::time::Duration;
 
 use axum::{
@@ -17,6 +18,8 @@ use crate::{
     http::{
         api::{
             Paging, cursor_text,
+            safety::{self, SafetyFilter},
+            sharing::visibility_name,
             types::{
                 Id, Page,
                 videos::{
@@ -40,9 +43,15 @@ pub(crate) async fn videos(
     State(state): Shared,
     viewer: Viewer,
     Query(query): Query<Paging>,
+    Query(filter): Query<SafetyFilter>,
 ) -> Result<Json<Page<Video>>, ApiError> {
     let (after, limit) = query.read()?;
-    let (rows, next) = state.videos_page(viewer, after.as_deref(), limit)?;
+    let (rows, next) = match filter.read()? {
+        Some(safety) => {
+            safety::videos_where(&state, viewer, after, limit, move |found| found.state() == safety).await?
+        }
+        None => state.videos_page(viewer, after.as_deref(), limit)?,
+    };
     Ok(Json(Page { items: state.videos_for(viewer, &rows)?, next: next.as_deref().map(cursor_text) }))
 }
 
@@ -203,13 +212,23 @@ impl AppState {
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+        self.matching_videos(after, limit, |row| self.shows(viewer, row).unwrap_or(false))
+    }
+
+    /// Matching videos, newest first, and the key of the next page.
+    pub(crate) fn matching_videos(
+        &self,
+        after: Option<&[u8]>,
+        limit: usize,
+        matches: impl Fn(&VideoRow) -> bool,
+    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
         let (mut rows, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
         loop {
             let ids = self.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
             let more = ids.len() == limit;
             for (key, id) in ids {
                 let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
-                if let Some(row) = row.filter(|row| self.shows(viewer, row).unwrap_or(false)) {
+                if let Some(row) = row.filter(&matches) {
                     rows.push(row);
                 }
                 after = Some(key);
@@ -286,7 +305,7 @@ impl AppState {
     fn video_for(&self, viewer: Viewer, row: &VideoRow) -> Result<Video, ApiError> {
         let held = self.held(row)?;
         let mut groups = self.groups_of(row)?;
-        groups.retain(|group| self.shows_group(viewer, group));
+        groups.retain(|group| *group != self.groups.local() && self.shows_group(viewer, group));
         let growing = |capture: &Cid| held == "part" || self.growing.elsewhere(capture).is_some();
         let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
         Ok(Video {
@@ -302,8 +321,10 @@ impl AppState {
             reason: row.reason.as_deref().map(without_folders),
             progress: self.requests.video_progress(row)?,
             held: held.to_owned(),
+            safety: self.jobs.safety().assess(row)?.map(|found| found.state().name().to_owned()),
+            visibility: visibility_name(self, row)?.to_owned(),
             groups: groups.iter().map(ToString::to_string).collect(),
-            url: row.url.clone(),
+            url: if viewer.is(Rank::Admin) { row.url.clone() } else { secrets::hide(&row.url).into_owned() },
             added_at: row.added.0,
             published_at: row.published_at.map(|at| at.0),
             gone_at: row.gone.map(|at| at.0),

@@ -94,12 +94,20 @@ impl AppState {
         let title = |id: &str| self.video_row(id).map_or_else(|_| id.to_owned(), |row| row.title);
         let request = |id: &str| {
             let known = id.parse().ok().and_then(|id| self.requests.get(&id).ok().flatten());
-            known.map_or_else(|| id.to_owned(), |request| request.title.unwrap_or(request.url))
+            known.map_or_else(
+                || id.to_owned(),
+                |request| {
+                    request.title.unwrap_or_else(|| crate::system::secrets::hide(&request.url).into_owned())
+                },
+            )
         };
         let (key, what) = match parts.as_slice() {
             ["archive" | "requests", id, ..] => ("did-request", request(id)),
             ["watch" | "videos", id, "look" | "redo"] => ("did-look", title(id)),
             ["watch" | "videos", id, "keep" | "let-go"] => ("did-keep", title(id)),
+            ["watch" | "videos", id, "visibility"] => ("did-visibility", title(id)),
+            ["sharing", ..] => ("did-sharing", String::new()),
+            ["safety"] => ("did-safety", String::new()),
             ["sites", site, ..] => ("did-site", (*site).to_owned()),
             ["sites"] => ("did-sites", String::new()),
             ["groups", id, ..] if self.group(id).is_ok() => {

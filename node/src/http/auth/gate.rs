@@ -23,7 +23,7 @@ use crate::{
             viewer::HiddenReason,
         },
     },
-    ledger::apply,
+    ledger::{apply, groups::Visibility},
     storage::{
         db::StoreError,
         tables::{CAPTURES, CaptureRow, MANIFESTS},
@@ -60,41 +60,48 @@ impl AppState {
         row.map_or(Ok(None), |row| self.held_back(&row))
     }
 
-    /// Whether everyone may see the item in a path. Unknown items count as public.
-    pub(crate) fn is_public(&self, path: &str) -> Result<bool, StoreError> {
+    /// The widest audience of the item in a path. Unknown items count as public.
+    pub(crate) fn visibility_of(&self, path: &str) -> Result<Visibility, StoreError> {
         let parts = segments(path);
         let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
         let cid = |text: &str| Cid::from_str(text).ok();
-        match parts.as_slice() {
+        let public_if = |is_public: bool| if is_public { Visibility::Public } else { Visibility::Trusted };
+        Ok(match parts.as_slice() {
             ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => {
                 let id = video.parse::<VideoId>().ok();
                 let row = id.map(|id| self.catalogue.video(&id)).transpose()?.flatten();
-                row.map_or(Ok(true), |row| self.catalogue.is_public(&row))
+                row.map(|row| self.catalogue.visibility(&row)).transpose()?.unwrap_or_default()
             }
-            ["archive", request] | ["api", "v1", "requests", request, ..] => {
-                cid(request).map_or(Ok(true), |request| match apply::requests::find(&self.store, &request)? {
-                    Some(_) => self.is_public_request(&request),
-                    None => Ok(true),
-                })
-            }
+            ["archive", request] | ["api", "v1", "requests", request, ..] => match cid(request) {
+                Some(request) if apply::requests::find(&self.store, &request)?.is_some() => {
+                    public_if(self.is_public_request(&request)?)
+                }
+                _ => Visibility::Public,
+            },
             ["media", "live", capture, ..] => {
-                let Some(capture) = cid(capture) else { return Ok(true) };
+                let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
                 let mut groups = self.catalogue.groups_of(&capture)?;
                 groups.extend(self.growing.groups(&capture).unwrap_or_default());
-                Ok(self.any_public(&groups))
+                self.groups.visibility(&groups)
             }
             ["media", manifest, ..] => {
-                let Some(manifest) = cid(manifest) else { return Ok(true) };
-                Ok(self.any_public(&self.catalogue.groups_of_manifest(&manifest)?))
+                let Some(manifest) = cid(manifest) else { return Ok(Visibility::Public) };
+                self.groups.visibility(&self.catalogue.groups_of_manifest(&manifest)?)
             }
             // A blob does not show which group it belongs to.
-            ["blobs" | "ipfs", ..] => Ok(!self.groups.any(|view| !view.group.public)),
+            ["blobs" | "ipfs", ..] => match self.groups.local() {
+                local if self.groups.any(|view| !view.group.public && view.id != local) => {
+                    Visibility::Trusted
+                }
+                local if self.groups.get(&local).is_some() => Visibility::Accounts,
+                _ => Visibility::Public,
+            },
             ["api", "v1", "groups", group, ..] => {
                 let view = cid(group).and_then(|group| self.groups.get(&group));
-                Ok(view.is_none_or(|view| view.group.public))
+                public_if(view.is_none_or(|view| view.group.public))
             }
-            _ => Ok(true),
-        }
+            _ => Visibility::Public,
+        })
     }
 }
 
@@ -108,12 +115,13 @@ pub(super) fn segments(path: &str) -> SmallVec<[Cow<'_, str>; PARTS]> {
 
 /// Answers requests for private items like those for unknown ones, and keeps private answers out of shared caches.
 pub(crate) async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
-    let public = match state.is_public(request.uri().path()) {
-        Ok(public) => public,
+    let visibility = match state.visibility_of(request.uri().path()) {
+        Ok(visibility) => visibility,
         Err(error) => return ApiError::from(error).into_response(),
     };
+    let public = visibility == Visibility::Public;
     // The reason for hiding a video would reveal that it exists.
-    if !public && !state.viewer(request.headers()).is_insider() {
+    if !public && visibility > state.viewer(request.headers()).sees() {
         if request.method().is_safe() && request.uri().path().starts_with("/watch/") {
             return no_such_video(&state, request.headers());
         }

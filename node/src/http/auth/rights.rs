@@ -32,6 +32,8 @@ pub(crate) fn need(method: &Method, path: &str) -> Need {
         ["metrics"] => Need::Machine,
         // Both are expensive: they start a process, or ask all other nodes.
         ["api", "v1", "inspect"] | ["api", "v1", "videos", _, "who"] => Need::Rank(Rank::Trusted),
+        ["safety"] | ["api", "v1", "safety"] if reads => Need::Rank(Rank::Trusted),
+        ["api", "v1", "groups", _, "members", _, "handover"] => Need::Rank(Rank::Admin),
         ["pages", _] | ["api", "v1", "pages", _] if reads => Need::Nothing,
         ["api", "v1", "session"] => Need::Nothing,
         ["api", "v1", "people"] if !reads => Need::Nothing,
@@ -42,12 +44,12 @@ pub(crate) fn need(method: &Method, path: &str) -> Need {
         ["logout" | "account" | "library" | "following" | "upload", ..]
         | ["lists"]
         | ["api", "v1", "account" | "uploads", ..] => Need::Rank(Rank::Viewer),
-        ["people" | "settings" | "setup", ..]
+        ["people" | "settings" | "setup" | "sharing", ..]
         | [
             "api",
             "v1",
             "people" | "house" | "invitations" | "logs" | "settings" | "restart" | "sites" | "health"
-            | "backup" | "rest" | "scrub" | "archive.car" | "imports",
+            | "backup" | "rest" | "scrub" | "archive.car" | "imports" | "sharing",
             ..,
         ] => Need::Rank(Rank::Admin),
         _ if reads => Need::Watching,

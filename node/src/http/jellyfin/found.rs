@@ -134,7 +134,7 @@ impl AppState {
         }
         let marked = Query {
             marks: vec![vec![id.search_key()]],
-            everything: asker.viewer.is_insider(),
+            sees: asker.viewer.sees(),
             shown: true,
             ..Query::default()
         };

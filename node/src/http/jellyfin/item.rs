@@ -117,7 +117,8 @@ impl AppState {
     pub(super) async fn video_details(&self, asker: &AppUser, video: VideoRow) -> Result<Item, ApiError> {
         let video = self.available_version(asker.viewer, video).await?;
         let mut item = self.video_item(asker, &video, None)?;
-        let address = video.url.starts_with("http").then(|| video.url.clone());
+        let address =
+            video.url.starts_with("http").then(|| crate::system::secrets::hide(&video.url).into_owned());
         let site = |url| ExternalUrl { name: video.id.site().to_owned(), url };
         item.external_urls = address.map(site).into_iter().collect();
         let Some((_, manifest)) = self.capture(&video).await?.1 else { return Ok(item) };
@@ -228,5 +229,5 @@ fn with_picture(item: Item, tag: Option<String>) -> Item {
 
 /// Number of videos of a creator or tag that the user may see.
 pub(super) fn seen_of(asker: &AppUser, entry: &Entry) -> u64 {
-    if asker.viewer.is_insider() { entry.all } else { entry.public }
+    entry.visible[asker.viewer.sees() as usize]
 }

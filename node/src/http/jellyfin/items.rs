@@ -146,7 +146,7 @@ async fn root(State(state): Shared) -> Json<Value> {
 
 /// `GET /Items/Counts`
 async fn counts(State(state): Shared, asker: AppUser) -> Result<Json<Value>, ApiError> {
-    let videos = state.search.total(asker.viewer.is_insider())?;
+    let videos = state.search.total(asker.viewer.sees())?;
     let creators = state.search.directory().await?.creators.len();
     Ok(Json(json!({
         "MovieCount": videos, "BoxSetCount": creators, "ItemCount": videos, "SeriesCount": 0, "EpisodeCount": 0,
@@ -187,7 +187,7 @@ async fn similar(State(state): Shared, asker: AppUser, params: Params, Path(item
         return Ok(Json(Answer::all(Vec::new())));
     };
     let limit = params.number("limit").unwrap_or(ROW).clamp(1, 100);
-    let near = state.search.related(&video, asker.viewer.is_insider(), limit).await?;
+    let near = state.search.related(&video, asker.viewer.sees(), limit).await?;
     Ok(Json(Answer::all(state.rows_of(&asker, &near, &wish.fields)?)))
 }
 
@@ -209,7 +209,7 @@ async fn hints(State(state): Shared, asker: AppUser, params: Params) -> Result<J
 
 impl AppState {
     pub(super) fn view_items(&self, asker: &AppUser) -> Result<Vec<Item>, ApiError> {
-        let videos = self.search.total(asker.viewer.is_insider())?;
+        let videos = self.search.total(asker.viewer.sees())?;
         let count = |view| (view == View::Videos).then_some(videos);
         Ok(View::ALL.map(|view| self.view_item(view, count(view))).into())
     }
@@ -320,7 +320,7 @@ impl AppState {
         };
         match chosen {
             Some(chosen) => self.chosen_items(asker, wish, chosen).await,
-            None => self.searched_items(asker, wish, wish.search(asker.viewer.is_insider())).await,
+            None => self.searched_items(asker, wish, wish.search(asker.viewer.sees())).await,
         }
     }
 
@@ -335,7 +335,7 @@ impl AppState {
             let favourites = self.people.shelf(asker.me(), Shelf::Favourites)?;
             chosen.retain(|video| favourites.iter().any(|(favourite, _)| favourite == video));
         }
-        let mut search = wish.search(asker.viewer.is_insider());
+        let mut search = wish.search(asker.viewer.sees());
         if !is_plain(&search) || (wish.sort.is_some() && !wish.by_watched) {
             search.only = Some(chosen.iter().map(|video| number(video.as_str().as_bytes())).collect());
             return self.searched_items(asker, wish, search).await;
@@ -387,9 +387,9 @@ impl AppState {
             false => wish.page,
         };
         let (ids, total) = if is_plain(&search) {
-            let (directory, everything) = (self.search.directory().await?, search.everything);
-            let total = directory.videos.total(everything) as u64;
-            (directory.videos.page(everything, search.sort, page(total)), total)
+            let (directory, sees) = (self.search.directory().await?, search.sees);
+            let total = directory.videos.total(sees) as u64;
+            (directory.videos.page(sees, search.sort, page(total)), total)
         } else {
             let first = Page { skip: 0, limit: 1 };
             let all = if is_random { self.search.find(search.clone(), first).await?.total } else { 0 };

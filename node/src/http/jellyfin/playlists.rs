@@ -226,7 +226,7 @@ impl AppState {
                 Found::Playlist(list) => videos.extend(list.videos),
                 Found::Creator(..) | Found::Tag(..) => {
                     let wish = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
-                    let search = wish.search(asker.viewer.is_insider());
+                    let search = wish.search(asker.viewer.sees());
                     videos.extend(self.search.find(search, wish.page).await?.ids);
                 }
                 Found::View(_) => {}

@@ -1,6 +1,7 @@
 //! The query of an app for items: which kinds, from where, in which order.
 
 use super::{found::View, ids::ItemId, query::Params};
+use crate::ledger::groups::Visibility;
 use crate::{
     system::text::fold,
     users::search::{Page, Query, Sort, query, sort_name},
@@ -141,7 +142,7 @@ impl ItemQuery {
     }
 
     /// The search for videos, without the marks of the user.
-    pub(super) fn search(&self, everything: bool) -> Query {
+    pub(super) fn search(&self, sees: Visibility) -> Query {
         let year = |year: i16| {
             let start = jiff::civil::Date::new(year.clamp(1970, 9998), 1, 1).unwrap_or_default();
             let start =
@@ -157,7 +158,7 @@ impl ItemQuery {
             ),
             names: self.names.clone(),
             sort: self.sort.unwrap_or(Sort::Name),
-            everything,
+            sees,
             shown: true,
             only_total: true,
             ..Query::default()
@@ -235,7 +236,8 @@ mod tests {
 
     #[test]
     fn filters_become_a_search() {
-        let query = wish("genres=%E9%9F%B3MAD%7CPiano&years=2009,2011&nameStartsWith=K").search(false);
+        let query =
+            wish("genres=%E9%9F%B3MAD%7CPiano&years=2009,2011&nameStartsWith=K").search(Visibility::Public);
         assert_eq!(
             query.marks,
             [[ItemId::of("tag", "音mad").search_key(), ItemId::of("tag", "piano").search_key()]]

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use axum::http::{HeaderMap, Method};
 use horahora_protocol::Codec;
 
+use crate::ledger::groups::Visibility;
 use crate::{
     http::{
         auth::{client::client, guard::check},
@@ -51,7 +52,7 @@ pub(crate) fn find(
 ) -> Option<OpenFile> {
     let wanted = wanted(method, path)?;
     check(&state.auth, client(from, asked), method, path, asked).ok()?;
-    if state.may_hold_back() || !state.is_public(path).ok()? {
+    if state.may_hold_back() || state.visibility_of(path).ok()? != Visibility::Public {
         return None;
     }
     let (cid, media_type) = match wanted {

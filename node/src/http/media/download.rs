@@ -80,9 +80,40 @@ pub(crate) async fn download(
 }
 
 impl AppState {
-    /// Deletes the files of old downloads.
-    pub(crate) fn delete_old_downloads(&self) {
-        delete_old(&self.config.data_dir.join(FOLDER));
+    /// Deletes the files of downloads that are old, or whose videos were deleted or taken down.
+    pub(crate) fn delete_unwanted_downloads(&self) {
+        let now = (clock::now().0 / 1000).cast_signed();
+        let is_removed = |path: &Path| {
+            let manifest = path.file_stem()?.to_str()?.parse().ok()?;
+            let video = self.catalogue.manifest(&manifest).ok()??.video;
+            Some(self.deleted(&video).ok()?.is_some() || self.catalogue.is_taken_down(&video).ok()?)
+        };
+        self.delete_downloads(|path| {
+            path.metadata().is_ok_and(|found| now - found.mtime() > KEEP) || is_removed(path) == Some(true)
+        });
+    }
+
+    /// Deletes the work folders that an interrupted node left behind. Call it before any download starts.
+    pub(crate) fn delete_unfinished_downloads(&self) {
+        self.delete_downloads(Path::is_dir);
+    }
+
+    /// Deletes the files of all downloads, and returns their number. Transfers that are under way continue.
+    pub(crate) fn delete_finished_downloads(&self) -> usize {
+        self.delete_downloads(Path::is_file)
+    }
+
+    fn delete_downloads(&self, is_unwanted: impl Fn(&Path) -> bool) -> usize {
+        let delete = |path: &PathBuf| {
+            let deleted: io::Result<()> =
+                if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+            deleted
+                .inspect_err(
+                    |error| tracing::warn!(path = %path.display(), "could not delete a download: {error}"),
+                )
+                .is_ok()
+        };
+        entries(&self.config.data_dir.join(FOLDER)).filter(|path| is_unwanted(path)).filter(delete).count()
     }
 
     async fn write_one_file(
@@ -101,7 +132,6 @@ impl AppState {
         let unready = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", waits);
         let tools = self.tools.now().ok_or_else(unready)?;
         fs::create_dir_all(folder).map_err(ApiError::ours)?;
-        delete_old(folder);
         self.check_space(manifest)?;
 
         let work = TempDir::new_in(folder).map_err(ApiError::ours)?;
@@ -128,10 +158,20 @@ impl AppState {
         Ok(place)
     }
 
-    /// Checks the free disk space. The original files and the result are on the disk at the same time.
+    /// Checks the free disk space and the storage limit. The original files and the result are on the disk at the same time.
     fn check_space(&self, manifest: &Manifest) -> Result<(), ApiError> {
         let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
-        let is_full = self.blobs.room().is_some_and(|room| room.free < room.keep_free + 2 * bytes);
+        let reusable = || {
+            entries(&self.config.data_dir.join(FOLDER))
+                .filter_map(|path| path.metadata().ok())
+                .map(|found| found.len())
+                .sum::<u64>()
+        };
+        let fits = |bytes: u64| self.config.space.fits(FOLDER, bytes);
+        // The size of the data folder is measured with a delay, so the earlier files are subtracted here.
+        let can_make_room =
+            || fits((2 * bytes).saturating_sub(reusable())) && self.delete_finished_downloads() > 0;
+        let is_full = !fits(2 * bytes) && !can_make_room();
         let message = "This node does not have enough free disk space to prepare the file. You can download the \
             original files under Details.";
         match is_full {
@@ -167,7 +207,7 @@ fn tags(manifest: &Manifest) -> Vec<(&'static str, String)> {
         ("artist", creator),
         ("date", meta.published_at.map(|at| date(at.0))),
         ("description", Some(meta.description.clone())),
-        ("comment", is_public.then(|| manifest.source_url.clone())),
+        ("comment", is_public.then(|| crate::system::secrets::hide(&manifest.source_url).into_owned())),
     ];
     all.into_iter()
         .filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)))
@@ -176,19 +216,6 @@ fn tags(manifest: &Manifest) -> Vec<(&'static str, String)> {
 
 fn existing(folder: &Path, cid: &Cid) -> Option<PathBuf> {
     EXTENSIONS.map(|ending| folder.join(format!("{cid}.{ending}"))).into_iter().find(|path| path.is_file())
-}
-
-/// Deletes old files: those of earlier downloads, and what an interrupted node left behind.
-fn delete_old(folder: &Path) {
-    let now = (clock::now().0 / 1000).cast_signed();
-    let is_old = |path: &PathBuf| path.metadata().is_ok_and(|found| now - found.mtime() > KEEP);
-    for path in entries(folder).filter(is_old) {
-        let deleted: io::Result<()> =
-            if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
-        if let Err(error) = deleted {
-            tracing::warn!(path = %path.display(), "could not delete an old download: {error}");
-        }
-    }
 }
 
 fn failed(failure: &crate::storage::tables::Failure) -> ApiError {

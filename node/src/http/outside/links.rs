@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::http::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 32] = [
+const ROUTES: [&str; 34] = [
     "account",
     "api",
     "app.webmanifest",
@@ -44,9 +44,11 @@ const ROUTES: [&str; 32] = [
     "oembed",
     "pages",
     "people",
+    "safety",
     "search",
     "settings",
     "setup",
+    "sharing",
     "sign-up",
     "sites",
     "upload",

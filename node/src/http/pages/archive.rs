@@ -71,7 +71,7 @@ pub(crate) async fn archive(
 pub(crate) struct ArchiveForm {
     #[serde(default)]
     url: String,
-    /// ID of the group. If it is empty, the node's own group is used.
+    /// ID of the group. See `AppState::destination` for the other values.
     #[serde(default)]
     group: String,
     #[serde(flatten)]
@@ -95,7 +95,7 @@ pub(crate) async fn request(
 
 impl AppState {
     async fn take(&self, ask: &ArchiveForm) -> Result<(), ApiError> {
-        let group = if ask.group.is_empty() { None } else { Some(self.group(&ask.group)?.id) };
+        let group = self.destination(&ask.group)?;
         let options = ask.wish.options()?;
         // Someone may request a known link again without opening the options. Its current options then stay.
         let wish = |known| {
@@ -162,7 +162,7 @@ impl AppState {
                 lead,
                 rest,
             }),
-            groups: self.group_choices(&ask.group).await,
+            groups: super::sharing::choices(self, &ask.group, false).await,
             upload: self.upload_form(headers, &ask.group).await?,
             wish: if error.is_some() {
                 ask.wish.fields("new")

@@ -41,7 +41,7 @@ pub(crate) async fn page(
         name: names.first().map_or_else(|| id.clone(), |row| row.name.clone()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
         url: names.first().and_then(|row| row.url.clone()),
-        videos: videos.iter().map(card).collect(),
+        videos: videos.iter().map(|video| card(&state, video)).collect(),
         follow: state.follow_button(&headers, &SearchQuery::of_creator(&site, &id), "creator")?,
         hide: viewer
             .is(Rank::Moderator)

@@ -59,7 +59,7 @@ pub(crate) async fn page(
     }
     let page = FollowingPage {
         frame: state.frame(&headers),
-        videos: state.new_for(&person.id, viewer).await?.iter().map(card).collect(),
+        videos: state.new_for(&person.id, viewer).await?.iter().map(|video| card(&state, video)).collect(),
         searches,
     };
     Ok(Html(horahora_web::following(&page)).into_response())

@@ -1,7 +1,5 @@
 //! The groups on the nodes page, and the forms that change them.
 
-use std::sync::Arc;
-
 use axum::{
     Form,
     extract::{Path, State},
@@ -10,14 +8,16 @@ use axum::{
 };
 use horahora_protocol::{
     Cid,
+    approval::Rules,
     group::{Role, Ticket, fold::Gone},
 };
 use horahora_web::{
-    FollowedRow, GroupChoice, GroupForms, GroupView, JoinView, Link, MemberRow, StateView, TicketView, tr,
+    FollowedRow, GroupForms, GroupView, JoinView, Link, MemberRow, StateView, TicketView, tr,
 };
 use serde::Deserialize;
 
 use crate::{
+    archive::sharing::Added,
     http::{
         api::members::MemberStatus,
         error::ApiError,
@@ -25,7 +25,10 @@ use crate::{
         pages::{PageResult, nodes::FormOutcome},
         state::{AppState, Shared, viewer::Viewer},
     },
-    ledger::groups::View,
+    ledger::{
+        feeds::DEFAULT_EXTRA_COPIES,
+        groups::{View, Visibility},
+    },
     net::Joining,
     storage::tables::{GROUPS, GroupRow},
     system::disk::size,
@@ -48,6 +51,7 @@ pub(crate) struct NewGroupForm {
     #[serde(default)]
     name: String,
     private: Option<String>,
+    total_copies: Option<String>,
     /// Whether to add the existing videos of this node.
     videos: Option<String>,
 }
@@ -59,11 +63,16 @@ pub(crate) async fn create(
     Form(make): Form<NewGroupForm>,
 ) -> PageResult {
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
-    match state.feeds.create(&make.name, private).await.map_err(ApiError::from) {
+    let created = async {
+        Ok::<_, ApiError>(
+            state.feeds.create(&make.name, private, extra_copies(make.total_copies.as_deref())?).await?,
+        )
+    };
+    match created.await {
         Ok(group) => {
             if videos {
                 let view = state.group(&group.to_string())?;
-                state.bring(&view).await?;
+                state.bring(&view, false).await?;
             }
             Ok(state.changed(&format!("/nodes?group={group}#group-{group}")))
         }
@@ -72,7 +81,8 @@ pub(crate) async fn create(
             let make_videos = Some(videos);
             let forms = GroupForms {
                 make_name,
-                make_private: private,
+                make_public: !private,
+                make_copies: make.total_copies,
                 make_videos,
                 make_error,
                 ..GroupForms::default()
@@ -86,6 +96,8 @@ pub(crate) async fn create(
 pub(crate) struct JoinForm {
     #[serde(default)]
     ticket: String,
+    /// Whether to show the group instead of joining it.
+    preview: Option<String>,
 }
 
 /// `POST /groups/join`
@@ -94,7 +106,14 @@ pub(crate) async fn join(
     headers: HeaderMap,
     Form(asked): Form<JoinForm>,
 ) -> PageResult {
-    let error = match state.sync.join(&asked.ticket).await.map_err(ApiError::from) {
+    let joining = match asked.preview {
+        Some(_) => match super::join::preview(&state, &headers, &asked.ticket).await {
+            Ok(page) => return Ok(page.into_response()),
+            Err(error) => Err(error),
+        },
+        None => state.sync.join(&asked.ticket).await.map_err(ApiError::from),
+    };
+    let error = match joining {
         Ok(Joining::Joined(group)) => return Ok(state.changed(&format!("/nodes#group-{group}"))),
         Ok(Joining::Waiting(_)) => return Ok(state.changed("/nodes#more-groups")),
         Ok(Joining::Refused(why)) => ApiError::new(StatusCode::CONFLICT, "ticket-refused", why),
@@ -170,27 +189,39 @@ pub(crate) async fn role(
     let role =
         asked.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
     let done = match role {
-        Ok(role) => state.set_role(&group, &asked.node, Some(role)).await,
+        Ok(role) => state.set_role(&group, &asked.node, role).await,
         Err(error) => Err(error),
     };
     state.done(&headers, &group, done).await
 }
 
-/// `POST /groups/{group}/remove`
-pub(crate) async fn remove(
+#[derive(Debug, Deserialize)]
+pub(crate) struct CopiesForm {
+    total_copies: String,
+}
+
+/// `POST /groups/{group}/copies`
+pub(crate) async fn copies(
     State(state): Shared,
     Path(group): Path<String>,
     headers: HeaderMap,
-    Form(asked): Form<MemberForm>,
+    Form(form): Form<CopiesForm>,
 ) -> PageResult {
-    let done = state.set_role(&group, &asked.node, None).await;
+    let set = async {
+        let (view, copies) = (state.group(&group)?, extra_copies(Some(&form.total_copies))?);
+        Ok(state.feeds.set_rules(&view.id, Rules { copies, ..view.group.rules.clone() }).await?)
+    };
+    let done = set.await;
     state.done(&headers, &group, done).await
 }
 
-/// `POST /groups/{group}/leave`
-pub(crate) async fn leave(State(state): Shared, Path(group): Path<String>, headers: HeaderMap) -> PageResult {
-    let done = state.leave_group(&group).await;
-    state.done(&headers, &group, done).await
+/// Converts the number of all copies, which pages show, to the number of extra ones. Without a number, returns the default.
+pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
+    let Some(total) = total.map(str::trim).filter(|total| !total.is_empty()) else {
+        return Ok(DEFAULT_EXTRA_COPIES);
+    };
+    let wrong = || ApiError::bad("bad-rules", tr("error-rules-copies")).with_text(tr("error-rules-copies"));
+    total.parse::<u32>().ok().and_then(|total| total.checked_sub(1)).ok_or_else(wrong)
 }
 
 /// `POST /groups/{group}/bring`: adds this node's own videos. The response shows their number.
@@ -241,17 +272,29 @@ impl AppState {
     /// Adds this node's own videos to a group. The forms then contain the result.
     async fn add_videos(&self, group: &str, forms: GroupForms) -> Result<GroupForms, ApiError> {
         let view = self.group(group)?;
-        Ok(match self.bring(&view).await {
-            Ok(videos) => {
+        Ok(match self.bring(&view, false).await {
+            Ok(Added { videos, requests, left_out }) => {
                 let said = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
-                let said = said.with("videos", tr("videos").with("n", videos)).with("name", &view.name);
-                GroupForms { done: Some(said.into()), ..forms }
+                let sentences = [
+                    (videos > 0 || left_out == 0).then(|| {
+                        said.with("videos", tr("videos").with("n", videos)).with("name", &view.name)
+                    }),
+                    (requests > 0).then(|| tr("group-brought-requests").with("n", requests)),
+                    (left_out > 0).then(|| tr("group-brought-left-out").with("n", left_out)),
+                ];
+                let sentences: Vec<_> = sentences.into_iter().flatten().map(String::from).collect();
+                GroupForms { done: Some(sentences.join(" ")), ..forms }
             }
             Err(error) => GroupForms { problem: Some(error.said()), ..forms },
         })
     }
 
-    async fn done(&self, headers: &HeaderMap, group: &str, done: Result<(), ApiError>) -> PageResult {
+    pub(super) async fn done(
+        &self,
+        headers: &HeaderMap,
+        group: &str,
+        done: Result<(), ApiError>,
+    ) -> PageResult {
         match done {
             Ok(()) => {
                 let known = group.parse::<Cid>().is_ok_and(|group| self.groups.get(&group).is_some());
@@ -286,21 +329,32 @@ impl AppState {
     pub(super) async fn group_views(&self, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
         let mut all = Vec::new();
         for view in self.groups_for(viewer).iter().filter(|view| self.groups.role(&view.id).is_some()) {
-            all.push(self.group_view(view).await?);
+            all.push(self.group_view(viewer, view).await?);
         }
         all.sort_by_key(|group| group.own);
         Ok(all)
     }
 
-    async fn group_view(&self, view: &View) -> Result<GroupView, ApiError> {
+    async fn group_view(&self, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
         let me = self.key.node_id();
         let members = self.members(view).await?;
         // Without a connected member this node gets no updates about the others.
         let hears = members.iter().any(|member| member.connected && !member.here);
         let videos = self.videos_in(view).await?;
+        let summary = self.jobs.safety().quick_summary()?;
+        let only_on = |node| {
+            summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0)
+        };
         Ok(GroupView {
+            copies: u64::from(view.group.rules.copies) + 1,
+            handovers: if viewer.is(Rank::Admin) {
+                super::handover::views(self, &view.id)
+            } else {
+                Vec::new()
+            },
             id: view.id.to_string(),
-            name: view.name.clone(),
+            // The genesis has the name that the node had at its first start.
+            name: if view.id == self.feeds.home() { self.name.clone() } else { view.name.clone() },
             private: !view.group.public,
             role: self.role_in(view).to_owned(),
             own: view.id == self.feeds.home(),
@@ -308,10 +362,11 @@ impl AppState {
             members_invite: view.group.members_invite,
             approve: view.group.rules.approve.name().to_owned(),
             videos,
-            others: self.search.total(true)?.saturating_sub(videos),
+            others: self.search.total(Visibility::Trusted)?.saturating_sub(videos),
             members: members
                 .iter()
                 .map(|member| MemberRow {
+                    only_here: only_on(&member.node),
                     can_rule: !member.here && view.group.may_rule(&me, &member.node),
                     ..member_row(member, hears)
                 })
@@ -320,7 +375,7 @@ impl AppState {
     }
 
     async fn videos_in(&self, view: &View) -> Result<u64, ApiError> {
-        let query = Query { group: Some(view.id.to_string()), everything: true, ..Query::default() };
+        let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
         Ok(self.search.find(query, Page { skip: 0, limit: 1 }).await?.total)
     }
 
@@ -360,23 +415,6 @@ impl AppState {
         });
         Ok(joins.collect())
     }
-
-    /// The groups for the select field of a form. `asked` is preselected.
-    pub(super) async fn group_choices(&self, asked: &str) -> Vec<GroupChoice> {
-        let choice = |view: &Arc<View>| GroupChoice {
-            id: view.id.to_string(),
-            name: view.name.clone(),
-            private: !view.group.public,
-            chosen: view.id.to_string() == asked,
-        };
-        let mut choices: Vec<_> = self.own_groups().await.iter().map(choice).collect();
-        if !choices.iter().any(|choice| choice.chosen)
-            && let Some(first) = choices.first_mut()
-        {
-            first.chosen = true;
-        }
-        choices
-    }
 }
 
 fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
@@ -406,7 +444,7 @@ fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
         state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
-        head: member.head,
+        only_here: 0,
         holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
         free: member.free.map(|free| (free, size(free))),
         forked: member.forked,

@@ -8,11 +8,7 @@ use axum::{
 use horahora_web::{Chart, Curve, HealthPage, Lede, StateView, health, tr};
 
 use crate::{
-    http::{
-        error::ApiError,
-        format::date,
-        state::{AppState, Shared},
-    },
+    http::{error::ApiError, format::date, state::Shared},
     replication::statistics::Sample,
     system::disk::size,
 };
@@ -43,26 +39,6 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
         charts: charts(&samples),
     };
     Ok(Html(health(&page)).into_response())
-}
-
-impl AppState {
-    /// A sentence about the number of copies in the node's groups, or a warning if another node uses the same key. None for a node
-    /// without other members or without videos.
-    pub(super) fn safety(&self) -> Option<String> {
-        if self.feeds.key_use().is_shared() {
-            return Some(format!("{} {}", tr("health-key-said"), tr("health-key-do")));
-        }
-        let (now, free) = (self.history.latest()?, self.mirror.free()?);
-        let safe = now.ours - now.single - now.lost;
-        let percent = (safe * 100).checked_div(now.ours)?;
-        Some(
-            tr("home-safety")
-                .with("percent", percent)
-                .with("n", now.single)
-                .with("free", size(free))
-                .to_string(),
-        )
-    }
 }
 
 fn charts(samples: &[Sample]) -> Vec<Chart> {

@@ -7,12 +7,13 @@ use axum::{
 };
 use horahora_web::{HomePage, Lede, StateView, tr};
 
+use crate::archive::safety::{SafetyState, Summary};
 use crate::{
     http::{
         api,
         error::ApiError,
         format::count,
-        pages::{PageOptions, PageResult, card, popular::Rows},
+        pages::{PageOptions, PageResult, card, popular::Rows, safety},
         state::{AppState, Shared, viewer::Viewer},
     },
     storage::tables::{JobKey, VideoRow},
@@ -42,26 +43,28 @@ pub(crate) async fn home(
         if next.is_some() {
             state.add_rankings(viewer, &mut rows).await?;
         }
-        state.add_risks(viewer, &mut rows).await?;
+        state.add_rescued(viewer, &mut rows).await?;
     }
-    let mut videos: Vec<_> = videos.iter().map(card).collect();
+    let mut videos: Vec<_> = videos.iter().map(|video| card(&state, video)).collect();
     videos.retain(|video| !rows.has(video));
     // Leave out jobs of videos on this page. The Archive page has them.
     let mut jobs = if first { state.job_views(viewer, true).await? } else { Vec::new() };
     jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
     jobs.truncate(JOBS);
     let frame = state.frame(&headers);
+    let summary = state.jobs.safety().quick_summary()?;
     let page = HomePage {
-        safety: frame.logged_in.then(|| state.safety()).flatten(),
+        safety: viewer.is_insider().then(|| safety::home_line(&state, &summary)).flatten(),
+        review_sharing: frame.logged_in && state.sharing.needs_review()?,
         new: frame.logged_in && state.is_new()?,
         frame,
-        lede: state.home_lede(viewer, videos.len())?,
+        lede: state.home_lede(viewer, videos.len(), &summary)?,
         jobs,
         videos,
         unfinished: rows.unfinished,
         here: rows.here,
         popular: rows.everywhere,
-        vanishing: rows.vanishing,
+        rescued: rows.rescued,
         older: next.map(|key| format!("/?after={}", api::cursor_text(&key))),
     };
     let html =
@@ -95,8 +98,10 @@ impl AppState {
     }
 
     /// The sentence at the top. The index counts new videos a few seconds later than the page has them, so `shown` is the least.
-    fn home_lede(&self, viewer: Viewer, shown: usize) -> Result<Lede, ApiError> {
-        let kept = usize::try_from(self.search.total(viewer.is_insider())?).unwrap_or(usize::MAX).max(shown);
+    fn home_lede(&self, viewer: Viewer, shown: usize, summary: &Summary) -> Result<Lede, ApiError> {
+        let kept = usize::try_from(self.search.total(viewer.sees())?).unwrap_or(usize::MAX).max(shown);
+        let kept =
+            kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
         let open = self.open_jobs(viewer, MOVING)?;
         let moving = open.iter().filter(|job| matches!(job.key, JobKey::Capture { .. })).count();
         let state = match (moving, kept) {
@@ -119,7 +124,11 @@ impl AppState {
             0 => "lede-kept",
             _ => "lede-working",
         };
-        let state = StateView { word: tr(word).into(), ..StateView::of(state) };
+        let mut state = StateView { word: tr(word).into(), ..StateView::of(state) };
+        // Green would contradict the line about safety below.
+        if moving == 0 && summary.count(SafetyState::Safe) < summary.total() {
+            (state.class, state.icon) = (String::new(), "archive".to_owned());
+        }
         Ok(Lede { state, lead: count(kept, "videos"), rest: rest.into() })
     }
 }

@@ -162,7 +162,11 @@ impl AppState {
         };
         let row = |(video, at): &(VideoRow, Timestamp)| LibraryRow {
             id: video.id.to_string(),
-            card: if list == OwnVideos::Later { in_list(card(video), LATER) } else { card(video) },
+            card: if list == OwnVideos::Later {
+                in_list(card(self, video), LATER)
+            } else {
+                card(self, video)
+            },
             when: ago(at.0),
         };
         Ok(LibraryPage {
@@ -238,7 +242,7 @@ impl AppState {
             if let Some(row) = self.catalogue.video(&video)?
                 && self.shows(viewer, &row)?
             {
-                cards.push(card(&row));
+                cards.push(card(self, &row));
             }
         }
         Ok(cards)

@@ -96,7 +96,7 @@ pub(crate) async fn page(
         let known = state.listed(viewer, video)?;
         videos.push(InList {
             id: video.to_string(),
-            card: known.as_ref().map(|video| in_list(card(video), &id)),
+            card: known.as_ref().map(|video| in_list(card(&state, video), &id)),
         });
     }
     let page = ListPage {
@@ -208,7 +208,7 @@ impl AppState {
             if known.id == video.id {
                 at = Some(cards.len());
             }
-            cards.push(in_list(card(&known), id));
+            cards.push(in_list(card(self, &known), id));
         }
         let Some(at) = at else { return Ok(None) };
         let place = tr("list-place").with("at", at + 1).with("all", cards.len()).into();

@@ -11,10 +11,13 @@ use bytes::Bytes;
 use horahora_protocol::{
     approval::{Approve, Category, Rules, Ruling, Step, Subject},
     community::Talk,
+    copying::Exception,
     group::{GroupId, Role},
 };
 use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
 
+use crate::http::pages::groups::extra_copies;
+use crate::system::secrets;
 use crate::{
     archive::requests::{Filter, Queue},
     http::{
@@ -66,7 +69,7 @@ pub(crate) async fn change(
             let mut page = state.moderate_page(viewer, &headers, &asked, None)?;
             page.rules = typed(&first, page.rules);
             let view = state.group_or_own(&asked.group)?;
-            page.rules.outlook = match copies(&page.rules.copies) {
+            page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
                 Ok(copies) => state.outlook_words(&view, copies).await?,
                 Err(error) => vec![error.said()],
             };
@@ -98,7 +101,7 @@ fn typed(first: &impl Fn(&str) -> String, shown: RulesForm) -> RulesForm {
         approve: first("approve"),
         show: first("show"),
         needed: first("needed"),
-        copies: first("copies"),
+        copies: first("total_copies"),
         exceptions: first("exceptions"),
         categories: first("categories"),
         ..shown
@@ -108,10 +111,6 @@ fn typed(first: &impl Fn(&str) -> String, shown: RulesForm) -> RulesForm {
 /// The error for an invalid rule, with its text from the locale files.
 fn wrong_rules(key: &'static str) -> ApiError {
     ApiError::bad("bad-rules", tr(key)).with_text(tr(key))
-}
-
-fn copies(typed: &str) -> Result<u32, ApiError> {
-    typed.trim().parse().map_err(|_| wrong_rules("error-rules-copies"))
 }
 
 impl AppState {
@@ -165,13 +164,26 @@ impl AppState {
             return Err(wrong_rules("error-rules-needed"));
         };
         let on: Vec<&str> = all("talk");
+        let mut exceptions = exceptions(first("exceptions").lines())?;
+        // The form of earlier versions counts only the extra copies.
+        let copies = match first("copies").trim().parse() {
+            Ok(extra) => extra,
+            Err(_) => {
+                exceptions
+                    .iter_mut()
+                    .for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
+                extra_copies(
+                    Some(first("total_copies")).filter(|total| !total.trim().is_empty()).or(Some("0")),
+                )?
+            }
+        };
         let rules = Rules {
             approve: approve("approve")?,
             categories: categories_of(first("categories"))?,
             show: approve("show")?,
             further: needed - 1,
-            copies: copies(first("copies"))?,
-            exceptions: exceptions(first("exceptions").lines())?,
+            copies,
+            exceptions,
             off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
             ..view.group.rules.clone()
         };
@@ -242,8 +254,8 @@ impl AppState {
                 approve: view.group.rules.approve.name().to_owned(),
                 show: view.group.rules.show.name().to_owned(),
                 needed: view.group.rules.further.saturating_add(1).to_string(),
-                copies: view.group.rules.copies.to_string(),
-                exceptions: view.group.rules.exceptions.iter().map(|one| format!("{one}\n")).collect(),
+                copies: view.group.rules.copies.saturating_add(1).to_string(),
+                exceptions: view.group.rules.exceptions.iter().map(exception_line).collect(),
                 outlook: Vec::new(),
                 talk: talk(&view.group.rules),
                 categories: lines_of(&view.group.rules.categories),
@@ -270,12 +282,13 @@ impl AppState {
     fn waiting_row(&self, video: &VideoRow, category: Option<&str>) -> WaitingRow {
         let asked_by =
             video.requests.first().and_then(|id| apply::requests::find(&self.store, id).ok().flatten());
-        let asked_by = asked_by.map(|(_, row)| row.title.unwrap_or(row.url));
+        let asked_by =
+            asked_by.map(|(_, row)| row.title.unwrap_or_else(|| secrets::hide(&row.url).into_owned()));
         WaitingRow {
             id: video.id.to_string(),
             title: video.title.clone(),
             href: watch_path(video),
-            origin: video.url.clone(),
+            origin: secrets::hide(&video.url).into_owned(),
             site: video.id.site().to_owned(),
             creator: video
                 .creator
@@ -397,6 +410,11 @@ fn categories_of(text: &str) -> Result<Vec<Category>, ApiError> {
 fn lines_of(categories: &[Category]) -> String {
     let line = |category: &Category| format!("{}: {}\n", category.name, category.words.join(", "));
     categories.iter().map(line).collect()
+}
+
+/// An exception as a line of the form, which counts all copies.
+fn exception_line(exception: &Exception) -> String {
+    format!("{}\n", Exception { copies: exception.copies.saturating_add(1), of: exception.of.clone() })
 }
 
 #[cfg(test)]

@@ -138,7 +138,7 @@ impl AppState {
             state: state("ok", "okc", "nodes-up"),
             version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
             holds: holds(self.catalogue.totals()),
-            group: tr("nodes-own-group").with("name", self.feeds.home_name()).into(),
+            group: tr("nodes-own-group").with("name", &self.name).into(),
             ..NodeRow::default()
         };
         let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
@@ -154,7 +154,11 @@ impl AppState {
             followed: self.followed_rows(viewer)?,
             joins: self.join_views(viewer)?,
             forms: GroupForms {
-                make_videos: said.forms.make_videos.or((self.search.total(true)? > 0).then_some(true)),
+                make_videos: said.forms.make_videos.or((self
+                    .search
+                    .total(crate::ledger::groups::Visibility::Trusted)?
+                    > 0)
+                .then_some(true)),
                 ..said.forms
             },
             ticket: said.ticket,

@@ -19,7 +19,7 @@ impl AppState {
     /// The estimate for a group, one sentence per line.
     pub(super) async fn outlook_words(&self, view: &View, copies: u32) -> Result<Vec<String>, ApiError> {
         let outlook = self.outlook(view, copies).await?;
-        let mut said = vec![tr("outlook-lead").with("n", copies).to_string()];
+        let mut said = vec![tr("outlook-lead").with("n", copies.saturating_add(1)).to_string()];
         for part in &outlook.fetched {
             let words = tr("outlook-fetches").with("node", self.name_of(&part.node));
             let words = words.with("videos", count(part.videos, "videos")).with("size", size(part.bytes));

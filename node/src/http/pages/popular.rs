@@ -1,4 +1,4 @@
-//! The home page's lists of popular videos and of videos at risk.
+//! The home page's lists of popular videos and of videos that their site has deleted.
 
 use horahora_web::Card;
 
@@ -16,8 +16,6 @@ use crate::{
 const SHOWN: usize = 6;
 /// Number of videos that are looked up for a ranking, as some of them are in another list.
 const FOUND: usize = 2 * SHOWN;
-/// Maximum number of videos whose copies are counted, of those that are no longer on their original site.
-const GONE: usize = 300;
 
 /// Lists that are shown before the newest videos. Each video is in only one of them.
 #[derive(Debug, Default)]
@@ -28,14 +26,14 @@ pub(super) struct Rows {
     pub(super) here: Vec<Card>,
     /// Most watched on all nodes.
     pub(super) everywhere: Vec<Card>,
-    /// No longer on their original site, with only one copy.
-    pub(super) vanishing: Vec<Card>,
+    /// No longer on their original site, and saved here.
+    pub(super) rescued: Vec<Card>,
 }
 
 impl Rows {
     /// Whether a video is in one of the lists.
     pub(super) fn has(&self, video: &Card) -> bool {
-        let rows = [&self.unfinished, &self.here, &self.everywhere, &self.vanishing];
+        let rows = [&self.unfinished, &self.here, &self.everywhere, &self.rescued];
         rows.into_iter().flatten().any(|card| card.id == video.id)
     }
 
@@ -62,9 +60,13 @@ impl AppState {
         Ok(())
     }
 
-    /// Adds the videos at risk, however small the archive is.
-    pub(super) async fn add_risks(&self, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
-        rows.vanishing = rows.others(self.vanishing(viewer).await?);
+    /// Adds the videos that were saved from deletion, however small the archive is.
+    pub(super) async fn add_rescued(&self, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
+        let query = Query { gone: true, sees: viewer.sees(), ..Query::default() };
+        let found =
+            self.found_rows(viewer, &self.search.find(query, Page { skip: 0, limit: FOUND }).await?)?;
+        rows.rescued =
+            rows.others(found.iter().map(|video| card(self, video)).filter(|card| card.rescued).collect());
         Ok(())
     }
 
@@ -75,7 +77,7 @@ impl AppState {
             false => (Sort::Views, &self.popular.watched),
         };
         let find = async || {
-            let query = Query { sort, everything: viewer.is_insider(), ..Query::default() };
+            let query = Query { sort, sees: viewer.sees(), ..Query::default() };
             Ok(self.search.find(query, Page { skip: 0, limit: FOUND }).await?.ids)
         };
         let ids = recent.get(viewer, find).await?;
@@ -85,27 +87,9 @@ impl AppState {
             let views = if here { tally.viewed_on(&self.key.node_id()) } else { tally.viewed() };
             if views > 0 {
                 let views = count(usize::try_from(views).unwrap_or(usize::MAX), "count-views");
-                cards.push(Card { views: Some(views), ..card(&row) });
+                cards.push(Card { views: Some(views), ..card(self, &row) });
             }
         }
         Ok(cards)
-    }
-
-    /// Videos that are no longer on their original site and have only one copy.
-    async fn vanishing(&self, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
-        let find = async || {
-            let query = Query { gone: true, everything: viewer.is_insider(), ..Query::default() };
-            let found = self.search.find(query, Page { skip: 0, limit: GONE }).await?;
-            let mut ids = Vec::new();
-            for row in self.found_rows(viewer, &found)? {
-                if self.catalogue.keepers(&row)?.len() < 2 {
-                    ids.push(row.id);
-                }
-            }
-            ids.truncate(FOUND);
-            Ok(ids)
-        };
-        let ids = self.popular.vanishing.get(viewer, find).await?;
-        Ok(self.found_rows(viewer, &Found { ids, ..Found::default() })?.iter().map(card).collect())
     }
 }

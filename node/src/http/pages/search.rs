@@ -73,7 +73,7 @@ pub(crate) async fn page(
         gone: asked.gone,
         by: asked.by.as_ref().map(|(site, id)| format!("{site}/{id}")).unwrap_or_default(),
         sorts: sorts(asked.sort),
-        videos: videos.iter().map(card).collect(),
+        videos: videos.iter().map(|video| card(&state, video)).collect(),
         pages: pages_of(&asked, found.total),
         next: next(&asked, found.total),
         at: asked.href(),
@@ -98,9 +98,13 @@ fn link_in(text: &str) -> Option<String> {
     }
 }
 
-fn card(video: &VideoRow) -> horahora_web::Card {
+fn card(state: &crate::http::state::AppState, video: &VideoRow) -> horahora_web::Card {
     let tags = video.tags.iter().take(TAGS).cloned().collect();
-    horahora_web::Card { tags, year: video.published_at.map(|at| format::date(at.0)), ..pages::card(video) }
+    horahora_web::Card {
+        tags,
+        year: video.published_at.map(|at| format::date(at.0)),
+        ..pages::card(state, video)
+    }
 }
 
 fn check(value: &str, label: &str, count: Option<u64>, on: bool) -> Check {

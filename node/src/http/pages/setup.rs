@@ -13,6 +13,12 @@ use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, 
 use serde::Deserialize;
 
 use crate::{
+    http::auth::audit::RestartAfterwards,
+    http::pages::groups::extra_copies,
+    ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError},
+    system::settings::Publish,
+};
+use crate::{
     http::{
         auth::{audit::ActionText, sign_up::Credentials},
         error::ApiError,
@@ -43,6 +49,9 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
         sign_up: house.sign_up.name().to_owned(),
         visitors: house.visitors,
         group: "alone".to_owned(),
+        private: true,
+        copies: (DEFAULT_EXTRA_COPIES + 1).to_string(),
+        publish: state.config.given.sets("publish") && state.jobs.audience().publishes() != Publish::Nothing,
         ..SetupForm::default()
     };
     Ok(Html(view(&state.setup_page(&headers, form, None))).into_response())
@@ -63,6 +72,10 @@ pub(crate) struct SetupFields {
     group_name: String,
     private: String,
     ticket: String,
+    publish: String,
+    total_copies: String,
+    /// Not empty if the group of the ticket is shown before the node joins it.
+    preview: String,
 }
 
 /// `POST /setup`
@@ -92,6 +105,8 @@ pub(crate) async fn begin(
                 group_name: typed.group_name,
                 private: !typed.private.is_empty(),
                 ticket: typed.ticket,
+                publish: typed.publish == "public-videos",
+                copies: typed.total_copies,
             };
             let mut page = state.setup_page(&headers, form, Some(error.said()));
             page.wrong = wrong_field(error.code, &page.form).to_owned();
@@ -127,6 +142,7 @@ impl AppState {
             disk: room.map_or_else(String::new, |room| {
                 tr("setup-room").with("total", size(room.total)).with("free", size(room.free)).into()
             }),
+            publish_fixed: self.config.given.sets("publish"),
             name_fixed: self.config.given.sets("name"),
             room_fixed: self.config.given.sets("keep_free_mb"),
             total_fixed: self.config.given.sets("total_gb"),
@@ -141,6 +157,7 @@ impl AppState {
         if wish == "ticket" {
             Feeds::read_ticket(&typed.ticket)?;
         }
+        let copies = if wish == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
         let settings = self.wanted(typed)?;
         let house = RegistrationPolicy {
             sign_up: SignUp::of(&typed.sign_up).unwrap_or_default(),
@@ -151,8 +168,23 @@ impl AppState {
         let account = Credentials::of(&typed.person, &typed.password);
         let (_, cookie) = self.create_account(&account, headers).await?;
         self.people.set_house(house).await?;
+        // The answer also covers videos that were archived before the set-up.
+        if settings.get("publish").is_some_and(|publish| publish == "nothing") {
+            self.sharing.withdraw_all(false).await.map_err(MembershipError::from)?;
+        }
+        // The next page is for the new account, whose session begins with this response.
+        let mut logged_in = headers.clone();
+        let session = cookie.split(';').next().unwrap_or_default();
+        logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
+        if wish == "ticket" && !typed.preview.is_empty() {
+            let page = super::join::preview(self, &logged_in, &typed.ticket).await?;
+            let restart = (!self.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
+            return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());
+        }
         let group = match wish {
-            "new" => self.feeds.create(&typed.group_name, !typed.private.is_empty()).await.map(|_| None),
+            "new" => {
+                self.feeds.create(&typed.group_name, !typed.private.is_empty(), copies).await.map(|_| None)
+            }
             "ticket" => self.sync.join(&typed.ticket).await.map(|joining| match joining {
                 Joining::Refused(why) => Some(translated(&why)),
                 Joining::Joined(_) | Joining::Waiting(_) => None,
@@ -167,10 +199,6 @@ impl AppState {
                 if !self.config.waiting()?.is_empty() {
                     message = format!("{message} {}", tr("setup-restart"));
                 }
-                // The page is for the new account, whose session begins with this response.
-                let mut logged_in = headers.clone();
-                let session = cookie.split(';').next().unwrap_or_default();
-                logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
                 let page = MessagePage {
                     frame: self.frame(&logged_in),
                     title: tr("setup-made").into(),
@@ -212,6 +240,9 @@ impl AppState {
             if (mb - now).abs() >= 1.0 {
                 wanted.insert("keep_free_mb".to_owned(), format!("{mb:.0}"));
             }
+        }
+        if !given.sets("publish") && !typed.publish.is_empty() {
+            wanted.insert("publish".to_owned(), typed.publish.clone());
         }
         let smaller = typed.smaller != "no";
         if !given.sets("encoders") && smaller != (self.config.encoders > 0) {

@@ -234,7 +234,7 @@ impl AppState {
         Ok(UploadForm {
             may: rank.is_some_and(|rank| house.uploads.takes(rank)),
             waits: !is_trusted,
-            groups: if is_trusted { self.group_choices(group).await } else { Vec::new() },
+            groups: if is_trusted { super::sharing::choices(self, group, true).await } else { Vec::new() },
         })
     }
 

@@ -27,7 +27,7 @@ use crate::{
     ledger::in_progress::Elsewhere,
     media::{danmaku::READER, languages::track_names},
     storage::tables::{CaptureRow, JobKey, JobRow, State as Stand, VideoRow},
-    system::disk::size,
+    system::{disk::size, secrets},
     users::{moderation::KINDS, search::Found},
 };
 
@@ -35,6 +35,7 @@ mod copies;
 mod files;
 mod first;
 mod next;
+mod risk;
 
 const RELATED: usize = 8;
 /// Danmaku files above this size in bytes usually have more comments than the page can list without scrolling.
@@ -60,6 +61,7 @@ pub(crate) async fn watch(
     };
     let mut page = state.watch_page(&row, &headers).await?;
     page.other_copy = other_copy;
+    risk::add(&state, state.viewer(&headers), &row, &mut page).await?;
     page.playing = state.playing(&row, view.list.as_deref(), &headers, state.viewer(&headers))?;
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
         page.next = vec![next];
@@ -127,6 +129,10 @@ impl AppState {
         let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
         let own = library::own(&row.id);
         Ok(WatchPage {
+            safety: None,
+            risk: None,
+            is_lost: false,
+            audience: super::sharing::audience(self, self.viewer(headers), row).await?,
             frame: self.frame(headers),
             id: row.id.to_string(),
             href: watch_path(row),
@@ -150,7 +156,7 @@ impl AppState {
             creator_url: creator.and_then(|creator| creator.url.clone()),
             published: row.published_at.map(|at| date(at.0)),
             site: row.id.site().to_owned(),
-            origin_url: Some(row.url.clone()),
+            origin_url: Some(secrets::hide(&row.url).into_owned()),
             description: manifest.map(|manifest| manifest.meta.description.clone()).unwrap_or_default(),
             tags: match manifest {
                 Some(manifest) => self.catalogue.tags(row, &manifest.meta.tags)?,
@@ -159,7 +165,7 @@ impl AppState {
             renditions,
             holders: self.holder_rows(row, manifest).await?,
             keep: self.keep(row, manifest)?,
-            deleted: self.deletion(row).await?,
+            deleted: self.deletion(row)?,
             mirror: self.mirror_words(row)?,
             facts: match manifest {
                 Some(manifest) => self.facts(row, manifest, &maker, self.viewer(headers))?,
@@ -185,7 +191,7 @@ impl AppState {
             wrongs: KINDS.iter().map(|(kind, _)| ((*kind).to_owned(), kind_words(kind))).collect(),
             reported: false,
             next: self.next_videos(row, self.viewer(headers), &related).await?,
-            related: related.iter().take(RELATED).map(card).collect(),
+            related: related.iter().take(RELATED).map(|video| card(self, video)).collect(),
             first: manifest.zip(row.manifest).and_then(|(manifest, cid)| {
                 first::first(&format!("/media/{cid}"), manifest, own.left_s == 0.0)
             }),
@@ -224,7 +230,7 @@ impl AppState {
 
     /// Similar videos. If there are too few, recently archived videos fill the list.
     async fn related(&self, row: &VideoRow, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
-        let ids = self.search.related(row, viewer.is_insider(), RELATED).await?;
+        let ids = self.search.related(row, viewer.sees(), RELATED).await?;
         let mut related = self.found_rows(viewer, &Found { ids, ..Found::default() })?;
         if related.len() < RELATED {
             let (last, _) = self.videos_page(viewer, None, RELATED + 1)?;
@@ -353,8 +359,10 @@ impl AppState {
         viewer: Viewer,
     ) -> Result<Vec<Fact>, ApiError> {
         let fact = |label: String, value: String| Fact { label, value, href: None, mono: false };
-        let mut facts =
-            vec![Fact { href: Some(row.url.clone()), ..fact(tr("fact-origin").into(), row.id.to_string()) }];
+        let mut facts = vec![Fact {
+            href: Some(secrets::hide(&row.url).into_owned()),
+            ..fact(tr("fact-origin").into(), row.id.to_string())
+        }];
         let day = date(manifest.fetched_at.0);
         let mut captured = tr("fact-captured-by").with("date", &day).with("name", self.name_of(maker));
         if let Some(first) = manifest.adopted {

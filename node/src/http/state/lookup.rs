@@ -37,10 +37,10 @@ impl AppState {
         row.map(|row| row.since)
     }
 
-    /// The groups that a viewer may see, the node's own group first.
+    /// The groups that a viewer may see, the node's own group first. The local group is no group to users.
     pub(crate) fn groups_for(&self, viewer: Viewer) -> Vec<Arc<View>> {
         let mut all = self.groups.all();
-        all.retain(|view| viewer.is_insider() || view.group.public);
+        all.retain(|view| view.id != self.groups.local() && self.shows_group(viewer, &view.id));
         all.sort_by_key(|view| (view.id != self.feeds.home(), view.name.clone(), view.id));
         all
     }
@@ -48,6 +48,17 @@ impl AppState {
     pub(crate) fn group(&self, id: &str) -> Result<Arc<View>, ApiError> {
         let found = Cid::from_str(id).ok().and_then(|id| self.groups.get(&id));
         found.ok_or_else(|| MembershipError::UnknownGroup.into())
+    }
+
+    /// The group for new videos that a user named: an id, `private` for only this node, or `public` for the node's own public group.
+    /// An empty text leaves it to the setting `publish`.
+    pub(crate) fn destination(&self, named: &str) -> Result<Option<GroupId>, ApiError> {
+        Ok(match named {
+            "" => None,
+            "private" => Some(self.groups.local()),
+            "public" => Some(self.feeds.home()),
+            id => Some(self.group(id)?.id),
+        })
     }
 
     pub(crate) fn video_title(&self, id: &horahora_protocol::VideoId) -> String {

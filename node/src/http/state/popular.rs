@@ -22,13 +22,11 @@ pub struct Popular {
     pub(crate) watched: RecentVideos,
     /// Most watched on this node.
     pub(crate) here: RecentVideos,
-    /// At risk: deleted from the original site, with only one copy left.
-    pub(crate) vanishing: RecentVideos,
 }
 
-/// One row, cached separately for everyone and for viewers who see private groups.
+/// One row, cached separately for each kind of access.
 #[derive(Debug, Default)]
-pub(crate) struct RecentVideos(Mutex<[Found; 2]>);
+pub(crate) struct RecentVideos(Mutex<[Found; 3]>);
 
 impl RecentVideos {
     /// Returns the cached row, or searches again if it is too old. Only one visitor waits for the search. The others get the
@@ -38,7 +36,7 @@ impl RecentVideos {
         viewer: Viewer,
         find: impl AsyncFnOnce() -> Result<Vec<VideoId>, ApiError>,
     ) -> Result<Vec<VideoId>, ApiError> {
-        let (slot, now) = (usize::from(viewer.is_insider()), clock::steady());
+        let (slot, now) = (viewer.sees() as usize, clock::steady());
         match &mut self.0.lock().unwrap_or_else(PoisonError::into_inner)[slot] {
             Some((at, ids)) if now.ms_since(*at) < FRESH_MS => return Ok(ids.clone()),
             Some((at, _)) => *at = now,

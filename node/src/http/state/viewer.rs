@@ -1,4 +1,5 @@
-//! Viewers, and what they may see. Content that only private groups have needs the role `trusted`.
+//! Viewers, and what they may see. Content that stays on this node needs an account, and that of private groups the role
+//! `trusted`.
 
 use std::sync::Arc;
 
@@ -11,11 +12,12 @@ use horahora_web::tr;
 
 use crate::{
     http::{error::ApiError, state::AppState},
-    ledger::{apply, measures::EffectiveMeasure},
+    ledger::{apply, groups::Visibility, measures::EffectiveMeasure},
     storage::{
         db::StoreError,
-        tables::{ApprovalHold, Code, JobKey, JobRow, VideoRow},
+        tables::{ApprovalHold, Code, JobKey, JobRow, RequestRow, VideoRow},
     },
+    system::settings::Publish,
     users::accounts::{PersonRow, Rank},
 };
 
@@ -32,6 +34,15 @@ impl Viewer {
     /// Whether the viewer sees private groups.
     pub(crate) fn is_insider(self) -> bool {
         self.is(Rank::Trusted)
+    }
+
+    /// The narrowest visibility that includes the viewer.
+    pub(crate) fn sees(self) -> Visibility {
+        match self.0 {
+            None => Visibility::Public,
+            Some(Rank::Viewer) => Visibility::Accounts,
+            Some(Rank::Trusted | Rank::Moderator | Rank::Admin) => Visibility::Trusted,
+        }
     }
 }
 
@@ -53,12 +64,17 @@ impl AppState {
         if !viewer.is(Rank::Moderator) && self.held_back(video)?.is_some() {
             return Ok(false);
         }
-        Ok(viewer.is_insider() || self.catalogue.is_public(video)?)
+        Ok(viewer.is_insider() || self.catalogue.visibility(video)? <= viewer.sees())
     }
 
     /// Whether a viewer may see the content of a group.
     pub(crate) fn shows_group(&self, viewer: Viewer, group: &GroupId) -> bool {
-        viewer.is_insider() || self.groups.is_public(group)
+        self.shows_groups(viewer, &[*group])
+    }
+
+    /// Whether a viewer may see content that is in these groups.
+    pub(crate) fn shows_groups(&self, viewer: Viewer, groups: &[GroupId]) -> bool {
+        self.groups.visibility(groups) <= viewer.sees()
     }
 
     /// Whether a viewer may see a job.
@@ -75,7 +91,13 @@ impl AppState {
 
     pub(crate) fn is_public_request(&self, request: &Cid) -> Result<bool, StoreError> {
         let row = apply::requests::find(&self.store, request)?;
-        Ok(row.is_some_and(|(_, row)| row.group.is_none_or(|group| self.groups.is_public(&group))))
+        // The name of a folder can reveal what its personal files show.
+        let is_public = |row: &RequestRow| {
+            !apply::requests::is_local(&row.url) || self.jobs.audience().publishes() == Publish::Everything
+        };
+        Ok(row.is_some_and(|(_, row)| {
+            is_public(&row) && row.group.is_none_or(|group| self.groups.is_public(&group))
+        }))
     }
 
     /// Whether any video can be hidden. If not, the checks of single videos are skipped.
@@ -109,10 +131,6 @@ impl AppState {
             }
             _ => Ok(()),
         }
-    }
-
-    pub(crate) fn any_public(&self, groups: &[GroupId]) -> bool {
-        groups.is_empty() || groups.iter().any(|group| self.groups.is_public(group))
     }
 
     /// The account of the sender.

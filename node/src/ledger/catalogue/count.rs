@@ -145,6 +145,9 @@ impl Catalogue {
                 row.bytes += blob.bytes;
             }
         }
+        if !row.is_whole() && self.blobs.is_disk_missing() {
+            return self.holding(&cid);
+        }
         let mut batch = Batch::default();
         let capture: Option<CaptureRow> = self.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
         let revisions = capture.map_or_else(Vec::new, |row| row.revisions);

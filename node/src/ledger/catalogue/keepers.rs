@@ -33,16 +33,6 @@ impl Catalogue {
         Ok(self.copies.holders(&capture, counts))
     }
 
-    /// Returns a function that tells whether this node is responsible for the copies of a video: it joined one of the
-    /// video's groups, or the video has none.
-    pub fn ours(&self) -> impl Fn(&VideoRow) -> Result<bool, StoreError> + '_ {
-        let joined = self.groups.joined();
-        move |video| {
-            let groups = self.groups_of_video(video)?;
-            Ok(groups.is_empty() || groups.iter().any(|group| joined.contains(group)))
-        }
-    }
-
     /// Number of additional copies that a group's rules require for a video.
     ///
     /// # Errors

@@ -14,15 +14,18 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
-use super::{Feeds, FeedsError, new_group};
+use super::{Feeds, FeedsError, new_genesis, own_feed};
 use crate::{
-    ledger::groups::View,
+    ledger::groups::{View, local_genesis},
     storage::{
         db::{Batch, StoreError},
         tables::{Block, GROUPS, GroupRow, JOINS, JoinRow, OwnFeed},
     },
     system::clock,
 };
+
+/// Copies that a new group keeps of each video in addition to the first one.
+pub const DEFAULT_EXTRA_COPIES: u32 = 1;
 
 /// Reason why a change to a group failed.
 #[derive(Debug, Error)]
@@ -74,17 +77,22 @@ pub enum JoinRefusal {
 }
 
 impl Feeds {
-    /// Creates a group with this node as its founder.
+    /// Creates a group with this node as its founder. It keeps `copies` copies of each video in addition to the first one.
     ///
     /// # Errors
     /// When the name is invalid or the disk fails.
-    pub async fn create(&self, name: &str, private: bool) -> Result<GroupId, MembershipError> {
+    pub async fn create(&self, name: &str, private: bool, copies: u32) -> Result<GroupId, MembershipError> {
         let name = name.trim();
         if name.is_empty() || name.len() > limits::NAME_BYTES || name.chars().any(char::is_control) {
             return Err(MembershipError::BadName);
         }
-        let (own, genesis) = new_group(&self.key, name, !private);
+        let genesis = new_genesis(&self.key, name, !private);
+        let own = own_feed(&genesis);
+        self.check_group_limit().await?;
         self.enter(&own, &genesis, self.key.node_id()).await?;
+        if copies > 0 {
+            self.set_rules(&own.group, Rules { copies, ..Rules::default() }).await?;
+        }
         if private {
             self.say(&own.group, Change::Key(new_key(0))).await?;
         }
@@ -92,12 +100,30 @@ impl Feeds {
         Ok(own.group)
     }
 
-    /// Records that this node now writes to a group.
-    async fn enter(&self, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> Result<(), MembershipError> {
-        let mut owns = self.own.lock().await;
-        if owns.len() >= limits::GROUPS {
-            return Err(MembershipError::TooMany);
+    /// Returns the id of the local group, and creates the group if necessary.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn local_group(&self) -> Result<GroupId, FeedsError> {
+        let _one = self.accepting.lock().await;
+        let local = self.groups.local();
+        if !self.own.lock().await.contains_key(&local) {
+            let genesis = local_genesis(&self.key);
+            self.enter(&own_feed(&genesis), &genesis, self.key.node_id()).await?;
+            self.publish(&[local], self.profile(), |_, _| ()).await?;
         }
+        Ok(local)
+    }
+
+    async fn check_group_limit(&self) -> Result<(), MembershipError> {
+        let local = self.groups.local();
+        let joined = self.own.lock().await.keys().filter(|group| **group != local).count();
+        if joined < limits::GROUPS { Ok(()) } else { Err(MembershipError::TooMany) }
+    }
+
+    /// Records that this node now writes to a group.
+    async fn enter(&self, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> Result<(), FeedsError> {
+        let mut owns = self.own.lock().await;
         let row = GroupRow {
             genesis: own.genesis.clone(),
             name: genesis.name.clone(),
@@ -114,7 +140,7 @@ impl Feeds {
         owns.insert(own.group, own.clone());
         drop(owns);
         let genesis_block = own.genesis.0.clone();
-        self.keep(own.group, genesis_block).await.map_err(FeedsError::from)?;
+        self.keep(own.group, genesis_block).await?;
         self.moved.send_replace(());
         Ok(())
     }
@@ -125,7 +151,11 @@ impl Feeds {
     }
 
     fn view(&self, group: &GroupId) -> Result<std::sync::Arc<View>, MembershipError> {
-        self.groups.get(group).ok_or(MembershipError::UnknownGroup)
+        // The local group has no other members and no rules.
+        self.groups
+            .get(group)
+            .filter(|view| view.id != self.groups.local())
+            .ok_or(MembershipError::UnknownGroup)
     }
 
     /// Creates a ticket.
@@ -309,6 +339,7 @@ impl Feeds {
                 head: None,
                 left: false,
             };
+            self.check_group_limit().await?;
             self.enter(&own, &read, via).await?;
         }
         self.forget_join(id).await?;
@@ -402,13 +433,7 @@ impl Feeds {
     /// # Errors
     /// When this node is not in the group, or the group is its own first one.
     pub async fn leave(&self, group: &GroupId) -> Result<(), MembershipError> {
-        if *group == self.home {
-            return Err(MembershipError::NotAllowed("a node cannot leave its own first group"));
-        }
-        let inside = self.own.lock().await.get(group).is_some_and(|own| !own.left);
-        if !inside || self.groups.role(group).is_none() {
-            return Err(MembershipError::UnknownGroup);
-        }
+        self.check_may_leave(group).await?;
         self.say(group, Change::Leave).await?;
         let mut own = self.own.lock().await;
         if let Some(known) = own.get(group).cloned() {
@@ -422,6 +447,19 @@ impl Feeds {
         drop(own);
         self.moved.send_replace(());
         Ok(())
+    }
+
+    /// Checks that this node can leave a group.
+    ///
+    /// # Errors
+    /// When this node is not in the group, or the group is its own first one.
+    pub async fn check_may_leave(&self, group: &GroupId) -> Result<(), MembershipError> {
+        if *group == self.home {
+            return Err(MembershipError::NotAllowed("a node cannot leave its own first group"));
+        }
+        let inside = self.own.lock().await.get(group).is_some_and(|own| !own.left);
+        let has_role = self.view(group)?.group.role(&self.me()).is_some();
+        if inside && has_role { Ok(()) } else { Err(MembershipError::UnknownGroup) }
     }
 
     /// This node's own feed in a group and its head, if it has entries.

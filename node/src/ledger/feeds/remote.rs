@@ -180,7 +180,7 @@ mod tests {
         let blobs = Blobs::open(&dir.join("blobs")).unwrap();
         let key = Arc::new(identity::load_or_create(&dir.join("identity.key")).unwrap());
         let me = key.node_id();
-        let groups = Groups::open(store.clone(), me).unwrap();
+        let groups = Groups::open(store.clone(), &key).unwrap();
         let (live, announcer) = (Events::default(), DhtAnnouncer::default());
         let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups.clone(), me);
         let catalogue = catalogue.await.unwrap();
@@ -191,7 +191,7 @@ mod tests {
     async fn effects_of_entries_are_applied_even_if_the_call_is_cancelled() {
         let (home, away) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (here, there) = (feeds(home.path()).await, feeds(away.path()).await);
-        let group = there.create("Keepers", false).await.unwrap();
+        let group = there.create("Keepers", false, 0).await.unwrap();
         there.set_policy(&group, false).await.unwrap();
         let genesis = there.groups.get(&group).unwrap().genesis.clone();
         let writer = there.key.node_id();

@@ -15,7 +15,6 @@ use tokio::time::{sleep, timeout};
 use super::Fetch;
 use crate::{
     net::{AskError, PendingRemoval},
-    storage::tables::VideoRow,
     system::clock,
 };
 
@@ -74,10 +73,10 @@ impl Fetch {
         proofs
     }
 
-    /// Treats a video as absent towards other nodes until the returned value is dropped.
+    /// Treats a capture as absent towards other nodes until the returned value is dropped.
     #[must_use]
-    pub fn mark_pending_removal(&self, video: &VideoRow) -> Option<PendingRemoval> {
-        video.capture.map(|capture| self.0.net.blob_provider().mark_pending_removal(capture))
+    pub fn mark_pending_removal(&self, capture: Cid) -> PendingRemoval {
+        self.0.net.blob_provider().mark_pending_removal(capture)
     }
 
     async fn prove_some(&self, node: &NodeId, pieces: &[Piece]) -> Option<Proofs> {

@@ -6,12 +6,13 @@ use horahora_protocol::{
     Cid, NodeId, VideoId,
     group::{GroupId, Ticket},
     message::{Copies, Names, Refusal, Request, Response},
+    preview::{GroupPreview, PreviewRequest},
 };
 use tokio::time::{interval, timeout};
 
 use super::FeedSync;
 use crate::{
-    ledger::feeds::MembershipError,
+    ledger::feeds::{Feeds, MembershipError},
     net::REQUEST_LIMIT,
     system::clock::{self, DAY_MS},
 };
@@ -47,6 +48,21 @@ impl FeedSync {
     pub async fn join(&self, text: &str) -> Result<Joining, MembershipError> {
         let (id, ticket) = self.deps().feeds.redeem(text).await?;
         self.try_join(&id, &ticket).await
+    }
+
+    /// Asks the nodes in a ticket for the figures of its group, without joining. They are `None` if no node provides them.
+    ///
+    /// # Errors
+    /// When the text is not a valid ticket, or the ticket has expired.
+    pub async fn preview(&self, text: &str) -> Result<(Ticket, Option<GroupPreview>), MembershipError> {
+        let (_, ticket) = Feeds::read_ticket(text)?;
+        let request = PreviewRequest { invite: ticket.invite.clone() };
+        for node in self.reach(&ticket).await? {
+            if let Some(preview) = self.deps().net.previews().ask(&node, &request).await {
+                return Ok((ticket, Some(preview)));
+            }
+        }
+        Ok((ticket, None))
     }
 
     pub(super) async fn keep_joining(&self) {

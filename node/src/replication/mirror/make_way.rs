@@ -5,10 +5,10 @@ use horahora_protocol::VideoId;
 
 use super::Mirror;
 use crate::{
-    archive::jobs::DeleteError,
+    archive::deletion::{Cause, DeleteError},
     storage::{
         db::{StoreError, if_readable},
-        tables::{KEPT, MIRRORED, VideoRow},
+        tables::{MIRRORED, VideoRow},
     },
 };
 
@@ -26,32 +26,22 @@ impl Mirror {
         if lacking == 0 {
             return Ok(0);
         }
-        let (mut going, mut marks, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let (mut going, mut bytes) = (Vec::new(), 0);
         for (video, size) in self.copies_for_groups()? {
             if bytes >= lacking || going.len() >= BATCH {
                 break;
             }
-            // The node that archived the video keeps its copy, so one stays even if others decide at the same moment.
-            let maker =
-                video.capture.map(|capture| self.deps.catalogue.maker(&capture)).transpose()?.flatten();
-            let mark = self.deps.jobs.hide_copy(&video);
-            let proven = self.deps.jobs.proven_holders(&video).await?;
-            if maker.is_some_and(|maker| proven.contains(&maker)) {
+            if let Ok(clearance) = self.deps.jobs.gate().clear(&video.id, Cause::Space(1)).await {
                 bytes += size;
-                going.push(video);
-                marks.push(mark);
+                going.push(clearance);
             }
         }
         if bytes < lacking {
             return Ok(0);
         }
-        let freed = self.deps.jobs.delete_copies(&going).await?;
-        drop(marks);
-        tracing::info!(
-            videos = going.len(),
-            freed,
-            "deleted copies for groups, because a download needs the space"
-        );
+        let videos = going.len();
+        let freed = self.deps.jobs.delete_copies(going).await?;
+        tracing::info!(videos, freed, "deleted copies for groups, because a download needs the space");
         Ok(freed)
     }
 
@@ -66,9 +56,7 @@ impl Mirror {
             let Some(video) = if_readable(self.deps.catalogue.video(&id))? else { continue };
             let held =
                 video.manifest.map(|cid| self.deps.catalogue.holding(&cid)).transpose()?.unwrap_or_default();
-            let stays = self.deps.store.get(&KEPT, &key)?.is_some()
-                || !self.deps.catalogue.own_captures(&video)?.is_empty();
-            if held.blobs > 0 && !stays {
+            if held.blobs > 0 && self.deps.catalogue.own_captures(&video)?.is_empty() {
                 copies.push((video, held.bytes));
             }
         }

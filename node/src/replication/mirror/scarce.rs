@@ -1,23 +1,23 @@
 //! Frees disk space when it is low: deletes videos that were only watched here first, then surplus copies.
 //!
-//! Videos that this node archived or was asked to keep are never deleted, nor those with too few other complete copies.
+//! Videos that this node archived or that somebody wants are never deleted, nor those with too few other complete copies.
 //! If several members have a surplus copy, all compute the same decision about who may delete it, so two never delete
 //! at once.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use horahora_protocol::{
-    Cid, NodeId,
+    Cid,
     placement::{Keeper, placed},
     rank::Subject,
 };
 
 use super::{Mirror, Snapshot};
 use crate::{
-    archive::jobs::DeleteError,
+    archive::deletion::{Cause, DeleteError},
     storage::{
         db::StoreError,
-        tables::{DROPPED, HOLDINGS, KEPT, MIRRORED, VideoRow},
+        tables::{DROPPED, HOLDINGS, MIRRORED, VideoRow},
     },
     system::clock,
 };
@@ -55,7 +55,7 @@ impl Mirror {
         let found = tokio::task::spawn_blocking(move || mirror.spare()).await;
         let Ok(spare) = found else { return Ok(Search::default()) };
         let mut search = Search { took: clock::steady().ms_since(begun), unproven: false };
-        let (mut going, mut marks, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let (mut going, mut bytes) = (Vec::new(), 0);
         let mut spare = spare?;
         // Start after the videos for which no node answered last time.
         let passed = self.passed.load(Ordering::Relaxed) % spare.len().max(1);
@@ -64,34 +64,21 @@ impl Mirror {
             if bytes >= lacking {
                 break;
             }
-            // Earlier reports may be outdated, so ask the nodes again. The node that archived the video never deletes
-            // it, so one copy stays even if others decide at the same moment.
-            let maker =
-                one.video.capture.map(|capture| self.deps.catalogue.maker(&capture)).transpose()?.flatten();
-            let enough = |there: &[NodeId]| {
-                there.len() >= one.others && maker.is_some_and(|maker| there.contains(&maker))
-            };
-            let mark = self.deps.jobs.hide_copy(&one.video);
-            // Ask for proofs only if enough nodes still claim to have a copy.
-            if enough(&self.deps.jobs.other_holders(&one.video).await?)
-                && enough(&self.deps.jobs.proven_holders(&one.video).await?)
-            {
-                bytes += one.bytes;
-                going.push(one.video);
-                marks.push(mark);
-            } else {
-                search.unproven = true;
+            match self.deps.jobs.gate().clear(&one.video.id, Cause::Space(one.others)).await {
+                Ok(clearance) => {
+                    bytes += one.bytes;
+                    going.push(clearance);
+                }
+                Err(DeleteError::Last(_)) => search.unproven = true,
+                Err(DeleteError::Wanted(_) | DeleteError::Busy) => {}
+                Err(error) => return Err(error),
             }
         }
         self.passed.store(if going.is_empty() { passed + BATCH } else { 0 }, Ordering::Relaxed);
         if !going.is_empty() {
-            let freed = self.deps.jobs.delete_copies(&going).await?;
-            drop(marks);
-            tracing::info!(
-                videos = going.len(),
-                freed,
-                "deleted videos to free disk space; other nodes have copies"
-            );
+            let videos = going.len();
+            let freed = self.deps.jobs.delete_copies(going).await?;
+            tracing::info!(videos, freed, "deleted videos to free disk space; other nodes have copies");
         }
         Ok(search)
     }
@@ -107,7 +94,7 @@ impl Mirror {
             };
             let id = video.id.as_str().as_bytes();
             let stays = busy.contains(&video.id)
-                || self.deps.store.get(&KEPT, id)?.is_some()
+                || self.deps.jobs.gate().interest(&video.id)?.is_some()
                 || self.deps.store.get(&DROPPED, id)?.is_some();
             if stays || !self.deps.catalogue.own_captures(&video)?.is_empty() {
                 continue;

@@ -47,7 +47,7 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
     let store = Store::open(&scratch.path().join("db"))?;
     let blobs = Blobs::open(&scratch.path().join("blobs"))?;
     let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), me)?;
+    let groups = Groups::open(store.clone(), &key)?;
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups, me).await?;
     let blob_provider = BlobProvider::new(blobs, catalogue, CapturesInProgress::new(Arc::clone(&key)));
     let options = NetOptions {

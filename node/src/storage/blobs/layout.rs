@@ -23,6 +23,18 @@ pub(super) fn path(dir: &Path, cid: &Cid) -> PathBuf {
     path
 }
 
+/// Whether the store at `dir` has a block, without opening the store. A store with the earlier layout counts as complete.
+#[must_use]
+pub fn is_in_folder(dir: &Path, cid: &Cid) -> bool {
+    let is_earlier = || {
+        !dir.join(MARK).exists()
+            && folders(dir).is_ok_and(|found| {
+                found.iter().any(|one| !one.ends_with("tmp") && !one.ends_with("lost+found"))
+            })
+    };
+    path(dir, cid).exists() || is_earlier()
+}
+
 /// Creates the folders and moves blobs of an earlier version, which used two levels of folders. After a crash the next
 /// start continues.
 pub(super) fn arrange(dir: &Path) -> io::Result<()> {

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 65] = [
+pub(super) const TREES: [(&str, Origin); 68] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -86,6 +86,9 @@ pub(super) const TREES: [(&str, Origin); 65] = [
     ("progress", Database),
     ("upload_names", Database),
     ("app_settings", Database),
+    ("handovers", Feeds),
+    ("withdrawn", Database),
+    ("request_groups", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

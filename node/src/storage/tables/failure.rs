@@ -9,6 +9,9 @@ use crate::system::{
     process::Folders,
 };
 
+/// Requests for less space than this are single blobs of a larger job.
+const SMALL_BYTES: u64 = 8 << 20;
+
 /// Failure code for programs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -92,7 +95,19 @@ impl Failure {
     /// Failure for a disk without enough free space.
     #[must_use]
     pub fn no_room(full: &DiskFull) -> Self {
-        Self { lacks: full.wanted, ..Self::new(Code::DiskFull, full.to_string()) }
+        // At the limit, copies for groups make way for exactly this size. A full disk must get more free than one small blob.
+        let lacks = if full.limit.is_some() || full.wanted >= SMALL_BYTES { full.wanted } else { 0 };
+        Self { lacks, ..Self::new(Code::DiskFull, full.to_string()) }
+    }
+
+    /// Whether the site has deleted the video or closed it to the public. A login that a site demands for every video, such as
+    /// a check for bots, is no evidence of that.
+    #[must_use]
+    pub fn is_removal(&self) -> bool {
+        const CLOSED: [&str; 6] =
+            ["private video", "video is private", "made private", "members-only", "members only", "非公開"];
+        let is_closed = || CLOSED.iter().any(|words| self.reason.to_lowercase().contains(words));
+        matches!(self.code, Code::Gone | Code::Legal) || (self.code == Code::Login && is_closed())
     }
 
     /// Failure of this node's disk or database. Recognises a full disk.

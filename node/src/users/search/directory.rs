@@ -13,6 +13,7 @@ use tantivy::{
 };
 
 use super::{Search, SearchError, index::SearchIndex, names::sort_name, order::Order};
+use crate::ledger::groups::Visibility;
 use crate::{
     storage::tables::{VIDEOS, VideoRow},
     system::{clock, text::fold},
@@ -34,11 +35,9 @@ pub struct Entry {
     pub name: String,
     /// The name in the form by which lists are sorted.
     pub sort: String,
-    /// Number of videos.
-    pub all: u64,
-    /// Number of public videos.
-    pub public: u64,
-    /// One of the videos, if possible a public one.
+    /// Number of videos that each [`Visibility`] includes.
+    pub visible: [u64; 3],
+    /// One of the videos with the widest audience.
     pub video: VideoId,
 }
 
@@ -146,9 +145,25 @@ impl Search {
 /// Number of videos of a term, and one of them by segment and number.
 #[derive(Debug, Clone, Copy, Default)]
 struct Count {
-    all: u64,
-    public: u64,
+    visible: [u64; 3],
     video: (u32, u32),
+}
+
+impl Count {
+    fn of(visibility: Visibility, video: (u32, u32)) -> Self {
+        Self { visible: Visibility::ALL.map(|sees| u64::from(visibility <= sees)), video }
+    }
+
+    fn all(&self) -> u64 {
+        self.visible[Visibility::Trusted as usize]
+    }
+
+    fn add(&mut self, more: Self) {
+        if self.visible.iter().zip(more.visible).any(|(known, more)| *known == 0 && more > 0) {
+            self.video = more.video;
+        }
+        self.visible.iter_mut().zip(more.visible).for_each(|(known, more)| *known += more);
+    }
 }
 
 impl SearchIndex {
@@ -159,11 +174,19 @@ impl SearchIndex {
 
     pub(super) fn directory(&self) -> Result<Directory, TantivyError> {
         let searcher = self.reader.searcher();
-        let shown = [self.fields.shown, self.fields.public].map(|field| documents(&searcher, field));
-        let [shown, public] = shown;
-        let (shown, public) = (shown?, public?);
-        let most = |field| self.most(&searcher, field, &shown, &public);
-        let videos = self.order(&searcher, &shown, &public)?;
+        let [shown, public, accounts] = [self.fields.shown, self.fields.public, self.fields.accounts]
+            .map(|field| documents(&searcher, field));
+        let of = |(public, accounts): (bool, bool)| match (public, accounts) {
+            (true, _) => Visibility::Public,
+            (false, true) => Visibility::Accounts,
+            (false, false) => Visibility::Trusted,
+        };
+        let segments = public?.into_iter().zip(accounts?);
+        let visibility: Vec<Vec<_>> =
+            segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
+        let shown = shown?;
+        let most = |field| self.most(&searcher, field, &shown, &visibility);
+        let videos = self.order(&searcher, &shown, &visibility)?;
         Ok(Directory { creators: most(self.fields.maker)?, tags: most(self.fields.tag)?, videos })
     }
 
@@ -173,11 +196,11 @@ impl SearchIndex {
         searcher: &Searcher,
         field: Field,
         shown: &[Vec<bool>],
-        public: &[Vec<bool>],
+        visibility: &[Vec<Visibility>],
     ) -> Result<Vec<Entry>, TantivyError> {
         let mut counts = BTreeMap::<Vec<u8>, Count>::new();
         for (number, segment) in (0..).zip(searcher.segment_readers()) {
-            let (shown, public) = (&shown[number as usize], &public[number as usize]);
+            let (shown, visibility) = (&shown[number as usize], &visibility[number as usize]);
             let index = segment.inverted_index(field)?;
             let mut terms = index.terms().stream()?;
             while terms.advance() {
@@ -187,34 +210,23 @@ impl SearchIndex {
                 while videos.doc() != TERMINATED {
                     let (doc, place) = (videos.doc(), videos.doc() as usize);
                     if shown[place] {
-                        if found.all == 0 || (public[place] && found.public == 0) {
-                            found.video = (number, doc);
-                        }
-                        found.all += 1;
-                        found.public += u64::from(public[place]);
+                        found.add(Count::of(visibility[place], (number, doc)));
                     }
                     videos.advance();
                 }
-                if found.all > 0 {
-                    let sum = counts
-                        .entry(terms.key().to_vec())
-                        .or_insert(Count { video: found.video, ..Count::default() });
-                    if sum.public == 0 && found.public > 0 {
-                        sum.video = found.video;
-                    }
-                    sum.all += found.all;
-                    sum.public += found.public;
+                if found.all() > 0 {
+                    counts.entry(terms.key().to_vec()).or_default().add(found);
                 }
             }
         }
         let mut counts: Vec<_> = counts.into_iter().collect();
-        counts.sort_by_key(|(_, count)| Reverse(count.all));
+        counts.sort_by_key(|(_, count)| Reverse(count.all()));
         counts.truncate(ENTRIES);
         let mut entries = Vec::with_capacity(counts.len());
-        for (term, Count { all, public, video }) in counts {
+        for (term, Count { visible, video }) in counts {
             let video = self.id(searcher, tantivy::DocAddress::new(video.0, video.1))?;
             if let (Ok(term), Some(video)) = (String::from_utf8(term), video) {
-                entries.push(Entry { term, name: String::new(), sort: String::new(), all, public, video });
+                entries.push(Entry { term, name: String::new(), sort: String::new(), visible, video });
             }
         }
         Ok(entries)

@@ -26,6 +26,7 @@ use super::{
     query::{In, Part},
     schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
 };
+use crate::ledger::groups::Visibility;
 use crate::system::{opaque::Opaque, text};
 
 /// Memory for collecting documents before a segment is written. This is the minimum that tantivy allows.
@@ -39,9 +40,11 @@ pub(super) struct SearchIndex {
     pub(super) fields: Fields,
     pub(super) reader: Opaque<IndexReader>,
     writer: Opaque<Mutex<IndexWriter>>,
-    /// Version of the index, and its number of public videos.
-    public: Arc<Mutex<Option<(u64, u64)>>>,
+    /// For each visibility, a version of the index and its number of visible videos.
+    visible: Arc<Mutex<VisibleCounts>>,
 }
+
+type VisibleCounts = [Option<(u64, u64)>; 3];
 
 impl std::fmt::Debug for SearchIndex {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -58,7 +61,7 @@ impl SearchIndex {
         let writer = index.writer_with_num_threads(1, ARENA_BYTES)?;
         let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
         let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(writer)));
-        Ok(Self { fields, reader, writer, public: Arc::default() })
+        Ok(Self { fields, reader, writer, visible: Arc::default() })
     }
 
     /// Fingerprints of all documents by key.
@@ -94,16 +97,16 @@ impl SearchIndex {
         writer.commit().map(|_| ())
     }
 
-    /// The number of public videos. It is counted once after each write.
-    pub(super) fn public(&self) -> Result<u64, TantivyError> {
+    /// The number of videos that a viewer with this access sees. It is counted once after each write.
+    pub(super) fn visible(&self, sees: Visibility) -> Result<u64, TantivyError> {
         let searcher = self.reader.searcher();
         let version = searcher.generation().generation_id();
-        let mut known = self.public.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = &mut self.visible.lock().unwrap_or_else(PoisonError::into_inner)[sees as usize];
         if let Some((_, count)) = known.filter(|(counted, _)| *counted == version) {
             return Ok(count);
         }
-        let clause = exact(Term::from_field_bool(self.fields.public, true));
-        let count = searcher.search(&clause, &Count)? as u64;
+        let Some(visible) = self.fields.visible(sees) else { return Ok(searcher.num_docs()) };
+        let count = searcher.search(&exact(visible), &Count)? as u64;
         *known = Some((version, count));
         Ok(count)
     }
@@ -113,7 +116,7 @@ impl SearchIndex {
         &self,
         tags: &[String],
         creator: Option<&(String, String)>,
-        everything: bool,
+        sees: Visibility,
         limit: usize,
     ) -> Result<Vec<VideoId>, TantivyError> {
         let fields = &self.fields;
@@ -121,9 +124,8 @@ impl SearchIndex {
         let by = creator.map(|(site, id)| exact(Term::from_field_text(fields.maker, &maker_term(site, id))));
         let any = BooleanQuery::union(tags.chain(by).collect());
         let mut all: Vec<(Occur, Box<dyn Clause>)> = vec![(Occur::Must, Box::new(any))];
-        if !everything {
-            let public = exact(Term::from_field_bool(fields.public, true));
-            all.push((Occur::Must, Box::new(ConstScoreQuery::new(public, 0.0))));
+        if let Some(visible) = fields.visible(sees) {
+            all.push((Occur::Must, Box::new(ConstScoreQuery::new(exact(visible), 0.0))));
         }
         let searcher = self.reader.searcher();
         let top = TopDocs::with_limit(limit.max(1)).order_by_score();
@@ -188,8 +190,8 @@ impl SearchIndex {
             vec![(Occur::Must, Box::new(ConstScoreQuery::new(Box::new(AllQuery), 0.0)))];
         let mut must =
             |clause: Box<dyn Clause>| all.push((Occur::Must, Box::new(ConstScoreQuery::new(clause, 0.0))));
-        if !query.everything {
-            must(exact(Term::from_field_bool(self.fields.public, true)));
+        if let Some(visible) = self.fields.visible(query.sees) {
+            must(exact(visible));
         }
         if query.shown {
             must(exact(Term::from_field_bool(self.fields.shown, true)));
@@ -294,7 +296,7 @@ mod tests {
             published: Some(minutes * 1_000),
             added: minutes,
             duration_ms: minutes * 60_000,
-            public: !title.contains("private"),
+            visibility: if title.contains("private") { Visibility::Trusted } else { Visibility::Public },
             shown: !title.contains("hidden"),
             gone: false,
             views: minutes * 10,
@@ -372,7 +374,7 @@ mod tests {
             assert_eq!(found(&index, &sorted(text)), ids, "{text}");
         }
         assert_eq!(
-            found(&index, &Query { everything: true, ..of("piano") }),
+            found(&index, &Query { sees: Visibility::Trusted, ..of("piano") }),
             "sm3 a1",
             "exact matches come first"
         );
@@ -420,26 +422,33 @@ mod tests {
         assert_eq!(index.by_key(number(b"youtube:a1")).unwrap(), Some(id));
         assert_eq!(index.by_key(9).unwrap(), None);
         let directory = index.directory().unwrap();
-        let page = |everything, sort, skip| {
-            let ids = directory.videos.page(everything, sort, Page { skip, limit: 2 });
+        let page = |sees, sort, skip| {
+            let ids = directory.videos.page(sees, sort, Page { skip, limit: 2 });
             ids.iter()
                 .map(|id| id.as_str().rsplit(':').next().unwrap().to_owned())
                 .collect::<Vec<_>>()
                 .join(" ")
         };
         assert_eq!(
-            [page(false, Sort::Name, 0), page(false, Sort::NameBackwards, 0), page(false, Sort::Name, 3)],
+            [
+                page(Visibility::Public, Sort::Name, 0),
+                page(Visibility::Public, Sort::NameBackwards, 0),
+                page(Visibility::Public, Sort::Name, 3)
+            ],
             ["sm2 a1", "sm1 BV2", "sm1"]
         );
-        assert_eq!([page(true, Sort::Name, 2), page(true, Sort::Name, 9)], ["sm3 BV2", ""]);
+        assert_eq!(
+            [page(Visibility::Trusted, Sort::Name, 2), page(Visibility::Trusted, Sort::Name, 9)],
+            ["sm3 BV2", ""]
+        );
         for (_, sort) in Sort::ALL.into_iter().chain([("", Sort::Earliest), ("", Sort::Random)]) {
-            for everything in [false, true] {
-                let (sorted, whole) = (Query { sort, everything, ..all.clone() }, Page { skip: 0, limit: 9 });
-                let kept = directory.videos.page(everything, sort, whole);
+            for sees in [Visibility::Public, Visibility::Trusted] {
+                let (sorted, whole) = (Query { sort, sees, ..all.clone() }, Page { skip: 0, limit: 9 });
+                let kept = directory.videos.page(sees, sort, whole);
                 assert_eq!(kept, index.find(&sorted, whole).unwrap().ids, "{sort:?}");
             }
         }
-        let tags: Vec<_> = directory.tags.iter().map(|tag| (tag.term.as_str(), tag.all)).collect();
+        let tags: Vec<_> = directory.tags.iter().map(|tag| (tag.term.as_str(), tag.visible[2])).collect();
         assert!(tags.contains(&("音mad", 2)) && tags[0].1 == 2, "{tags:?}");
         assert_eq!(directory.creators.len(), 3);
         let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
@@ -453,7 +462,7 @@ mod tests {
         let near = |tags: &[&str], creator: Option<(&str, &str)>| -> String {
             let tags: Vec<_> = tags.iter().map(|tag| (*tag).to_owned()).collect();
             let creator = creator.map(|(site, id)| (site.to_owned(), id.to_owned()));
-            let ids = index.near(&tags, creator.as_ref(), false, 9).unwrap();
+            let ids = index.near(&tags, creator.as_ref(), Visibility::Public, 9).unwrap();
             ids.iter()
                 .map(|id| id.as_str().rsplit(':').next().unwrap_or_default())
                 .collect::<Vec<_>>()

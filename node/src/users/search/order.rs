@@ -1,6 +1,7 @@
 //! All videos in every sort order. Apps show them as one long list and open it at any place. Searching and sorting again for
 //! each request would take too long.
 
+use crate::ledger::groups::Visibility;
 use std::cmp::Reverse;
 
 use horahora_protocol::VideoId;
@@ -22,10 +23,10 @@ pub struct Order {
     ids: String,
     /// The end of each ID in this text.
     ends: Vec<usize>,
-    /// Whether each video is public.
-    public: Vec<bool>,
-    /// Number of public videos.
-    publics: usize,
+    /// Visibility of each video.
+    visibility: Vec<Visibility>,
+    /// Number of videos that each access sees.
+    visible: [usize; 3],
     /// For each of [`FIELDS`], the places of the videos in these lists, sorted by that field.
     sorted: Vec<Sorted>,
 }
@@ -52,15 +53,15 @@ impl Sorted {
 }
 
 impl Order {
-    /// Number of videos: all of them, or only public ones.
+    /// Number of videos: those that a viewer with this access sees.
     #[must_use]
-    pub fn total(&self, everything: bool) -> usize {
-        if everything { self.ends.len() } else { self.publics }
+    pub fn total(&self, sees: Visibility) -> usize {
+        self.visible[sees as usize]
     }
 
     /// A part of the list.
     #[must_use]
-    pub fn page(&self, everything: bool, sort: Sort, Page { skip, limit }: Page) -> Vec<VideoId> {
+    pub fn page(&self, sees: Visibility, sort: Sort, Page { skip, limit }: Page) -> Vec<VideoId> {
         let all = self.ends.len();
         let (field, backwards) = match sort {
             Sort::Name => (None, false),
@@ -85,11 +86,11 @@ impl Order {
             None => at,
         };
         let id = |place| self.id(place).parse().ok();
-        if everything || self.publics == all {
+        if self.total(sees) == all {
             return (skip.min(all)..skip.saturating_add(limit).min(all)).map(place).filter_map(id).collect();
         }
-        let public = (0..all).map(place).filter(|place| self.public[*place]);
-        public.skip(skip).take(limit).filter_map(id).collect()
+        let visible = (0..all).map(place).filter(|place| self.visibility[*place] <= sees);
+        visible.skip(skip).take(limit).filter_map(id).collect()
     }
 
     fn id(&self, place: usize) -> &str {
@@ -104,7 +105,7 @@ impl SearchIndex {
         &self,
         searcher: &Searcher,
         shown: &[Vec<bool>],
-        public: &[Vec<bool>],
+        visibility: &[Vec<Visibility>],
     ) -> Result<Order, TantivyError> {
         let (mut names, mut ids, mut found) = (Vec::new(), Vec::new(), Vec::new());
         for (number, segment) in searcher.segment_readers().iter().enumerate() {
@@ -142,9 +143,10 @@ impl SearchIndex {
         for one in &found {
             order.ids.push_str(id(one));
             order.ends.push(order.ids.len());
-            order.public.push(public[one.0][one.2]);
+            order.visibility.push(visibility[one.0][one.2]);
         }
-        order.publics = order.public.iter().filter(|public| **public).count();
+        order.visible =
+            Visibility::ALL.map(|sees| order.visibility.iter().filter(|one| **one <= sees).count());
         for field in FIELDS {
             let columns = searcher.segment_readers().iter().map(|segment| segment.fast_fields().u64(field));
             let columns = columns.collect::<Result<Vec<_>, _>>()?;

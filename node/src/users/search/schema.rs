@@ -9,6 +9,7 @@ use tantivy::{
 };
 
 use super::{Document, clauses::maker_term, mark_key, names::sort_name};
+use crate::ledger::groups::Visibility;
 use crate::system::text;
 
 /// Names of fields that collectors use.
@@ -42,6 +43,8 @@ pub(super) struct Fields {
     pub(super) added: Field,
     pub(super) duration: Field,
     pub(super) public: Field,
+    /// Whether every user with an account sees the video.
+    pub(super) accounts: Field,
     pub(super) shown: Field,
     pub(super) gone: Field,
     pub(super) views: Field,
@@ -71,6 +74,7 @@ pub(super) fn schema() -> (Schema, Fields) {
         added: schema.add_u64_field(ADDED, FAST),
         duration: schema.add_u64_field(DURATION, FAST),
         public: schema.add_bool_field("public", INDEXED),
+        accounts: schema.add_bool_field("accounts", INDEXED),
         shown: schema.add_bool_field("shown", INDEXED),
         gone: schema.add_bool_field("gone", INDEXED),
         views: schema.add_u64_field(VIEWS, FAST),
@@ -82,6 +86,15 @@ pub(super) fn schema() -> (Schema, Fields) {
 }
 
 impl Fields {
+    /// The term of the videos that a viewer with this access sees. `None` if that is all of them.
+    pub(super) fn visible(&self, sees: Visibility) -> Option<tantivy::Term> {
+        match sees {
+            Visibility::Public => Some(tantivy::Term::from_field_bool(self.public, true)),
+            Visibility::Accounts => Some(tantivy::Term::from_field_bool(self.accounts, true)),
+            Visibility::Trusted => None,
+        }
+    }
+
     pub(super) fn document(&self, key: u64, from: &Document) -> TantivyDocument {
         let mut doc = TantivyDocument::new();
         doc.add_u64(self.key, key);
@@ -107,7 +120,8 @@ impl Fields {
         }
         doc.add_u64(self.added, from.added);
         doc.add_u64(self.duration, from.duration_ms);
-        doc.add_bool(self.public, from.public);
+        doc.add_bool(self.public, from.visibility == Visibility::Public);
+        doc.add_bool(self.accounts, from.visibility <= Visibility::Accounts);
         doc.add_bool(self.shown, from.shown);
         doc.add_bool(self.gone, from.gone);
         doc.add_u64(self.views, from.views);

@@ -20,7 +20,7 @@ impl Inner {
             return Ok(());
         }
         for (capture, made) in self.deps.catalogue.own_captures(&row).map_err(disk)? {
-            if !self.is_kept(&row, &capture, &made).map_err(disk)? {
+            if !self.is_kept(&row, &capture).map_err(disk)? {
                 continue;
             }
             let manifest = self.last_manifest(&made).await?;
@@ -55,7 +55,7 @@ impl Inner {
         let (id, url) = (id_of_clip(&clip.capture), format!("file:{}", file.name));
         let writable = self.deps.feeds.writable().await;
         let mut groups = groups.iter().copied().filter(|group| writable.contains(group));
-        let first = groups.next().unwrap_or_else(|| self.deps.feeds.home());
+        let first = groups.next().unwrap_or_else(|| self.deps.audience.local());
         let title = clip.meta.title.clone();
         let manifest = Manifest { video: id.clone(), source_url: url.clone(), previous: None, ..clip };
         let block = codec::encode(&manifest).into();

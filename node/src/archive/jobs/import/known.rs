@@ -135,7 +135,7 @@ impl Inner {
             let in_groups = row.by.is_none()
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));
-            if in_groups && !row.disputed && self.is_kept(video, &capture, &row).map_err(disk)? {
+            if in_groups && !row.disputed && self.is_kept(video, &capture).map_err(disk)? {
                 found.push((capture, row));
             }
         }

@@ -125,7 +125,11 @@ pub(super) fn approvals() -> Vec<Op> {
 /// Videos and search.
 pub(super) fn videos() -> Vec<Op> {
     let mut all = vec![
-        get("/api/v1/videos").paged().gives::<Page<Video>>(200),
+        get("/api/v1/videos")
+            .paged()
+            .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
+            .fails(400, "bad-safety")
+            .gives::<Page<Video>>(200),
         get("/api/v1/search")
             .query("q", text())
             .query("site", text())
@@ -149,7 +153,7 @@ pub(super) fn videos() -> Vec<Op> {
             .gives::<Freed>(200)
             .fails(400, "reason-needed")
             .fails(404, "unknown-video")
-            .fails(409, "last-copy, busy"),
+            .fails(409, "last-copy, video-wanted, busy"),
     ];
     all.extend(copies());
     all

@@ -1,11 +1,15 @@
 //! Operations for other nodes and groups. Their descriptions are in `web/locales/api`.
 
-use super::operation::{Op, delete, get, number, post};
+use super::operation::{Op, delete, get, number, post, switch};
 use crate::http::api::types::{
     Nothing, asked,
     groups::{
         AddedNode, Audit, Brought, GroupState, Joined, MadeGroup, MadeTicket, Member, Nodes, Outlook, Policy,
         Rules, Waits,
+    },
+    safety::{
+        ArchiveSafety, Audience, HandoverProgress, NewAudience, PublicContent, TicketPreview, Withdrawal,
+        Withdrawn,
     },
 };
 
@@ -27,13 +31,18 @@ pub(super) fn groups() -> Vec<Op> {
         post("/api/v1/groups")
             .looks_into::<asked::NewGroup>()
             .gives::<MadeGroup>(201)
-            .fails(400, "bad-name, too-many-groups"),
+            .fails(400, "bad-name, bad-rules, too-many-groups"),
         post("/api/v1/groups/join")
             .looks_into::<asked::Ticket>()
             .gives::<Joined>(200)
             .gives::<Waits>(202)
             .fails(400, "bad-ticket, too-many-groups")
             .fails(409, "ticket-expired, ticket-refused"),
+        post("/api/v1/groups/preview")
+            .looks_into::<asked::Ticket>()
+            .gives::<TicketPreview>(200)
+            .fails(400, "bad-ticket")
+            .fails(409, "ticket-expired"),
         delete("/api/v1/groups/{group}")
             .takes_nothing()
             .gives::<Nothing>(200)
@@ -41,6 +50,7 @@ pub(super) fn groups() -> Vec<Op> {
             .fails(409, "still-a-member"),
     ];
     all.extend(one_group());
+    all.extend(safety_and_sharing());
     all
 }
 
@@ -56,6 +66,10 @@ fn one_group() -> Vec<Op> {
             .fails(404, "unknown-group"),
         delete("/api/v1/groups/{group}/members/{node}")
             .takes_nothing()
+            .query("force", switch())
+            .query("wait_s", number(0, Some(3600)))
+            .gives::<HandoverProgress>(202)
+            .fails(409, "handover-failed")
             .gives::<Nothing>(200)
             .fails(400, "bad-node-id")
             .fails(403, "not-allowed")
@@ -68,11 +82,16 @@ fn one_group() -> Vec<Op> {
             .fails(404, "unknown-group"),
         post("/api/v1/groups/{group}/bring")
             .takes_nothing()
+            .query("keep_public", switch())
             .gives::<Brought>(202)
             .fails(403, "not-allowed")
             .fails(404, "unknown-group"),
         post("/api/v1/groups/{group}/leave")
             .takes_nothing()
+            .query("force", switch())
+            .query("wait_s", number(0, Some(3600)))
+            .gives::<HandoverProgress>(202)
+            .fails(409, "handover-failed")
             .gives::<Nothing>(200)
             .fails(403, "not-allowed")
             .fails(404, "unknown-group"),
@@ -96,5 +115,27 @@ fn one_group() -> Vec<Op> {
             .fails(400, "bad-rules")
             .fails(403, "not-allowed")
             .fails(404, "unknown-group"),
+    ]
+}
+
+fn safety_and_sharing() -> Vec<Op> {
+    const HANDOVER: &str = "/api/v1/groups/{group}/members/{node}/handover";
+    vec![
+        get(HANDOVER).gives::<HandoverProgress>(200).fails(400, "bad-node-id").fails(404, "unknown-group"),
+        delete(HANDOVER)
+            .takes_nothing()
+            .gives::<Nothing>(200)
+            .fails(400, "bad-node-id")
+            .fails(404, "unknown-group"),
+        get("/api/v1/safety").gives::<ArchiveSafety>(200),
+        get("/api/v1/sharing").gives::<PublicContent>(200),
+        post("/api/v1/sharing/withdraw").takes::<Withdrawal>().gives::<Withdrawn>(200),
+        post("/api/v1/videos/{video}/visibility")
+            .takes::<NewAudience>()
+            .gives::<Audience>(200)
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-video, unknown-group")
+            .fails(409, "not-captured-here")
+            .fails(451, "taken-down"),
     ]
 }

@@ -133,6 +133,10 @@ pub(crate) struct Deletion {
     pub(crate) reason: String,
     #[schema(required = false)]
     pub(crate) last: bool,
+    #[schema(required = false)]
+    pub(crate) versions: Vec<String>,
+    #[schema(required = false)]
+    pub(crate) wanted: bool,
 }
 
 #[derive(ToSchema)]
@@ -308,6 +312,8 @@ pub(crate) struct NewGroup {
     pub(crate) name: String,
     #[schema(required = false)]
     pub(crate) private: bool,
+    #[schema(required = false, maximum = 4294967295_u32)]
+    pub(crate) copies: u32,
 }
 
 #[derive(ToSchema)]

@@ -149,6 +149,8 @@ pub(crate) struct Member {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Brought {
     pub(crate) videos: u64,
+    pub(crate) requests: u64,
+    pub(crate) left_out: u64,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -35,6 +35,8 @@ pub(crate) struct Video {
     pub(crate) reason: Option<String>,
     pub(crate) progress: f64,
     pub(crate) held: String,
+    pub(crate) safety: Option<String>,
+    pub(crate) visibility: String,
     pub(crate) groups: Vec<String>,
     pub(crate) url: String,
     pub(crate) added_at: u64,

@@ -236,7 +236,7 @@ impl AppState {
         let row = self.catalogue.video(&made.video)?.ok_or_else(unknown)?;
         let viewer = self.viewer_with(headers, params, &row.id)?;
         // Another capture of a public video may be private.
-        let is_open = viewer.is_insider() || self.any_public(&self.catalogue.groups_of_manifest(&cid)?);
+        let is_open = self.shows_groups(viewer, &self.catalogue.groups_of_manifest(&cid)?);
         if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open || !self.shows(viewer, &row)? {
             return Err(unknown());
         }

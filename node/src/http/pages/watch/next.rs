@@ -31,7 +31,7 @@ impl AppState {
         let mut cards: Vec<Card> = Vec::new();
         for video in next.iter().filter(|video| video.id != row.id && video.manifest.is_some()) {
             if cards.len() < CHOICE && cards.iter().all(|known| known.id != video.id.as_str()) {
-                cards.push(playing(card(video)));
+                cards.push(playing(card(self, video)));
             }
         }
         Ok(cards)
@@ -54,7 +54,7 @@ impl AppState {
         let query = Query {
             creator: Some((row.id.site().to_owned(), creator.clone())),
             published: (Some(published.0), None),
-            everything: viewer.is_insider(),
+            sees: viewer.sees(),
             sort: Sort::Oldest,
             ..Query::default()
         };

@@ -10,7 +10,10 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 
 use crate::{
-    ledger::feeds::{Feeds, feed_id},
+    ledger::{
+        feeds::{Feeds, feed_id},
+        withdrawals,
+    },
     storage::{
         db::StoreError,
         tables::{ENTRIES, FEEDS, entry_key, feed_key, feed_of},
@@ -105,6 +108,9 @@ impl Feeds {
                 break;
             }
             batch.push(row);
+        }
+        if self.groups.is_public(&feed.group) {
+            withdrawals::hide_bodies(&self.store, feed, feed.group == self.home, &mut batch)?;
         }
         Ok(batch)
     }

@@ -1,0 +1,93 @@
+//! `horahora sharing`, and the options that choose who gets new videos.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+use horahora_protocol::VideoId;
+use serde_json::json;
+
+use super::{Global, client::Client, groups, number_of_videos, print, safety::print_videos};
+
+/// The options that choose who gets a video.
+#[derive(Debug, Args)]
+#[group(multiple = false)]
+pub(super) struct Destination {
+    /// Group name or ID [default: the group that this node joined first]
+    #[arg(long)]
+    group: Option<String>,
+    /// Only on this node, for users with an account
+    #[arg(long)]
+    private: bool,
+    /// For everybody, even if the video is personal or needs cookies
+    #[arg(long)]
+    public: bool,
+}
+
+impl Destination {
+    /// The value for `group` in the API. It is empty if the node's setting `publish` decides.
+    pub(super) async fn resolve(&self, client: &Client) -> Result<String> {
+        match self {
+            Self { private: true, .. } => Ok("private".to_owned()),
+            Self { public: true, .. } => Ok("public".to_owned()),
+            Self { group, .. } => groups::for_videos(client, group.as_deref()).await,
+        }
+    }
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Sharing {
+    /// Show who sees this video. With --private, withdraw it from the public; with --public or --group, publish it
+    video: Option<VideoId>,
+    #[command(flatten)]
+    destination: Destination,
+    /// Withdraw all videos from the public, and keep new ones private; or only uploads and other personal videos
+    #[arg(long, value_name = "all|personal", value_parser = ["all", "personal"], conflicts_with = "video")]
+    withdraw: Option<String>,
+}
+
+pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let Destination { group, private, public } = &args.destination;
+    let is_change = group.is_some() || *private || *public;
+    let response = match (&args.video, &args.withdraw) {
+        (Some(video), _) if is_change => {
+            let body = json!({ "group": args.destination.resolve(&client).await? });
+            client.post(&format!("/api/v1/videos/{}/visibility", video.in_path()), &body).await?
+        }
+        (Some(video), _) => {
+            json!({ "visibility": client.get(&format!("/api/v1/videos/{}", video.in_path())).await?["visibility"] })
+        }
+        (None, _) if is_change => anyhow::bail!("name a video, or use --withdraw all"),
+        (None, Some(which)) => {
+            client.post("/api/v1/sharing/withdraw", &json!({ "only_personal": which == "personal" })).await?
+        }
+        (None, None) => client.get("/api/v1/sharing").await?,
+    };
+    match response["visibility"].as_str() {
+        _ if global.json => print(&response),
+        Some("public") => print("Everybody can see this video."),
+        Some("group") => print("The members of its private groups can see this video."),
+        Some(_) => print("Only users with an account on this node can see this video."),
+        None if args.withdraw.is_some() => {
+            print(format_args!(
+                "Withdrew {} from the public. Copies that other nodes have made stay there.",
+                number_of_videos(&response["videos"])
+            ));
+        }
+        None => {
+            print(format_args!(
+                "Anybody who knows this node's address can see {}.",
+                number_of_videos(&response["videos"])
+            ));
+            if response["personal"] != 0 {
+                print(format_args!("Personal videos among them: {}", response["personal"]));
+                print_videos(&response["examples"]);
+            }
+            if response["videos"] != 0 || response["requests"] != 0 {
+                print("`horahora sharing --withdraw all` makes everything private.");
+            }
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}

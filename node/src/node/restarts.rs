@@ -1,0 +1,68 @@
+//! Restarts a running node after a fault that a new start repairs.
+
+use std::time::Duration;
+
+use crate::{
+    http::AppState,
+    replication::own_disk,
+    system::{clock, tasks::Tasks},
+};
+
+/// Interval for checking whether a full disk has free space again.
+const DISK_CHECK: Duration = Duration::from_secs(5);
+/// Free space in bytes that is enough to restart after the disk was full.
+const SPACE_TO_RESTART: u64 = 64 << 20;
+/// Delay before a restart after a crash of a background task, because it may crash again.
+const CRASH_DELAY: Duration = Duration::from_secs(600);
+
+/// Starts the tasks that watch for these faults.
+pub(super) fn start(state: &AppState, tasks: &Tasks) {
+    own_disk::watch(state.config.space.clone(), state.catalogue.clone(), state.again.clone(), tasks);
+    restart_after_full_disk(state, tasks);
+    restart_after_clock_change(state, tasks);
+    restart_after_crash(state, tasks);
+}
+
+/// Restarts the node after the database could not write, for example because the disk was full. Waits until there is free
+/// space.
+fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
+    let (failed, again) = (state.store.failed(), state.again.clone());
+    let space = state.config.space.clone();
+    tasks.spawn("mend-store", async move {
+        failed.cancelled().await;
+        tracing::error!("the database could not write; the node restarts when the disk has free space");
+        loop {
+            tokio::time::sleep(DISK_CHECK).await;
+            if space.room().is_ok_and(|room| room.free >= SPACE_TO_RESTART)
+                && space.can_write(SPACE_TO_RESTART)
+            {
+                return again.cancel();
+            }
+        }
+    });
+}
+
+/// Restarts the node after the clock was set back. Otherwise many delays would last until the clock reaches the old time again.
+fn restart_after_clock_change(state: &AppState, tasks: &Tasks) {
+    let again = state.again.clone();
+    tasks.spawn("mend-clock", async move {
+        clock::set_back().await;
+        tracing::warn!("the system clock was set back; restarting the node");
+        again.cancel();
+    });
+}
+
+/// Restarts the node after a crash of a task that it needs. Waits first, because the task may crash again.
+fn restart_after_crash(state: &AppState, tasks: &Tasks) {
+    let (died, again) = (tasks.died(), state.again.clone());
+    tasks.spawn("mend-tasks", async move {
+        let begun = clock::steady();
+        died.cancelled().await;
+        // A crash soon after the start will probably happen again after a restart.
+        let soon = clock::steady().ms_since(begun) < 1_800_000;
+        let pause = if soon { CRASH_DELAY * 6 } else { CRASH_DELAY };
+        tracing::error!("a background task crashed; restarting the node in {} min", pause.as_secs() / 60);
+        tokio::time::sleep(pause).await;
+        again.cancel();
+    });
+}

@@ -1,0 +1,31 @@
+//! The page that shows a group before the node joins it.
+
+use askama::Template;
+
+use crate::Frame;
+
+/// The page.
+#[derive(Debug, Clone, Default)]
+pub struct JoinPage {
+    pub frame: Frame,
+    /// Name of the group.
+    pub name: String,
+    /// Text of the ticket.
+    pub ticket: String,
+    /// Labels and values. Empty if no member provided the figures.
+    pub facts: Vec<(String, String)>,
+    /// Warnings about the group or the disk.
+    pub warnings: Vec<String>,
+}
+
+#[derive(Template)]
+#[template(path = "join.html")]
+struct Full<'a> {
+    page: &'a JoinPage,
+    here: &'static str,
+}
+
+/// Renders the page.
+pub fn join(page: &JoinPage) -> String {
+    crate::render(&Full { page, here: "nodes" })
+}
