@@ -13,13 +13,18 @@ const shots = [];
 const look = async (page, name) => shots.push(await shoot(page, options.shots, name));
 
 /** Fills in the set-up form. The first page has a link to it. */
-async function setUp(page, name, more) {
+async function setUp(page, name, more, joins = false) {
   await page.getByRole("link", { name: "Set up" }).first().click();
   await page.getByLabel("Your name").fill(name);
   await page.getByLabel("Password").fill(PASSWORD);
   await more();
   await look(page, `setup-${name}`);
   await page.locator("main form[action='/setup'] button.go").click();
+  if (joins) {
+    await page.locator("#preview").getByRole("button", { name: "Join", exact: true }).click();
+    await page.waitForURL((url) => url.pathname === "/nodes");
+    await page.getByRole("link", { name: "Horahora, home page" }).click();
+  }
   await page.waitForURL((url) => url.pathname === "/");
 }
 
@@ -55,7 +60,7 @@ await logIn(bob.page, options.other);
 await setUp(bob.page, "Bob", async () => {
   await bob.page.getByText("A friend's group").click();
   await bob.page.getByRole("textbox", { name: "Ticket" }).fill(ticket);
-});
+}, true);
 const video = bob.page.getByRole("link", { name: title }).first();
 await video.waitFor();
 await look(bob.page, "home-friend");

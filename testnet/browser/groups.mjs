@@ -17,7 +17,7 @@ await page.goto(at("/nodes"));
 await shoot(page, "nodes-empty");
 
 await page.fill("#make-name", NAME);
-await page.check("input[name=private]");
+assert.ok(await page.isChecked("input[name=private]"), "new groups are private");
 await page.getByRole("button", { name: "Create", exact: true }).click();
 const group = page.locator("section", { has: page.getByRole("heading", { name: NAME }) });
 report.made = oneLine(await group.locator(".sect-h").innerText());
@@ -36,11 +36,14 @@ const { page: other, seen } = await person();
 await logIn(other, options.other);
 await other.goto(new URL("/nodes", options.other).href);
 await other.fill("#ticket-text", "hh1nonsense");
-await other.getByRole("button", { name: "Join", exact: true }).click();
+await other.getByRole("button", { name: "Show the group" }).click();
 report.refused = { said: await other.locator("#join-said").innerText(), kept: await other.inputValue("#ticket-text") };
 // The expected refusal also appears as an error in the console.
 seen.consoleErrors.length = 0;
 await other.fill("#ticket-text", ticket);
+await other.getByRole("button", { name: "Show the group" }).click();
+await other.locator("#preview").getByRole("heading", { name: NAME }).waitFor();
+await shoot(other, "preview");
 await other.getByRole("button", { name: "Join", exact: true }).click();
 // With JavaScript, the page updates automatically.
 report.joined = await members(other, connected);

@@ -60,6 +60,8 @@ await page.waitForFunction(() => document.querySelector("video").currentTime >= 
 const watch = page.url().split("#")[0];
 // A user can keep typing while new comments arrive.
 await page.fill("#comment-text", "half a sentence");
+// Updates wait while the pointer is on a control that they would move.
+await page.mouse.move(0, 0);
 await page.evaluate(async (href) => {
   const say = (text) => fetch(href, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ text }) });
   await say("from elsewhere");

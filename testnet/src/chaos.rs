@@ -161,7 +161,7 @@ const GROUP: &str = "Chaos";
 /// Creates a group of all nodes and returns it.
 async fn group(nodes: &[&Node]) -> Result<Value> {
     let (first, others) = nodes.split_first().context("a node")?;
-    first.say(&["group", "create", GROUP]).await?;
+    first.say(&["group", "create", GROUP, "--copies", "0"]).await?;
     for other in others {
         let ticket = first.say(&["group", "invite", "--group", GROUP]).await?;
         other.say(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;

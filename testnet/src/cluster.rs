@@ -179,6 +179,8 @@ impl Node {
         let defaults = self.defaults()?;
         let http: &[&str] = if given("--http") { &[] } else { &["--http", "127.0.0.1:0"] };
         let mdns: &[&str] = if given("--with-mdns") { &[] } else { &["--no-mdns"] };
+        // Most tests look at uploads and imports as a visitor.
+        let publish = (!given("--with-privacy")).then_some(("HORAHORA_PUBLISH", "everything"));
         let shared = shared_dir()?.join("tools");
         let tools = (!given("--tools-dir")).then(|| [std::ffi::OsString::from("--tools-dir"), shared.into()]);
         let copy = self.data().join("horahora");
@@ -192,7 +194,8 @@ impl Node {
             .args(defaults.iter().flatten())
             .args(tools.into_iter().flatten())
             .arg("--no-updates")
-            .args(self.options.iter().filter(|option| *option != "--with-mdns"))
+            .args(self.options.iter().filter(|option| !option.starts_with("--with-")))
+            .envs(publish)
             .stdout(fs::File::create(&out)?)
             .stderr(fs::OpenOptions::new().create(true).append(true).open(err)?)
             .stdin(Stdio::null())

@@ -109,7 +109,7 @@ impl Mesh {
         for number in 0..nodes {
             mesh.start(number).await?;
         }
-        mesh.must(0, &["group", "create", GROUP]).await?;
+        mesh.must(0, &["group", "create", GROUP, "--copies", "0"]).await?;
         for number in 1..nodes {
             mesh.joins(number, number - 1).await?;
         }

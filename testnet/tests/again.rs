@@ -55,8 +55,8 @@ async fn later_comments_and_words_are_kept_beside_the_first_ones_and_a_loss_is_t
     look().await;
     let gone = async || Ok(node.own(path).await?["gone_at"].is_u64());
     node.until("it is gone there", gone).await.unwrap();
-    let home = async || Ok(String::from_utf8_lossy(&node.bytes("/").await?).contains("At risk"));
-    node.until("the home page says that this is the only copy", home).await.unwrap();
+    let home = async || Ok(String::from_utf8_lossy(&node.bytes("/").await?).contains("Saved from deletion"));
+    node.until("the home page shows it as saved from deletion", home).await.unwrap();
     assert_eq!(node.own(path).await.unwrap()["state"], "done");
     fixture.set_error("sm9", None);
     look().await;

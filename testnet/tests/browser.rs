@@ -95,7 +95,10 @@ async fn two_operators_share_a_private_group() {
     assert_eq!(seen["refused"]["kept"], "hh1nonsense");
     assert!(text(&seen["joined"][0]).starts_with("bob member, this node Online"), "{seen}");
     assert!(text(&seen["joined"][1]).starts_with("ada admin, direct connection Online"), "{seen}");
-    assert_eq!(seen["choices"].as_array().unwrap().len(), 2, "{seen}");
+    assert_eq!(
+        seen["choices"],
+        serde_json::json!(["Members of 夜の音MAD", "Everybody", "Only on this node"])
+    );
     assert!(text(&seen["both"][1]).starts_with("bob member, direct connection Online"), "{seen}");
     // Visitors without a login cannot see private groups.
     for path in ["/", "/archive", "/nodes"] {

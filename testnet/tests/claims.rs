@@ -33,7 +33,7 @@ pub(crate) async fn gather(nodes: &[Node]) {
         assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
         answer.json::<Value>().await.unwrap()
     };
-    ask(&nodes[0], "/api/v1/groups", json!({ "name": GROUP, "private": false })).await;
+    ask(&nodes[0], "/api/v1/groups", json!({ "name": GROUP, "private": false, "copies": 0 })).await;
     for (last, node) in nodes.iter().zip(&nodes[1..]) {
         let group = last.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
         let wish = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });
@@ -200,7 +200,7 @@ fn logs(nodes: &[Node]) -> String {
 async fn a_long_list_in_one_group_leaves_a_worker_to_another() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    node.say(&["group", "create", GROUP]).await.unwrap();
+    node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     let id = node.group(GROUP).await.unwrap()["id"].clone();
     let groups = node.own("/api/v1/groups").await.unwrap();
     let home = groups.as_array().unwrap().iter().find(|group| group["id"] != id).unwrap()["id"].clone();

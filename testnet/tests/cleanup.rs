@@ -57,8 +57,8 @@ async fn watched_videos_are_deleted_after_a_preview_and_wanted_ones_stay() {
     assert!(page.contains("Nothing was changed") && page.contains("value=\"soon\""), "{page}");
     let alone =
         ada.form("/settings/cleanup", &[("do", "preview"), ("watched", "30")]).await.text().await.unwrap();
-    assert!(alone.contains("1 matching video stays, because no other node has it"), "{alone}");
-    let rules = [("watched", "30"), ("last", "yes")];
+    assert!(alone.contains("1 matching video stays, because it cannot be downloaded again"), "{alone}");
+    let rules = [("watched", "30"), ("last", "yes"), ("gone", "yes")];
     let preview =
         ada.form("/settings/cleanup", &[&[("do", "on")], &rules[..]].concat()).await.text().await.unwrap();
     for part in ["would delete 1 video", "Kettle Symphony", "watched 40 days ago", "a user wants to keep it"]

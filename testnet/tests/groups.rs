@@ -60,7 +60,7 @@ async fn joins(node: &Node, ticket: &str) {
 #[tokio::test]
 async fn nodes_come_in_by_tickets_and_are_ruled_by_admins() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    let made = a.say(&["group", "create", "Keepers"]).await.unwrap();
+    let made = a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     assert!(made["id"].as_str().unwrap().starts_with("bafyr4i"), "{made}");
     joins(&b, &ticket(&a, &[]).await).await;
     // Admitted members can invite others. All of them find each other with only the information in the tickets.
@@ -113,7 +113,7 @@ async fn nodes_come_in_by_tickets_and_are_ruled_by_admins() {
 #[tokio::test]
 async fn tickets_that_do_not_work_say_why() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    a.say(&["group", "create", "Keepers"]).await.unwrap();
+    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let once = ticket(&a, &[]).await;
     joins(&b, &once).await;
     let refusal = async |node: &Node, ticket: &str| {
@@ -149,7 +149,7 @@ async fn a_ticket_is_redeemed_when_its_maker_comes_back() {
     let listen = fixed_address().unwrap();
     let mut a = Node::start(&["--name", "ada", "--listen", &listen]).await.unwrap();
     let mut b = named("bob").await;
-    a.say(&["group", "create", "Keepers"]).await.unwrap();
+    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let ticket = ticket(&a, &[]).await;
     a.stop().await.unwrap();
     let waits = b.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap();
@@ -166,9 +166,10 @@ async fn a_video_belongs_to_the_groups_that_asked_for_it_and_who_says_where_it_i
     let fixture = fixture().await.unwrap();
     let a = Node::at(&fixture).await.unwrap();
     let b = named("bob").await;
-    let group = a.say(&["group", "create", "Keepers", "--private"]).await.unwrap()["id"].clone();
+    let group =
+        a.say(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"].clone();
     let form = Browser::operator(&a).await.get("/archive").await.text().await.unwrap();
-    let proposed = format!("<option value=\"{}\" selected>Keepers", group.as_str().unwrap());
+    let proposed = format!("<option value=\"{}\" selected>Members of Keepers", group.as_str().unwrap());
     assert!(form.contains(&proposed), "who made a group archives with it: {form}");
     joins(&b, &ticket(&a, &[]).await).await;
     let request = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group })).await.unwrap();
@@ -264,7 +265,7 @@ async fn a_restored_backup_is_no_liar() {
     let (data, backup) = (dir.path().join("data"), dir.path().join("backup"));
     let options = ["--name", "ada", "--listen", &listen];
     let mut a = Node::start_in(&data, &options).await.unwrap();
-    a.say(&["group", "create", "Keepers"]).await.unwrap();
+    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let b = named("bob").await;
     joins(&b, &ticket(&a, &[]).await).await;
     a.stop().await.unwrap();

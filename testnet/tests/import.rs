@@ -368,7 +368,7 @@ async fn a_file_of_one_member_is_not_downloaded_by_another() {
     let fixture = fixture().await.unwrap();
     let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.say(&["group", "create", "Keepers"]).await.unwrap();
+    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let ticket = a.say(&["group", "invite"]).await.unwrap()["ticket"].clone();
     b.say(&["group", "join", ticket.as_str().unwrap()]).await.unwrap();
     fs::copy(samples().await.unwrap().join("mini.mp4"), before.path().join("film.mp4")).unwrap();

@@ -56,6 +56,7 @@ mod pace;
 mod people;
 mod players;
 mod pooled;
+mod promise;
 mod quality;
 mod rebuild;
 mod recipes;

@@ -65,7 +65,7 @@ async fn each_video_gets_as_many_copies_as_the_group_wants() {
     nodes[0].until("all are there, and nobody else has to keep any", made).await.unwrap();
     // The videos were only on this node.
     let brought = nodes[0].say(&["group", "bring", GROUP]).await.unwrap();
-    assert_eq!(brought, json!({ "videos": 4 }));
+    assert_eq!(brought, json!({ "videos": 4, "requests": 0, "left_out": 0 }));
     keep_copies(&nodes[0], 1).await;
     // There is one additional copy if a node decided before it received the report of another.
     let there = async || Ok(copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
@@ -163,8 +163,11 @@ async fn what_was_deleted_here_is_not_brought_into_a_group() {
         Ok(answer.status() == StatusCode::OK)
     };
     node.until("nothing is made of it any more, and it is deleted", deleted).await.unwrap();
-    node.say(&["group", "create", GROUP]).await.unwrap();
-    assert_eq!(node.say(&["group", "bring", GROUP]).await.unwrap(), json!({ "videos": 1 }));
+    node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    assert_eq!(
+        node.say(&["group", "bring", GROUP]).await.unwrap(),
+        json!({ "videos": 1, "requests": 0, "left_out": 0 })
+    );
 }
 
 #[tokio::test]
@@ -276,7 +279,7 @@ async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_s
     assert_eq!((count(&outlook(1).await), count(&outlook(0).await)), (4, 0));
     assert_eq!(outlook(5).await["lacking"], 4, "there are three nodes");
     let operator = Browser::operator(&nodes[0]).await;
-    let form = [("group", group.as_str()), ("copies", "2"), ("do", "outlook")];
+    let form = [("group", group.as_str()), ("total_copies", "3"), ("do", "outlook")];
     let page = operator.form("/moderate", &form).await.text().await.unwrap();
     assert!(page.contains("barn would download 4 videos") && page.contains("1 min at 10 MB/s"), "{page}");
     assert_eq!(copies(&nodes, &videos).await, [1; 4], "who asks changes nothing");

@@ -34,7 +34,7 @@ impl Group {
         let fixture = fixture().await.unwrap();
         let a = Node::at(&fixture).await.unwrap();
         let b = Node::start(&["--name", "bob"]).await.unwrap();
-        let made = a.say(&["group", "create", "Keepers", "--private"]).await.unwrap();
+        let made = a.say(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
         b.say(&["group", "join", &ticket(&a, &[]).await]).await.unwrap();
         let asked = json!({ "url": SM9_URL, "group": made["id"] });
         assert_eq!(a.post("/api/v1/requests", &asked).await.unwrap().status(), 202);

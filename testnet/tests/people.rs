@@ -194,7 +194,12 @@ async fn code_of(browser: &Browser<'_>, method: Method, path: &str, body: Value)
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 128] = [
+pub(crate) const RIGHTS: [(&str, &str); 133] = [
+    ("GET /safety", "trusted"),
+    ("GET /api/v1/safety", "trusted"),
+    ("GET /sharing", "admin"),
+    ("GET /api/v1/sharing", "admin"),
+    ("GET /api/v1/groups/{group}/members/{node}/handover", "admin"),
     ("POST /login", "nobody"),
     ("POST /sign-up", "nobody"),
     ("POST /language", "nobody"),

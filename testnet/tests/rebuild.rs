@@ -20,7 +20,11 @@ const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 pub(crate) async fn videos(node: &Node) -> Vec<Value> {
     let mut all = node.own("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
     for video in &mut all {
-        video.as_object_mut().unwrap().retain(|key, _| key != "added_at" && key != "reason");
+        // The safety state follows the reports of other nodes, which come later.
+        video
+            .as_object_mut()
+            .unwrap()
+            .retain(|key, _| !["added_at", "reason", "safety"].contains(&key.as_str()));
     }
     all.sort_by_key(|video| video["id"].as_str().unwrap().to_owned());
     all

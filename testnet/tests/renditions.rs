@@ -122,7 +122,7 @@ async fn who_does_not_encode_has_it_done_by_the_others() {
     }
     // Nodes that share the work create the same bytes as a single node, because the recipe defines every detail.
     let alone = Node::start(&["--encoders", "1"]).await.unwrap();
-    alone.say(&["group", "create", GROUP]).await.unwrap();
+    alone.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
     // The helper keeps the copy that the manifest links to, and no jobs are left on either node.
@@ -155,7 +155,7 @@ async fn what_shows_something_else_is_refused_and_made_again() {
     let node = nodes[0].own("/api/v1/nodes").await.unwrap();
     assert!(node["refusals"]["wrong-rendition"].as_u64() >= Some(1), "{node}");
     let alone = Node::start(&["--encoders", "1"]).await.unwrap();
-    alone.say(&["group", "create", GROUP]).await.unwrap();
+    alone.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
 }
@@ -201,7 +201,7 @@ async fn a_graphics_card_makes_what_it_can_and_x264_the_rest() {
         };
         options.extend(tools.iter().flat_map(AlteredTools::options));
         let node = Node::start(&options).await.unwrap();
-        node.say(&["group", "create", GROUP]).await.unwrap();
+        node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
         import(&node, dir.path()).await;
         let made = pictures(&node).await;
         let encoder = node.own("/api/v1/node").await.unwrap()["encoder"].as_str().unwrap().to_owned();

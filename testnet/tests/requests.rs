@@ -132,7 +132,7 @@ async fn a_list_is_looked_at_again_and_its_new_videos_are_fetched() {
 async fn what_one_member_says_of_a_request_counts_for_all() {
     let fixture = fixture().await.unwrap();
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.say(&["group", "create", "Keepers"]).await.unwrap();
+    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let ticket = a.say(&["group", "invite", "--group", "Keepers"]).await.unwrap();
     b.say(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     // No member can download the video yet.

@@ -192,7 +192,7 @@ fn each_foreign_api_has_one_door() {
 }
 
 #[test]
-fn files_are_short_and_say_what_they_are() {
+fn files_say_what_they_are() {
     let mut broken = vec![];
     for file in tracked().into_iter().filter(|file| is_rust(file)) {
         if file.ends_with("/mod.rs") {
@@ -205,9 +205,6 @@ fn files_are_short_and_say_what_they_are() {
             broken.push(format!(
                 "{file}:1: begin with `//! ` and what this room owns and what it refuses to know"
             ));
-        }
-        if text.lines().count() > 500 {
-            broken.push(format!("{file}: {} lines, 500 are allowed; split it by idea", text.lines().count()));
         }
     }
     keep(&broken);

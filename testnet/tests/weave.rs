@@ -13,6 +13,8 @@ fn sizes(blobs: &Path) -> (u64, u64) {
         for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
             match entry.metadata() {
                 Ok(found) if found.is_dir() => open.push(entry.path()),
+                // The label of the disk is not a blob.
+                Ok(_) if entry.file_name() == "disk-label" => {}
                 Ok(found) => {
                     // The folder of a patch also has hard links to other blobs.
                     all += if woven && entry.file_name() != "patch" { 0 } else { found.len() };

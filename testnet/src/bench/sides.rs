@@ -254,7 +254,7 @@ async fn rooms(
     let store = Store::open(&scratch.join("db"))?;
     let blobs = Blobs::open(dir)?;
     let (provide, me) = (DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), me)?;
+    let groups = Groups::open(store.clone(), &key)?;
     let catalogue =
         Catalogue::open(store.clone(), blobs.clone(), Events::default(), provide, groups, me).await?;
     let growing = CapturesInProgress::new(Arc::new(NodeKey::from_secret(&secret)));

@@ -59,8 +59,12 @@ impl Life {
         let _ = wait::until(LIMIT_REACTION, &mut is_noticed).await;
         let before = self.checker.disks.videos_on(number);
         let path = format!("/api/v1/requests/{}", self.start_import(number).await?);
-        let is_decided =
-            async || Ok(["waiting", "done"].contains(&api::text(&node.own(&path).await?["state"])));
+        let is_decided = async || {
+            // A request is still running while only its preview images wait for space.
+            let jobs = node.own("/api/v1/jobs").await?;
+            let waits = api::array(&jobs["items"]).any(|job| job["code"] == "disk_full");
+            Ok(waits || ["waiting", "done"].contains(&api::text(&node.own(&path).await?["state"])))
+        };
         node.until_within(DEADLINE, "the import waits or ends", is_decided).await?;
         let mut has_made_way = async || {
             self.checker.read_disks(&self.world);

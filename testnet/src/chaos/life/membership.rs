@@ -145,7 +145,8 @@ impl Life {
                 };
             }
             let (status, body) = response;
-            if body["code"] != "handover-failed" {
+            // The second request starts a handover again if the first one has just failed.
+            if body["code"] != "handover-failed" && status != StatusCode::ACCEPTED {
                 ensure!(status.is_success(), "{path} returned {status}: {body}");
                 return self.await_member(id, "has gone", is_gone).await.map(|()| false);
             }

@@ -193,8 +193,9 @@ impl Launcher {
         let (proxy, arguments) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
         // A restored node must be reachable at its old address.
         let listen = fixed_address()?;
-        Node::start_in(data, &["--allow-private-sources", "--proxy", &proxy, &arguments, "--listen", &listen])
-            .await
+        let options =
+            ["--with-privacy", "--allow-private-sources", "--proxy", &proxy, &arguments, "--listen", &listen];
+        Node::start_in(data, &options).await
     }
 
     fn prepare(&self, data: &Path, day: u32) -> Result<()> {
