@@ -1,4 +1,4 @@
-//! Runs yt-dlp to identify, list and download videos, and explains its failures.
+//! Runs yt-dlp to identify, list and download videos.
 
 use std::{
     collections::BTreeMap,
@@ -9,7 +9,7 @@ use std::{
 
 use horahora_protocol::VideoId;
 
-use super::{DownloadOutcome, Downloaded, Fetched, Kind, LinkInfo, Quality, cookies, pace::Pace, site};
+use super::{DownloadOutcome, Downloaded, Fetched, Kind, LinkInfo, Quality, pace::Pace};
 use crate::{
     media::chain::chain,
     net::bandwidth::DataUsage,
@@ -22,6 +22,8 @@ use crate::{
 use child::{Child, Event, Order, Progress};
 
 mod child;
+mod failure;
+mod listed_item;
 mod lister;
 mod tries;
 
@@ -47,28 +49,6 @@ pub(super) struct SiteAccess<'a> {
     pub meter: &'a DataUsage,
     /// yt-dlp, already loaded.
     pub ytdlp: &'a LoadedYtDlp,
-}
-
-impl SiteAccess<'_> {
-    /// Explains a failure at a site, taking the site's proxy and cookies into account.
-    fn explain(&self, url: &str, code: Code, message: &str) -> Failure {
-        let mut failure = explain(code, message);
-        let proxy = site::proxy(&self.options, url).filter(|_| message.to_lowercase().contains("proxy"));
-        if let (Code::Transient, Some(proxy)) = (code, proxy) {
-            failure.reason = format!("The proxy {proxy} does not answer. The node will retry automatically.");
-        }
-        // Sites that block automated requests often accept those of an account.
-        let robot = code == Code::RateLimited && message.contains("not a bot");
-        if robot {
-            failure.reason.push_str(" Adding an account's cookies on the Sites page often helps.");
-        }
-        if (code == Code::Login || robot)
-            && let Some(why) = cookies::login_problem(&self.options, url)
-        {
-            failure.reason = format!("{why} ({message})");
-        }
-        failure
-    }
 }
 
 /// Returns yt-dlp's information about these links, in the same order, without contacting any site.
@@ -150,8 +130,10 @@ pub(super) async fn fetch(
             Event::Unusable { title, reason } => {
                 tracing::warn!(%url, "part of the source skipped: {title}: {reason}")
             }
-            Event::Failure { kind: Code::Parts, .. } => return Ok(DownloadOutcome::Parts(parts)),
-            Event::Failure { kind, message } => return Err(access.explain(url, kind, &message)),
+            Event::Failure(reported) if reported.kind == Code::Parts => {
+                return Ok(DownloadOutcome::Parts(parts));
+            }
+            Event::Failure(reported) => return Err(reported.explain(&access.options, url)),
             Event::Inspected { .. } | Event::Source { .. } | Event::List | Event::End => {}
         }
     }
@@ -327,54 +309,6 @@ pub fn is_too_old(video: &VideoRow) -> bool {
         && video.reason.as_ref().is_some_and(|reason| reason.contains(SINCE_FILTER))
 }
 
-/// Explains a failure to the user, followed by the site's own message.
-fn explain(code: Code, message: &str) -> Failure {
-    let words = message.split_once("] ").map_or(message, |(_, rest)| rest);
-    // Remove advice that is meant for users who run yt-dlp themselves.
-    let words = ["; please report this issue", ". Use --cookies", "Use --cookies"]
-        .iter()
-        .fold(words, |words, advice| words.split(advice).next().unwrap_or(words))
-        .trim()
-        .replace('\n', " ");
-    let means = match code {
-        Code::Gone => "This video is no longer on the original site.",
-        Code::Legal => "The site blocks this video for legal reasons.",
-        Code::Geo => {
-            "The site does not show this video in this node's country. Set a proxy in the settings, or let a node in another country download it."
-        }
-        Code::Login => "The site requires a login. An admin can add an account's cookies on the Sites page.",
-        Code::NotYet => "This video is not available yet. The node will retry automatically.",
-        Code::RateLimited => "The site is limiting requests. The node will retry automatically.",
-        Code::Forbidden => {
-            "The site denied access without giving a reason. Try a proxy, add an account's cookies on the Sites page, or retry tomorrow."
-        }
-        Code::Transient => "The site or the network failed. The node will retry automatically.",
-        Code::Unsupported => "yt-dlp found nothing to archive at this link.",
-        Code::ExtractorBroken => {
-            "yt-dlp does not support the site's latest change yet. The node checks for a yt-dlp update daily and retries."
-        }
-        Code::LocalIo => "This node's disk failed. Check it with smartctl.",
-        Code::DiskFull => "This node's disk is full. Free some space; the node then continues automatically.",
-        Code::Postprocess => "yt-dlp could not finish processing the files.",
-        Code::Refused => {
-            "The request was rejected. Fix the cause in brackets, then retry on the Archive page."
-        }
-        Code::Duplicate => "This video is already archived.",
-        Code::Parts => "This link has several videos. They are listed separately.",
-        Code::Unwanted => "The options of the request exclude this video.",
-        Code::Budget => "This node has reached its request limit for the site. It will continue later.",
-        Code::Damaged
-        | Code::TooLarge
-        | Code::NotMedia
-        | Code::ToolBroken
-        | Code::NoHolder
-        | Code::Paused
-        | Code::Approval
-        | Code::Disapproved => "yt-dlp could not process this link.",
-    };
-    Failure::new(code, format!("{means} ({words})"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -401,13 +335,5 @@ mod tests {
         let first = on_page("index-1", "https://a.example/index.html");
         assert_ne!(first, on_page("index-1", "https://b.example/index.html"));
         assert_ne!(first, on_page("index-2", "https://a.example/index.html"));
-    }
-
-    #[test]
-    fn reasons_give_advice_and_the_sites_own_message() {
-        let failure = explain(Code::Login, "[niconico] sm93: Channel members only");
-        assert!(
-            failure.reason.contains("cookies") && failure.reason.ends_with("(sm93: Channel members only)")
-        );
     }
 }

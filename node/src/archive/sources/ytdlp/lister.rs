@@ -8,7 +8,7 @@ use std::{
 
 use horahora_protocol::VideoId;
 
-use super::{Child, Event, Order, SiteAccess, Tries, explain, is_arranged, video_of_list};
+use super::{Child, Event, Order, SiteAccess, Tries, failure::explain, is_arranged, video_of_list};
 use crate::{
     archive::sources::{Item, ListRange, metadata::fields::text},
     storage::tables::{Code, Failure, LeftOut},
@@ -158,11 +158,11 @@ impl<'a> Lister<'a> {
                     }
                     page.push(item);
                 }
-                Some(Event::Failure { kind, mut message }) => {
+                Some(Event::Failure(mut reported)) => {
                     if let Some(left) = self.left_out.sentence().filter(|_| self.listed.is_empty()) {
-                        message = format!("{message} {left}");
+                        reported.message = format!("{} {left}", reported.message);
                     }
-                    return Err(self.access.explain(self.url, kind, &message));
+                    return Err(reported.explain(&self.access.options, self.url));
                 }
                 Some(
                     Event::Inspected { .. }

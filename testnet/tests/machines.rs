@@ -1,0 +1,1 @@
+//! Old processors, restricted services and unusual file systems.

@@ -1,0 +1,1 @@
+//! Settings of sites, and the test of the real sites.

@@ -1,0 +1,1 @@
+//! Archiving from YouTube through yt-dlp's real extractor.

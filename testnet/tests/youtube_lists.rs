@@ -1,0 +1,1 @@
+//! Lists and failures on YouTube.

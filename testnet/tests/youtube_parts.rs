@@ -1,0 +1,1 @@
+//! Comments, subtitles and other parts of videos from YouTube, and later checks for changes.
