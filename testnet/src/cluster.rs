@@ -127,6 +127,35 @@ impl Node {
         Self::start(&["--allow-private-sources", "--proxy", &proxy, &args]).await
     }
 
+    /// Starts a node that can reach the made-up sites, and has no request limit for YouTube.
+    ///
+    /// # Errors
+    /// When it does not start.
+    pub async fn at_youtube(fixture: &Fixture) -> Result<Self> {
+        Self::at_youtube_with(fixture, "", &[]).await
+    }
+
+    /// The same with more lines for the section `[sites."youtube.com"]` of config.toml, and more options of `run`.
+    /// `--ytdlp-args=…` adds to the arguments that the made-up sites need.
+    ///
+    /// # Errors
+    /// When it does not start.
+    pub async fn at_youtube_with(fixture: &Fixture, site_settings: &str, options: &[&str]) -> Result<Self> {
+        let dir = TempDir::with_prefix("horahora-test-")?;
+        let config = format!("[sites.\"youtube.com\"]\nrequests_per_minute = 0\n{site_settings}\n");
+        fs::write(dir.path().join("config.toml"), config)?;
+        let (proxy, mut args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+        let mut all = vec!["--allow-private-sources", "--proxy", &proxy];
+        for option in options {
+            match option.strip_prefix("--ytdlp-args=") {
+                Some(more) => args = format!("{args} {more}"),
+                None => all.push(option),
+            }
+        }
+        all.push(&args);
+        Self::open(Data::Temporary(dir), &all).await
+    }
+
     /// Starts a node with these options of `run`.
     ///
     /// # Errors

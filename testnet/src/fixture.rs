@@ -1,7 +1,7 @@
 //! Made-up video sites for the tests. They run on this computer, and no test contacts a real site.
 //!
-//! A [`Fixture`] has two listeners, on 127.0.0.1 by default: a made-up site (`fixtube`, plain HTTP), and a proxy with a
-//! simulated Niconico and a simulated Bilibili. It also has the switches that tests use to change the sites, and counters of
+//! A [`Fixture`] has two listeners, on 127.0.0.1 by default: a made-up site (`fixtube`, plain HTTP), and a proxy with
+//! simulations of Niconico, Bilibili and YouTube. It also has the switches that tests use to change the sites, and counters of
 //! requests. The module contains nothing about nodes: it only sees requests.
 
 use std::collections::BTreeMap;
@@ -33,11 +33,13 @@ mod switches;
 #[cfg(test)]
 mod tests;
 mod trouble;
+pub mod youtube;
 
 pub use media::Media;
 
 use room::Room;
 use switches::Switches;
+use youtube::YouTube;
 
 /// The running sites. Dropping this value closes the listeners and all connections.
 #[derive(Debug)]
@@ -66,9 +68,11 @@ impl Fixture {
         let proxy_listener = TcpListener::bind((bind, proxy_port)).await.context("listen for the proxy")?;
         let site = format!("http://127.0.0.1:{}", site_listener.local_addr()?.port());
         let proxy = format!("http://127.0.0.1:{}", proxy_listener.local_addr()?.port());
-        let tls =
-            listen::Tls::self_signed(&[niconico::CERTIFICATE_NAMES, bilibili::CERTIFICATE_NAMES].concat())?;
-        let room = Arc::new(Room { media: media.clone(), switches: Arc::new(Switches::new()), tls });
+        let hosts = [niconico::CERTIFICATE_NAMES, bilibili::CERTIFICATE_NAMES, youtube::CERTIFICATE_NAMES];
+        let tls = listen::Tls::self_signed(&hosts.concat())?;
+        let switches = Arc::new(Switches::new());
+        let youtube = Arc::new(YouTube::new(media, switches.clone()));
+        let room = Arc::new(Room { media: media.clone(), switches, youtube, tls });
 
         let mut listeners = JoinSet::new();
         listeners.spawn(listen::site(site_listener, room.clone()));
@@ -83,6 +87,11 @@ impl Fixture {
         let egress = listener.local_addr()?.port();
         self.listeners.spawn(listen::proxy(listener, egress, self.room.clone()));
         Ok(format!("http://127.0.0.1:{egress}"))
+    }
+
+    /// The switches and the request log of the simulated YouTube.
+    pub fn youtube(&self) -> &YouTube {
+        &self.room.youtube
     }
 
     /// Sets a request limit per minute for the sites behind the proxies, and the time for which they block clients above it.
