@@ -16,8 +16,10 @@ use crate::{
     system::{clock, read_text::read_bytes, settings::SourceOptions, source_url::site_of},
 };
 use jar::Jar;
+use rotation::Rotation;
 
 mod jar;
+mod rotation;
 
 /// Maximum size of cookies that are saved on the Sites page. A complete browser export has a few hundred KiB.
 pub const MOST_BYTES: usize = 2 << 20;
@@ -47,26 +49,74 @@ pub enum CookiesError {
 
 /// A temporary copy of a site's cookies. Each run of yt-dlp gets its own, because yt-dlp writes to the file.
 #[derive(Debug)]
-pub(super) struct Cookies(PathBuf);
+pub(super) struct Cookies {
+    path: PathBuf,
+    rotation: Rotation,
+}
 
 impl Cookies {
     pub(super) fn path(&self) -> &Path {
-        &self.0
+        &self.path
+    }
+
+    /// Records it if a warning of yt-dlp means that the site has withdrawn these cookies.
+    #[cfg_attr(not(test), expect(dead_code, reason = "the driver does not report warnings yet"))]
+    pub(super) fn note_warning(&self, warning: &str) {
+        self.rotation.note_warning(warning);
     }
 }
 
 impl Drop for Cookies {
     fn drop(&mut self) {
         // The whole folder may already be deleted.
-        let _ = std::fs::remove_file(&self.0);
+        let _ = std::fs::remove_file(&self.path);
+    }
+}
+
+/// The file with the cookies of a site.
+#[derive(Debug)]
+pub(super) struct CookieFile {
+    path: PathBuf,
+    /// The file that records a [`Rotation`]. It is in the data folder, because the admin's own file is never changed.
+    marker: Option<PathBuf>,
+}
+
+impl CookieFile {
+    /// Copies the cookies for one run of yt-dlp.
+    pub(super) fn copy(&self, dir: &Path) -> Result<Cookies, Failure> {
+        let file = self.path.display();
+        let unreadable = |error: io::Error| {
+            let why =
+                format!("The cookies in {file} cannot be read: {error}. Check `cookies` in config.toml.");
+            Failure::new(Code::Login, why)
+        };
+        let jar = read(&self.path).map_err(unreadable)?;
+        // Stop here, because without cookies the site might silently offer less than the account can see.
+        if jar.is_empty() && !jar.wrong.is_empty() {
+            let why = format!("The cookies in {file} cannot be used: {}. Export them again.", reasons(&jar));
+            return Err(Failure::new(Code::Login, why));
+        }
+        let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
+        let path = dir.join(format!(".cookies-{name}"));
+        let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
+        let cookies = Cookies { path, rotation: self.rotation(&jar) };
+        made.and_then(|mut copy| copy.write_all(jar.netscape().as_bytes())).map_err(unreadable)?;
+        Ok(cookies)
+    }
+
+    fn rotation(&self, jar: &Jar) -> Rotation {
+        Rotation::new(self.marker.clone(), jar)
     }
 }
 
 /// Returns the cookie file for the site of a link.
-pub(super) fn of(options: &SourceOptions, url: &str) -> Option<PathBuf> {
-    site::of(options, url).and_then(|site| site.cookies.clone()).or_else(|| {
-        let names = saved_sites(options);
-        site::longest(names.iter().map(String::as_str), url).map(|name| file(options, name))
+pub(super) fn of(options: &SourceOptions, url: &str) -> Option<CookieFile> {
+    let found = |name: &str, path: PathBuf| CookieFile { path, marker: marker(options, name) };
+    let configured = |name: &str| Some(found(name, options.sites.get(name)?.cookies.clone()?));
+    site::names(options, url).into_iter().find_map(configured).or_else(|| {
+        let saved = saved_sites(options);
+        let saved: Vec<_> = saved.iter().map(String::as_str).collect();
+        site::matching(&saved, url).first().map(|name| found(name, file(options, name)))
     })
 }
 
@@ -81,9 +131,14 @@ fn file(options: &SourceOptions, name: &str) -> PathBuf {
     options.cookies_dir.clone().unwrap_or_default().join(format!("{name}.txt"))
 }
 
+fn marker(options: &SourceOptions, name: &str) -> Option<PathBuf> {
+    options.cookies_dir.as_ref().map(|dir| dir.join(format!("{name}.rotated")))
+}
+
 /// Saves cookies for a site, in a file that only this user can read.
 pub(super) fn keep(options: &SourceOptions, site: &str, text: &str) -> Result<(), CookiesError> {
     let name = host(site)?;
+    let name = site::main_domain_of_other(&name).map_or(name, str::to_owned);
     let jar = Jar::read(text.as_bytes());
     if jar.is_empty() {
         return Err(CookiesError::Form(reasons(&jar)));
@@ -108,10 +163,17 @@ pub(super) fn keep(options: &SourceOptions, site: &str, text: &str) -> Result<()
 
 /// Deletes the cookies that [`keep`] saved.
 pub(super) fn forget(options: &SourceOptions, site: &str) -> Result<(), CookiesError> {
-    match std::fs::remove_file(file(options, &host(site)?)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
-        _ => Ok(()),
+    let name = host(site)?;
+    // Earlier versions saved cookies under a site's other domains too.
+    let main = site::main_domain_of_other(&name).filter(|_| !file(options, &name).exists());
+    let name = main.unwrap_or(&name);
+    for path in [file(options, name)].into_iter().chain(marker(options, name)) {
+        match std::fs::remove_file(path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
+            _ => {}
+        }
     }
+    Ok(())
 }
 
 /// Returns the site name as used in the file name. Also accepts a link, or a dot before the name.
@@ -145,64 +207,48 @@ fn reasons(jar: &Jar) -> String {
     }
 }
 
-/// Copies the cookies for one run of yt-dlp.
-pub(super) fn copy(file: &Path, dir: &Path) -> Result<Cookies, Failure> {
-    let unreadable = |error: io::Error| {
-        let why = format!(
-            "The cookies in {} cannot be read: {error}. Check `cookies` in config.toml.",
-            file.display()
-        );
-        Failure::new(Code::Login, why)
-    };
-    let jar = read(file).map_err(unreadable)?;
-    // Stop here, because without cookies the site might silently offer less than the account can see.
-    if jar.is_empty() && !jar.wrong.is_empty() {
-        let why = format!(
-            "The cookies in {} cannot be used: {}. Export them again.",
-            file.display(),
-            reasons(&jar)
-        );
-        return Err(Failure::new(Code::Login, why));
-    }
-    let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
-    let path = dir.join(format!(".cookies-{name}"));
-    let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
-    let cookies = Cookies(path);
-    made.and_then(|mut copy| copy.write_all(jar.netscape().as_bytes())).map_err(unreadable)?;
-    Ok(cookies)
-}
-
 /// Explains what is wrong with the cookies of a site that still requires a login.
 pub(super) fn login_problem(options: &SourceOptions, url: &str) -> Option<String> {
     let file = of(options, url)?;
-    let jar = read(&file).ok()?;
+    let jar = read(&file.path).ok()?;
     let now = clock::now().0 / 1_000;
     let said = match jar.last_expiry() {
         None => format!("cannot be used: {}", reasons(&jar)),
         Some(end) if end < now => format!("expired {}", ago(now - end)),
+        Some(_) if file.rotation(&jar).is_recorded() => {
+            return Some(format!(
+                "The site requires a login, but it has withdrawn the cookies in {}. Export new ones from a private browser \
+                 window, then close that window.",
+                file.path.display()
+            ));
+        }
         Some(_) => "are not sufficient or no longer valid".to_owned(),
     };
     Some(format!(
         "The site requires a login, but the cookies in {} {said}. Export them again.",
-        file.display()
+        file.path.display()
     ))
 }
 
 /// State of cookies without problems.
 pub const THERE: &str = "are there";
+/// State of cookies after a [`Rotation`].
+const ROTATED: &str =
+    "were withdrawn by the site; export new ones from a private browser window, then close that window";
 
 /// Describes the state of a site's cookies. The text continues a sentence that starts with "Cookies". Returns `None` if
 /// there are none.
 pub(super) fn state(options: &SourceOptions, url: &str) -> Option<String> {
     let file = of(options, url)?;
     let now = clock::now().0 / 1_000;
-    let jar = match read(&file) {
+    let jar = match read(&file.path) {
         Ok(jar) => jar,
-        Err(error) => return Some(format!("{} cannot be read: {error}", file.display())),
+        Err(error) => return Some(format!("{} cannot be read: {error}", file.path.display())),
     };
     Some(match jar.last_expiry() {
         None => format!("cannot be used: {}", reasons(&jar)),
         Some(end) if end < now => format!("expired {}; export them again", ago(now - end)),
+        Some(_) if file.rotation(&jar).is_recorded() => ROTATED.to_owned(),
         Some(end) if end - now < WARN_BEFORE_S => {
             let time = match (end - now) / 86_400 {
                 0 => "today".to_owned(),
@@ -258,6 +304,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("mine.txt");
         std::fs::write(&file, line(0)).unwrap();
+        let copy = |file: &Path, dir: &Path| CookieFile { path: file.to_owned(), marker: None }.copy(dir);
         let cookies = copy(&file, dir.path()).unwrap();
         let path = cookies.path().to_owned();
         assert_eq!(mode(&path), 0o600);
@@ -287,11 +334,49 @@ mod tests {
         assert!(matches!(keep(&options, "youtube.com", &line(0)), Err(CookiesError::Others(_))));
         keep(&options, "https://www.nicovideo.jp/", &line(9)).unwrap();
         let file = of(&options, url).unwrap();
-        assert_eq!(mode(&file), 0o600);
+        assert_eq!(mode(&file.path), 0o600);
         assert!(state(&options, url).unwrap().contains("expired"), "{:?}", state(&options, url));
         keep(&options, "nicovideo.jp", &line(clock::now().0 / 1000 + 2 * 86_400 + 60)).unwrap();
         assert_eq!(state(&options, url).unwrap(), "expire in 2 days; export them again");
         forget(&options, "nicovideo.jp").unwrap();
         assert!(of(&options, url).is_none());
+    }
+
+    #[test]
+    fn cookies_for_a_short_domain_belong_to_the_main_domain() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = SourceOptions { cookies_dir: Some(dir.path().to_owned()), ..SourceOptions::default() };
+        keep(&options, "https://nico.ms/sm9", &line(0)).unwrap();
+        assert_eq!(saved_sites(&options), ["nicovideo.jp"]);
+        assert_eq!(state(&options, "https://nico.ms/sm9").unwrap(), THERE);
+        forget(&options, "nico.ms").unwrap();
+        assert!(saved_sites(&options).is_empty());
+    }
+
+    #[test]
+    fn a_rotation_is_shown_until_the_configured_file_has_new_cookies() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, url) = (dir.path().join("mine.txt"), "https://www.nicovideo.jp/");
+        let site = crate::system::settings::SiteOptions { cookies: Some(path.clone()), ..Default::default() };
+        let options = SourceOptions {
+            cookies_dir: Some(dir.path().join("cookies")),
+            sites: [("nicovideo.jp".to_owned(), site)].into(),
+            ..SourceOptions::default()
+        };
+        let rotated = "[youtube] The provided YouTube account cookies are no longer valid. They have likely been rotated";
+        std::fs::write(&path, line(0)).unwrap();
+        let old = of(&options, url).unwrap().copy(dir.path()).unwrap();
+        old.note_warning("Some formats may be missing");
+        assert_eq!(state(&options, url).unwrap(), THERE);
+        old.note_warning(rotated);
+        assert_eq!(state(&options, url).unwrap(), ROTATED);
+        assert!(login_problem(&options, url).unwrap().contains("has withdrawn the cookies"));
+        std::fs::write(&path, line(0).replace("\tx", "\tnew")).unwrap();
+        old.note_warning(rotated);
+        assert_eq!(
+            state(&options, url).unwrap(),
+            THERE,
+            "a run with the old cookies does not mark the new ones"
+        );
     }
 }

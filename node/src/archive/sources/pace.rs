@@ -23,7 +23,7 @@ use crate::{
     },
     system::{
         clock,
-        settings::{Hours, SiteOptions, SourceOptions},
+        settings::{Hours, SourceOptions},
     },
 };
 
@@ -39,15 +39,6 @@ const MINUTE_MS: u64 = 63_000;
 const FIRST_PAUSE_MS: u64 = 30_000;
 /// Maximum pause.
 const LONGEST_PAUSE_MS: u64 = 8 * 3_600_000;
-/// Other domains of a site, with its main domain.
-const ALSO_CALLED: [(&str, &str); 4] = [
-    ("nico.ms", "nicovideo.jp"),
-    ("youtu.be", "youtube.com"),
-    ("youtube-nocookie.com", "youtube.com"),
-    ("b23.tv", "bilibili.com"),
-];
-/// Sites whose subdomains are counted together.
-const SITES_OF_HOSTS: [&str; 4] = ["nicovideo.jp", "youtube.com", "bilibili.com", "bilibili.tv"];
 
 /// This node's usage of a site, as stored in [`SITES`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -336,33 +327,26 @@ fn key(name: &str, options: &SourceOptions, url: &str) -> String {
 
 /// Returns the name of a link's site: as in config.toml, otherwise its main domain, otherwise its host and port.
 fn name_of(options: &SourceOptions, url: &str) -> String {
-    if let Some(name) = site::name(options, url) {
-        return name.to_lowercase();
+    let configured = site::names(options, url).first().map(|name| name.to_lowercase());
+    if let Some(name) = configured.or_else(|| site::main_domain(url).map(str::to_owned)) {
+        return name;
     }
     let Some(url) = Url::parse(url).ok() else { return String::new() };
     let host = url.host_str().unwrap_or_default().to_lowercase();
-    let is = |site: &str| host.strip_suffix(site).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
-    if let Some((_, site)) = ALSO_CALLED.iter().find(|(also, _)| is(also)) {
-        return (*site).to_owned();
-    }
-    if let Some(site) = SITES_OF_HOSTS.iter().find(|site| is(site)) {
-        return (*site).to_owned();
-    }
     url.port().map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
 }
 
 /// Returns the limits for the site of a link.
 fn rules(options: &SourceOptions, url: &str) -> Rules {
-    let by_name = format!("https://{}", name_of(options, url));
-    let set = site::of(options, url).or_else(|| site::of(options, &by_name)).cloned().unwrap_or_default();
-    let SiteOptions { requests_per_minute, requests_per_day, bytes_per_day, hours, .. } = set;
     let usual = (!is_private(url)).then_some(REQUESTS_PER_MINUTE);
     Rules {
         // 0 means no limit.
-        per_minute: requests_per_minute.or(usual).filter(|most| *most > 0),
-        per_day: requests_per_day.filter(|most| *most > 0),
-        bytes_per_day: bytes_per_day.filter(|most| *most > 0),
-        hours,
+        per_minute: site::setting(options, url, |site| site.requests_per_minute)
+            .or(usual)
+            .filter(|most| *most > 0),
+        per_day: site::setting(options, url, |site| site.requests_per_day).filter(|most| *most > 0),
+        bytes_per_day: site::setting(options, url, |site| site.bytes_per_day).filter(|most| *most > 0),
+        hours: site::setting(options, url, |site| site.hours),
     }
 }
 
