@@ -3,6 +3,7 @@
 
 use horahora_protocol::{
     Cid, Codec, NodeId, VideoId,
+    approval::Subject,
     entry::{Body, kind_of},
     feed::FeedId,
     group::GroupId,
@@ -19,6 +20,8 @@ use crate::{
 
 /// Under `group ‖ node ‖ video` or `group ‖ node ‖ request`.
 const WITHDRAWN: Table<bool> = Table::named("withdrawn");
+/// Key in [`WITHDRAWN`], shorter than all others.
+const KEPT_COPIES: &[u8] = b"kept";
 
 /// The records of one node in one group.
 #[derive(Debug, Clone)]
@@ -83,10 +86,37 @@ impl<'a> Withdrawn<'a> {
             }
             Body::Views(views) => views.videos.iter().map(|(video, _)| video).collect(),
             Body::Tags(tags) => tags.videos.iter().collect(),
+            Body::Failure(failure) => {
+                let video = failure.job.strip_prefix("capture/").and_then(|video| video.parse().ok());
+                let request =
+                    failure.job.strip_prefix("list/").and_then(|rest| rest.split('/').next()?.parse().ok());
+                return Ok(video.map_or(Ok(false), |video| self.has_video(&video))?
+                    || request.map_or(Ok(false), |request| self.has_request(&request))?);
+            }
+            Body::Verdict(verdict) => {
+                let videos = verdict.subjects.iter().filter_map(|subject| match subject {
+                    Subject::Video(video) => Some(video),
+                    Subject::Creator { .. } | Subject::Tag(_) => None,
+                });
+                videos.collect()
+            }
             _ => Vec::new(),
         };
         videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))
     }
+}
+
+/// Records that this node keeps a copy of a capture that its author has withdrawn.
+pub fn note_kept_copy(batch: &mut Batch) {
+    batch.put(&WITHDRAWN, KEPT_COPIES, &true);
+}
+
+/// Whether this node has ever kept a copy of a withdrawn capture.
+///
+/// # Errors
+/// When the database fails.
+pub fn has_kept_copies(store: &Store) -> Result<bool, StoreError> {
+    Ok(store.get(&WITHDRAWN, KEPT_COPIES)?.is_some())
 }
 
 /// Removes the bodies of those entries of a public feed that are about something withdrawn. With `own_group`, also those of

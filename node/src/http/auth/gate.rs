@@ -23,7 +23,7 @@ use crate::{
             viewer::HiddenReason,
         },
     },
-    ledger::{apply, groups::Visibility},
+    ledger::{apply, groups::Visibility, withdrawals::has_kept_copies},
     storage::{
         db::StoreError,
         tables::{CAPTURES, CaptureRow, MANIFESTS},
@@ -93,7 +93,9 @@ impl AppState {
                 local if self.groups.any(|view| !view.group.public && view.id != local) => {
                     Visibility::Trusted
                 }
-                local if self.groups.get(&local).is_some() => Visibility::Accounts,
+                local if self.groups.get(&local).is_some() || has_kept_copies(&self.store)? => {
+                    Visibility::Accounts
+                }
                 _ => Visibility::Public,
             },
             ["api", "v1", "groups", group, ..] => {

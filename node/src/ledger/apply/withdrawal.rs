@@ -4,7 +4,10 @@ use horahora_protocol::{Cid, NodeId, group::GroupId, withdrawal::Withdrawal};
 
 use super::requests::{canonical, find_after, put, source};
 use crate::{
-    ledger::{catalogue::Catalogue, withdrawals::Withdrawn},
+    ledger::{
+        catalogue::Catalogue,
+        withdrawals::{Withdrawn, note_kept_copy},
+    },
     storage::{
         db::{Batch, StoreError},
         tables::{Block, CAPTURES, KEPT, REQUEST_KEYS, VIDEOS, VideoRow},
@@ -69,6 +72,7 @@ fn withdraw_capture(
         }
         // The author cannot take a copy away from this node, but the node no longer passes it on.
         row.groups.push(catalogue.groups.local());
+        note_kept_copy(batch);
     }
     batch.put(&CAPTURES, &key, &row);
     catalogue.update_shown(&row.video, batch)
