@@ -10,4 +10,5 @@ pub mod groups;
 pub mod handovers;
 pub mod in_progress;
 pub mod measures;
+pub mod missing_parts;
 pub mod withdrawals;

@@ -17,6 +17,7 @@ use crate::{
     id::{NodeId, VideoId},
     limits,
     manifest::Creator,
+    missing::MissingParts,
     moderation::{Measure, Tags},
     request::RequestChange,
     sign::{Signable, Signed},
@@ -45,7 +46,7 @@ pub struct Entry {
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
-    /// `withdrawal`, or a kind from a later version.
+    /// `withdrawal`, `missing-parts`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -98,6 +99,8 @@ pub enum Body {
     Handover(Handover),
     /// A node takes its captures and requests out of the group.
     Withdrawal(Withdrawal),
+    /// A capture lacks comments, subtitles or other parts, or no longer does.
+    MissingParts(MissingParts),
 }
 
 /// A node's description of itself.
@@ -343,6 +346,7 @@ impl Body {
             Self::Tags(_) => "tags",
             Self::Handover(_) => "handover",
             Self::Withdrawal(_) => "withdrawal",
+            Self::MissingParts(_) => "missing-parts",
         }
     }
 
@@ -368,6 +372,7 @@ impl Body {
             Self::Tags(body) => codec::block(body),
             Self::Handover(body) => codec::block(body),
             Self::Withdrawal(body) => codec::block(body),
+            Self::MissingParts(body) => codec::block(body),
         }
     }
 
@@ -401,6 +406,7 @@ impl Body {
             "tags" => Self::Tags(codec::decode(block, cap)?),
             "handover" => Self::Handover(codec::decode(block, cap)?),
             "withdrawal" => Self::Withdrawal(codec::decode(block, cap)?),
+            "missing-parts" => Self::MissingParts(codec::decode(block, cap)?),
             other => return Err(BodyError::UnknownKind(other.to_owned())),
         };
         body.check()?;
@@ -429,6 +435,7 @@ impl Body {
             Self::Tags(body) => (body.v, "", vec![]),
             Self::Handover(body) => (body.v, "", vec![]),
             Self::Withdrawal(body) => (body.v, "", vec![]),
+            Self::MissingParts(body) => (body.v, "", vec![]),
         };
         let known = match self {
             Self::Capture(body) => version == if body.summary.is_some() { 2 } else { 1 },
@@ -448,6 +455,7 @@ impl Body {
             | Self::Measure(_)
             | Self::Tags(_)
             | Self::Handover(_)
+            | Self::MissingParts(_)
             | Self::Withdrawal(_) => version == 1,
         };
         if !known {
@@ -469,6 +477,7 @@ impl Body {
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())
             || matches!(self, Self::Withdrawal(body) if !body.is_bounded())
+            || matches!(self, Self::MissingParts(body) if !body.is_bounded())
         {
             return Err(BodyError::TooLong("list"));
         }

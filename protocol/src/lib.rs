@@ -25,6 +25,7 @@ pub mod id;
 pub mod limits;
 pub mod manifest;
 pub mod message;
+pub mod missing;
 pub mod moderation;
 pub mod placement;
 pub mod preview;

@@ -139,6 +139,11 @@ fn forms() -> Vec<Vectors> {
             "body of a withdrawal: what, address, hex of the block",
             keeping::withdrawals(),
         ),
+        (
+            "missing-parts-1.cbor.hex",
+            "body of missing parts: what, address, hex of the block",
+            keeping::missing_parts(),
+        ),
         ("preview-1.cbor.hex", "preview of a group: what, address, hex of the message", keeping::previews()),
         ("measure-1.cbor.hex", "body of a measure: what, address, hex of the block", community::measures()),
         ("tags-1.cbor.hex", "body of corrected tags: what, address, hex of the block", community::tags()),

@@ -429,6 +429,11 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     node.say(&["sharing", "--withdraw", "all"]).await.unwrap();
     assert_eq!(node.get("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_hidden(&node, &open).await;
+    let closes = async || {
+        let blob = format!("/blobs/{}", text(&episode["manifest"]));
+        Ok(follower.ask(Method::GET, &blob).send().await?.status() == StatusCode::NOT_FOUND)
+    };
+    until(&follower, "the follower hides the blobs of the copy that it keeps", closes).await;
     assert_eq!(held(&node, &path(&home)).await, "whole", "the admin still has it");
 }
 

@@ -92,8 +92,8 @@ pub use upload::{
     UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,
 };
 pub use watch::{
-    Board, Chapter, Download, Fact, First, Hidden, Player, RenditionRow, Share, Track, WatchPage, embed,
-    watch, watch_live,
+    Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,
+    WatchPage, embed, watch, watch_live,
 };
 
 /// Renders a template. This cannot fail, as the view structs contain everything that the template needs.

@@ -21,6 +21,8 @@ pub struct WatchPage {
     pub risk: Option<(String, Option<crate::Action>)>,
     /// Whether no version of the video has a copy.
     pub is_lost: bool,
+    /// The parts that the site offers, but that the archive lacks.
+    pub missing_parts: Option<MissingPartsNote>,
     /// Who can see the video.
     pub audience: crate::AudienceView,
     pub frame: Frame,
@@ -206,6 +208,17 @@ pub struct Hidden {
     pub by: String,
     pub reason: String,
     pub taken_down: bool,
+}
+
+/// The note about missing comments, subtitles or formats.
+#[derive(Debug, Clone)]
+pub struct MissingPartsNote {
+    /// Each part with the cause.
+    pub reasons: Vec<String>,
+    /// The time of the next attempt, as a sentence.
+    pub next: String,
+    /// Messages of the tools and the site.
+    pub details: Vec<String>,
 }
 
 impl WatchPage {

@@ -8,7 +8,13 @@ use std::{
     sync::Arc,
 };
 
-use horahora_protocol::{Timestamp, VideoId, entry::About, limits, manifest::Creator};
+use horahora_protocol::{
+    Timestamp, VideoId,
+    entry::About,
+    limits,
+    manifest::Creator,
+    missing::{MissingPart, Part},
+};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -39,7 +45,7 @@ mod ytdlp;
 
 use pace::Pace;
 use stored::StoredFetched;
-use ytdlp::{Tries, UnsupportedSites};
+use ytdlp::{Download, Tries, UnsupportedSites};
 
 pub use crate::system::source_url::{SourceError, check_link, check_source};
 pub use cookies::{
@@ -51,10 +57,11 @@ pub(crate) use folder::{are_parts, are_title, complete_link, of_record, padding,
 pub use link_file::{
     Channel, LinkFile, Watched, import_history, is_packed, read_history, read_links, read_packed,
 };
-pub use metadata::read_info;
+pub use metadata::{add_details, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};
 pub(crate) use sites::of_link;
 pub use stored::{to_path, to_text};
+pub use ytdlp::PartOptions;
 pub(crate) use ytdlp::is_arranged;
 pub use ytdlp::{Lister, inspect, is_too_old};
 
@@ -180,7 +187,7 @@ impl Quality {
 }
 
 /// The files of a download. They are recorded in the job's folder, so that a restart does not download them again.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(from = "StoredFetched", into = "StoredFetched")]
 pub struct Fetched {
     /// The site's original media files, best video first, not merged.
@@ -191,6 +198,8 @@ pub struct Fetched {
     pub thumbnail: Option<PathBuf>,
     /// Text tracks: language or track name, format, file.
     pub texts: Vec<(String, String, PathBuf)>,
+    /// The parts that the site offers, but that are not among the files.
+    pub missing: Vec<MissingPart>,
 }
 
 /// Result of a download.
@@ -213,6 +222,10 @@ pub struct Downloaded {
     pub endless: bool,
     /// Progress, from 0 to 1.
     pub fraction: f64,
+    /// The part that is being downloaded after the media.
+    pub part: Option<Part>,
+    /// Number of requests for this part so far.
+    pub requests: u32,
 }
 
 /// Access to source sites. Cheap to clone.
@@ -375,7 +388,8 @@ impl Ingest {
         let access = ytdlp::SiteAccess { options: Arc::new(options), ..self.access() };
         let (tools, details) =
             (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
-        ytdlp::fetch(&tools, access, url, dir, details, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.is_ok()
+        let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
+        download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.is_ok()
     }
 
     /// Deletes the saved cookies of a site.
@@ -427,6 +441,7 @@ impl Ingest {
 
     /// Downloads the video at `url` into `dir`, and resumes an earlier download. Before it starts, `known` receives the
     /// video's ids. `progress` receives the progress. Both can stop the download by returning an error.
+    /// Thumbnail, subtitles and comments follow the media, as far as that is quick. The result names the missing ones.
     ///
     /// # Errors
     /// A [`Failure`] with the reason. Partial downloads stay in `dir`.
@@ -438,11 +453,43 @@ impl Ingest {
         known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
         progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
     ) -> Result<DownloadOutcome, Failure> {
+        self.download(Download { url, dir, quality, parts: &PartOptions::QUICK }, known, progress).await
+    }
+
+    /// Downloads the details of the video at `url` and the selected parts into `dir`, however long that takes.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason. A part that fails is no error.
+    pub async fn fetch_parts(
+        &self,
+        url: &str,
+        dir: &Path,
+        quality: Quality,
+        parts: &PartOptions,
+        progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
+    ) -> Result<DownloadOutcome, Failure> {
+        let quality = Quality { media: false, max_bytes: None, since: None, ..quality };
+        self.download(Download { url, dir, quality, parts }, |_| Ok(()), progress).await
+    }
+
+    async fn download(
+        &self,
+        download: Download<'_>,
+        known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
+        progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
+    ) -> Result<DownloadOutcome, Failure> {
+        let url = download.url;
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
+        let mut guest = login::guest_first(&self.options(), url).map(Arc::new);
         let mut tries = self.tries(url).await;
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
-            match ytdlp::fetch(&tools, self.access(), url, dir, quality, &known, &progress).await {
+            let access = ytdlp::SiteAccess {
+                options: guest.clone().unwrap_or_else(|| self.options()),
+                ..self.access()
+            };
+            match download.run(&tools, &access, &known, &progress).await {
+                Err(failure) if guest.is_some() && login::may_help(&failure) => guest = None,
                 Err(failure) if tries.should_retry(&failure) => {}
                 fetched => break fetched,
             }

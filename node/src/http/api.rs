@@ -30,6 +30,7 @@ pub(super) mod logs;
 pub(super) mod measures;
 pub(super) mod members;
 pub(super) mod metrics;
+pub(super) mod missing_parts;
 pub(super) mod node;
 pub(super) mod nodes;
 pub(super) mod openapi;

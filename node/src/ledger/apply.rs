@@ -15,7 +15,7 @@ use super::{
         creators::{describe, introduce},
     },
     groups::View,
-    handovers, measures,
+    handovers, measures, missing_parts,
     withdrawals::Withdrawn,
 };
 use crate::{
@@ -101,6 +101,7 @@ impl Catalogue {
                 handovers::apply(&entry.group, (at, entry.node), handover, batch);
             }
             Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, batch)?,
+            Body::MissingParts(body) => missing_parts::apply(&entry.node, body, batch),
             Body::Handover(_)
             | Body::Request(_)
             | Body::Tags(_)
@@ -378,6 +379,7 @@ impl Catalogue {
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
         batch.remove(&CAPTURES, key);
+        missing_parts::forget(key, &row.by.unwrap_or(self.me), batch);
         self.close_missing(key, row, batch)?;
         for revision in revisions {
             batch.remove(&MANIFESTS, &revision.to_bytes());

@@ -1,9 +1,10 @@
-//! Cases of the formats for handovers, withdrawals and previews of groups.
+//! Cases of the formats for handovers, withdrawals, missing parts and previews of groups.
 
 use horahora_protocol::{
-    codec,
+    Timestamp, codec,
     entry::Body,
     handover::Handover,
+    missing::{MissingPart, MissingParts, Part},
     preview::{GroupPreview, PreviewRequest},
     withdrawal::Withdrawal,
 };
@@ -19,6 +20,19 @@ pub(crate) fn withdrawals() -> Vec<Case> {
     let ids = |text: &str| vec![codec::block(&text).0];
     let withdrawal = Withdrawal { v: 1, captures: ids("capture"), requests: ids("request") };
     vec![body("withdrawal", &Body::Withdrawal(withdrawal))]
+}
+
+pub(crate) fn missing_parts() -> Vec<Case> {
+    let refused = MissingPart {
+        part: Part::Subtitles,
+        language: Some("ja".to_owned()),
+        code: Some("rate_limited".to_owned()),
+        details: "HTTP Error 429".to_owned(),
+    };
+    let pending = MissingPart { part: Part::Chat, language: None, code: None, details: String::new() };
+    let (capture, since) = (codec::block(&"capture").0, Timestamp(1_700_000_000_000));
+    let entry = |parts| Body::MissingParts(MissingParts { v: 1, capture, since, parts });
+    vec![body("missing", &entry(vec![refused, pending])), body("complete", &entry(Vec::new()))]
 }
 
 pub(crate) fn previews() -> Vec<Case> {

@@ -1,0 +1,32 @@
+## Missing parts of a video
+
+missing-title = This video plays, but parts of it are not archived yet.
+missing-details = Details
+missing-reason = { $part }: { $cause }
+missing-part-formats = Best quality
+missing-part-thumbnail = Thumbnail
+missing-part-subtitles = Subtitles
+missing-part-captions = Automatic captions
+missing-part-danmaku = Danmaku
+missing-part-comments = Comments
+missing-part-chat = Chat replay
+missing-withheld = the site withheld its better formats.
+missing-because-pending = the download follows the video.
+missing-because-rate_limited = the site is limiting requests.
+missing-because-budget = the node has reached its request limit for the site.
+missing-because-transient = the site or the network failed.
+missing-because-forbidden = the site denied access.
+missing-because-login = the site requires an account with access. An admin can add an account's cookies on the Sites page.
+missing-because-gone = no longer on the original site.
+missing-because-disk_full = the node's disk is full.
+missing-other-cause = the download failed.
+missing-next-now = The node downloads them as soon as no new video waits for the site.
+missing-next-at = The next attempt is { $when }.
+missing-next-check = The node that archived the video tries again with its next check for changes.
+missing-next-gone = They can be added only if the video returns to its site.
+doing-downloads-the-thumbnail = downloading the thumbnail
+doing-downloads-the-subtitles = downloading subtitles
+doing-downloads-the-captions = downloading automatic captions
+doing-downloads-the-danmaku = downloading danmaku
+doing-downloads-the-comments = downloading pages of comments
+doing-downloads-the-chat = downloading pages of the chat replay

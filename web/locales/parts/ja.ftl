@@ -1,0 +1,32 @@
+## Missing parts of a video
+
+missing-title = この動画は再生できますが、まだアーカイブされていない部分があります。
+missing-details = 詳細
+missing-reason = { $part }: { $cause }
+missing-part-formats = 最高画質
+missing-part-thumbnail = サムネイル
+missing-part-subtitles = 字幕
+missing-part-captions = 自動生成の字幕
+missing-part-danmaku = 流れるコメント
+missing-part-comments = コメント
+missing-part-chat = チャットのリプレイ
+missing-withheld = サイトがより高い画質の形式を提供しませんでした。
+missing-because-pending = 動画の後でダウンロードします。
+missing-because-rate_limited = サイトがリクエストを制限しています。
+missing-because-budget = ノードがこのサイトのリクエストの上限に達しました。
+missing-because-transient = サイトまたはネットワークでエラーが発生しました。
+missing-because-forbidden = サイトがアクセスを拒否しました。
+missing-because-login = 権限のあるアカウントが必要です。管理者は「サイト」ページでアカウントの Cookie を追加できます。
+missing-because-gone = 元サイトから削除されました。
+missing-because-disk_full = ノードのディスクがいっぱいです。
+missing-other-cause = ダウンロードに失敗しました。
+missing-next-now = このサイトの新しい動画が終わり次第、ダウンロードします。
+missing-next-at = 次の試行: { $when }。
+missing-next-check = アーカイブしたノードが、次の更新の確認で再試行します。
+missing-next-gone = 動画が元サイトに戻った場合にのみ追加できます。
+doing-downloads-the-thumbnail = サムネイルをダウンロード中
+doing-downloads-the-subtitles = 字幕をダウンロード中
+doing-downloads-the-captions = 自動生成の字幕をダウンロード中
+doing-downloads-the-danmaku = 流れるコメントをダウンロード中
+doing-downloads-the-comments = コメントのページをダウンロード中
+doing-downloads-the-chat = チャットのリプレイのページをダウンロード中

@@ -1,0 +1,32 @@
+## Missing parts of a video
+
+missing-title = 此视频可以播放，但部分内容尚未存档。
+missing-details = 详情
+missing-reason = { $part }：{ $cause }
+missing-part-formats = 最高画质
+missing-part-thumbnail = 封面
+missing-part-subtitles = 字幕
+missing-part-captions = 自动生成的字幕
+missing-part-danmaku = 弹幕
+missing-part-comments = 评论
+missing-part-chat = 聊天回放
+missing-withheld = 网站未提供更高画质的格式。
+missing-because-pending = 将在视频之后下载。
+missing-because-rate_limited = 网站正在限制请求。
+missing-because-budget = 节点已达到对该网站的请求上限。
+missing-because-transient = 网站或网络出错。
+missing-because-forbidden = 网站拒绝了访问。
+missing-because-login = 网站要求使用有权限的账号。管理员可以在“网站”页面添加账号的 Cookie。
+missing-because-gone = 源站已不再提供。
+missing-because-disk_full = 节点的磁盘已满。
+missing-other-cause = 下载失败。
+missing-next-now = 该网站的新视频下载完成后，节点会立即下载这些内容。
+missing-next-at = 下次尝试：{ $when }。
+missing-next-check = 存档此视频的节点会在下次检查更新时重试。
+missing-next-gone = 只有视频在源站恢复后才能补全。
+doing-downloads-the-thumbnail = 正在下载封面
+doing-downloads-the-subtitles = 正在下载字幕
+doing-downloads-the-captions = 正在下载自动生成的字幕
+doing-downloads-the-danmaku = 正在下载弹幕
+doing-downloads-the-comments = 正在逐页下载评论
+doing-downloads-the-chat = 正在逐页下载聊天回放

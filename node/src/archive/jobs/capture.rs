@@ -24,6 +24,7 @@ use tokio::sync::{Notify, oneshot};
 use super::{
     Inner, disk,
     import::versions_of,
+    part_retries::PartRetries,
     privacy,
     source_media::{Probed, SourceMedia},
     work_folder::{load_fetched, save_fetched},
@@ -92,6 +93,7 @@ impl Inner {
         }
         self.deps.live.progress(&text, 0.98, "publishes");
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await.map_err(disk)?;
+        PartRetries(&self.deps).report(capture, &fetched.missing).await?;
         self.publish_first(draft, &plan, &journal, job).await
     }
 
@@ -112,7 +114,10 @@ impl Inner {
             // The receiver may be gone, which is fine.
             let _ = is_media.send(());
         };
-        let probed = Probed::of_files(tools, &fetched.media, known).await?;
+        let info = read_info_file(fetched);
+        let probed = Probed::of_files(tools, &fetched.media, known)
+            .await?
+            .with_info(&serde_json::from_slice(&info).unwrap_or_default());
         let begun = Notify::new();
         let (thumbnail, frame) = (fetched.thumbnail.as_deref(), probed.picture());
         let poster = async {
@@ -126,7 +131,7 @@ impl Inner {
         };
         let make = async {
             let sources = probed.plan(self.deps.av1);
-            let mut draft = new_draft(&self.video(video)?, capture, fetched);
+            let mut draft = new_draft(&self.video(video)?, capture, &info);
             if draft.chapters.is_empty() {
                 draft.chapters = sources.chapters();
             }
@@ -223,6 +228,10 @@ impl Inner {
         self.deps.live.progress(&text, 0.0, "asks the site");
         let quality = self.quality(video)?;
         let report = |at: Downloaded| {
+            if let Some(doing) = part_progress(&at) {
+                self.deps.live.progress(&text, DOWNLOAD, &doing);
+                return self.has_room(0);
+            }
             let size = |bytes: u64| format!("{:.1}", bytes as f64 / 1e6);
             let doing = match at.total {
                 Some(total) => format!("downloads, {} of {} MB", size(at.bytes), size(total)),
@@ -367,6 +376,12 @@ impl Inner {
     }
 }
 
+/// The step of a job that downloads a part other than the media.
+pub(super) fn part_progress(at: &Downloaded) -> Option<String> {
+    let step = format!("downloads the {}", at.part?.name());
+    Some(if at.requests > 1 { format!("{step}, {} so far", at.requests) } else { step })
+}
+
 /// Returns the name to store a file under. Every node must be able to restore a file with this name.
 fn kept_name(path: &Path) -> String {
     let name = path.file_name().map_or_else(|| "file".to_owned(), |name| read_text::path(Path::new(name)));
@@ -394,11 +409,14 @@ async fn read_chunk(file: &Arc<std::fs::File>, start: u64) -> std::io::Result<Ve
     tokio::task::spawn_blocking(read).await.map_err(std::io::Error::other)?
 }
 
-/// Creates the draft of a manifest, before any rendition exists.
-fn new_draft(video: &VideoRow, capture: Cid, fetched: &Fetched) -> Manifest {
+fn read_info_file(fetched: &Fetched) -> Vec<u8> {
     let info = fetched.info.as_ref().filter(|path| path.metadata().is_ok_and(|m| m.len() < INFO_READ));
-    let info = info.and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
-    let (mut meta, chapters) = read_info(&info);
+    info.and_then(|path| std::fs::read(path).ok()).unwrap_or_default()
+}
+
+/// Creates the draft of a manifest, before any rendition exists.
+fn new_draft(video: &VideoRow, capture: Cid, info: &[u8]) -> Manifest {
+    let (mut meta, chapters) = read_info(info);
     // An RSS feed knows more about its files than their URLs show.
     let is_bare_file = video.id.site() == "generic" && !video.title.is_empty();
     if meta.title.is_empty() || is_bare_file {

@@ -1,21 +1,25 @@
-//! The `look` job checks archived videos for changes on their original site. New comments and details are stored next to
-//! the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
+//! The `look` job checks archived videos for changes on their original site. New comments, subtitles and details are stored
+//! next to the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
 //! captured.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::time::Duration;
 
 use horahora_protocol::{
-    Cid, Codec, Timestamp, VideoId, limits,
-    manifest::{File, Look, Manifest, Meta},
+    Cid, Timestamp, VideoId, limits,
+    manifest::{File, Look, Manifest},
 };
 use serde_json::Value;
 
-use super::{Inner, Jobs, capture::DANMAKU, disk};
+use super::{
+    Inner, Jobs,
+    capture::part_progress,
+    changes::{Archived, Changes, Offered},
+    disk,
+    later_files::LaterFiles,
+    part_retries::PartRetries,
+};
 use crate::{
-    archive::sources::{DownloadOutcome, Quality, read_info},
+    archive::sources::{DownloadOutcome, Downloaded},
     storage::{
         blobs::journal::Journal,
         db::{Batch, StoreError},
@@ -34,8 +38,6 @@ const AT_ONCE: usize = 100;
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Longest time between two checks of a video: half a year.
 const LONGEST_MS: u64 = 182 * DAY_MS;
-/// Lengths that differ by less than this count as equal, because programs measure them differently.
-const SAME_MS: u64 = 2_000;
 
 impl Jobs {
     /// Regularly creates jobs for videos that are due for a check.
@@ -103,6 +105,7 @@ impl Inner {
             // A job that waits for a retry continues with the capture that it started.
             job.created = known.created;
         }
+        PartRetries::unmark(&video.id, batch);
         job.put(batch);
         Ok(())
     }
@@ -111,18 +114,20 @@ impl Inner {
     pub(super) async fn look(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         let row = self.video(video)?;
         let Some(capture) = self.last_capture(&row)? else { return Ok(()) };
-        let looked = self.look_at(&row, capture, job).await;
-        let fetched = self.last_manifest(&self.capture_row(&capture)?).await?.fetched_at;
+        let retries = PartRetries(&self.deps);
+        let is_retry = retries.is_retry(video, job).map_err(disk)?;
+        let looked = self.look_at(&row, capture, is_retry, job).await;
         let again = match looked.as_ref().map_err(Failure::reaction) {
             // The job is retried automatically until then.
             Err(Reaction::Retry { tries, .. }) => job.attempts + 1 >= tries,
-            Ok(()) | Err(Reaction::Stop(_)) => true,
+            Ok(_) | Err(Reaction::Stop(_)) => true,
         };
         // If the video was captured again, the new capture has its own schedule.
         if again && self.last_capture(&self.video(video)?)? == Some(capture) {
-            let mut batch = Batch::default();
-            plan_look(&mut batch, &capture, fetched, clock::now());
-            self.deps.store.write(batch).map_err(disk)?;
+            self.plan_next(&row, &capture, is_retry, job).await?;
+            if looked.is_ok() {
+                retries.schedule(&row, &capture, job)?;
+            }
         }
         let groups = self.capture_row(&capture)?.groups;
         match looked {
@@ -132,9 +137,37 @@ impl Inner {
                 }
                 Ok(())
             }
-            Ok(()) if row.gone.is_some() => self.publish_origin_in(&groups, video.clone(), false).await,
-            done => done,
+            Ok(true) if row.gone.is_some() => self.publish_origin_in(&groups, video.clone(), false).await,
+            done => done.map(|_| ()),
         }
+    }
+
+    /// Plans the next full check after a job.
+    async fn plan_next(
+        &self,
+        video: &VideoRow,
+        capture: &Cid,
+        was_retry: bool,
+        job: &JobRow,
+    ) -> Result<(), Failure> {
+        let fetched = self.last_manifest(&self.capture_row(capture)?).await?.fetched_at;
+        let _changing = self.deps.store.changing();
+        let mut batch = Batch::default();
+        if !was_retry {
+            plan_look(&mut batch, capture, fetched, clock::now());
+        } else if !PartRetries(&self.deps).is_retry(&video.id, job).map_err(disk)? {
+            // A full check was requested while the retry ran.
+            JobRow::queued(
+                job.key.clone(),
+                job.video.clone(),
+                video.url.clone(),
+                video.title.clone(),
+                clock::now(),
+            )
+            .put(&mut batch);
+        }
+        PartRetries::unmark(&video.id, &mut batch);
+        self.deps.store.write(batch).map_err(disk)
     }
 
     /// Returns the latest capture that this node made of a video.
@@ -153,80 +186,113 @@ impl Inner {
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
-    async fn look_at(&self, row: &VideoRow, capture: Cid, job: &JobRow) -> Result<(), Failure> {
+    /// Adds the site's news to a capture. Returns whether the site clearly has the video.
+    async fn look_at(
+        &self,
+        row: &VideoRow,
+        capture: Cid,
+        is_retry: bool,
+        job: &JobRow,
+    ) -> Result<bool, Failure> {
         let text = job.key.text();
         self.deps.live.progress(&text, 0.0, "asks the site what is new");
         let (making, _) = self.capture_id(job);
         // An earlier run started to capture a better version, so continue with that.
         if self.deps.store.get(&CAPTURES, &making.to_bytes()).map_err(disk)?.is_some() {
-            return self.capture(&row.id, job).await;
+            return self.capture(&row.id, job).await.map(|()| true);
         }
         let (dir, journal) = self.open_folder(&making)?;
-        let words = dir.join("look");
-        std::fs::create_dir_all(&words).map_err(disk)?;
-        let wanted = self.quality(&row.id)?;
-        let quality = Quality { media: false, max_bytes: None, since: None, ..wanted };
-        let fetched = match self.deps.ingest.fetch(&row.url, &words, quality, |_| Ok(()), |_| Ok(())).await? {
-            DownloadOutcome::Files(fetched) => *fetched,
-            DownloadOutcome::Parts(_) => return Ok(()),
+        let dir = dir.join("look");
+        std::fs::create_dir_all(&dir).map_err(disk)?;
+        let archived = self.archived(&capture, Manifest::last_info).await?;
+        let (quality, wanted) = (self.quality(&row.id)?, archived.wanted_parts(is_retry));
+        let report = |at: Downloaded| {
+            part_progress(&at).inspect(|doing| self.deps.live.progress(&text, 0.4, doing));
+            self.has_room(0)
         };
-        let manifest = self.last_manifest(&self.capture_row(&capture)?).await?;
-        let info = fetched.info.as_ref().and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
-        let (meta, _) = read_info(&info);
-        let offered: Value = serde_json::from_slice(&info).unwrap_or_default();
-        if wanted.media && self.is_better_than_all(row, &meta, &offered).await? {
+        let offered = match self.deps.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
+            DownloadOutcome::Files(fetched) => Offered::read(*fetched),
+            DownloadOutcome::Parts(_) => return self.give_up_pending(capture, archived).await,
+        };
+        if archived.is_placeholder(&offered) {
+            tracing::info!(video = %row.id, "the original site sent no details, so the archived ones stay");
+            return self.give_up_pending(capture, archived).await;
+        }
+        if quality.media && self.is_better_than_all(row, &offered).await? {
             tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
-            return self.capture(&row.id, job).await;
-        }
-        let mut texts = Vec::new();
-        for text in fetched.texts.iter().filter(|(lang, ..)| DANMAKU.contains(&lang.as_str())) {
-            let chunks = chunks_of(&text.2).map_err(disk)?;
-            let known = |file: &File| file.chunks.iter().map(|chunk| chunk.cid).eq(chunks.iter().copied());
-            if !manifest.all_danmaku().any(|(_, track)| known(&track.file)) {
-                texts.push(text);
-            }
-        }
-        let news = !texts.is_empty() || has_new_details(&manifest.meta, &meta);
-        if !news || manifest.looks.len() >= limits::LOOKS {
-            return Ok(());
+            return self.capture(&row.id, job).await.map(|()| true);
         }
         self.deps.live.progress(&text, 0.8, "keeps what is new");
-        let look = self.keep_look(fetched.info.as_deref(), &texts, &journal).await?;
-        self.deps.live.progress(&text, 0.9, "publishes");
-        self.publish_look(look, meta, &capture, &journal, job).await
+        let changes = archived.changes(&offered).map_err(disk)?;
+        self.publish_changes(changes, &archived.manifest, &journal, job).await?;
+        PartRetries(&self.deps).report(capture, &archived.still_missing(&wanted, &offered)).await?;
+        Ok(offered.has_media())
+    }
+
+    /// Counts a useless response as a failed attempt, so that the next one waits.
+    async fn give_up_pending(&self, capture: Cid, mut archived: Archived) -> Result<bool, Failure> {
+        for part in &mut archived.missing {
+            part.code.get_or_insert_with(|| "transient".to_owned());
+        }
+        PartRetries(&self.deps).report(capture, &archived.missing).await.map(|()| false)
+    }
+
+    async fn archived(
+        &self,
+        capture: &Cid,
+        info_of: fn(&Manifest) -> Option<&File>,
+    ) -> Result<Archived, Failure> {
+        let manifest = self.last_manifest(&self.capture_row(capture)?).await?;
+        let info = self.read_json(info_of(&manifest)).await;
+        Ok(Archived { manifest, info, missing: PartRetries(&self.deps).missing(capture)? })
     }
 
     /// Whether the site offers a better version than every copy of this node. Some copies may have been imported from a
     /// folder.
-    async fn is_better_than_all(
-        &self,
-        video: &VideoRow,
-        meta: &Meta,
-        offered: &Value,
-    ) -> Result<bool, Failure> {
-        for (_, row) in self.deps.catalogue.own_captures(video).map_err(disk)? {
-            let manifest = self.last_manifest(&row).await?;
-            if !is_better(&manifest, meta, &self.read_json(manifest.info.as_ref()).await, offered) {
+    async fn is_better_than_all(&self, video: &VideoRow, offered: &Offered) -> Result<bool, Failure> {
+        for (capture, _) in self.deps.catalogue.own_captures(video).map_err(disk)? {
+            if !self.archived(&capture, |manifest| manifest.info.as_ref()).await?.is_surpassed_by(offered) {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    async fn keep_look(
+    /// Publishes a further revision of `last`, unless nothing has changed.
+    async fn publish_changes(
         &self,
-        info: Option<&Path>,
-        texts: &[&(String, String, PathBuf)],
+        changes: Changes,
+        last: &Manifest,
         journal: &Journal,
-    ) -> Result<Look, Failure> {
-        let mut look = Look { at: clock::now(), info: None, danmaku: Vec::new() };
-        if let Some(path) = info {
-            look.info = Some(self.keep_file(path, journal).await?);
+        job: &JobRow,
+    ) -> Result<(), Failure> {
+        let Changes { meta, chapters, info, thumbnail, texts } = changes;
+        let mut files = LaterFiles::store(self, last, thumbnail.as_deref(), &texts, journal).await?;
+        if files.is_empty() && info.is_none() {
+            return Ok(());
         }
-        for (lang, format, path) in texts {
-            look.danmaku.push(self.keep_text(lang, format, path, journal).await?);
+        let mut look = Look { at: clock::now(), info: None, danmaku: std::mem::take(&mut files.danmaku) };
+        if let Some(info) = info {
+            let path = self.folder(&self.capture_id(job).0).join("media.info.json");
+            std::fs::write(&path, info.to_string()).map_err(disk)?;
+            look.info = Some(self.keep_file(&path, journal).await?);
+            // A later capture in this folder would take the file for its own.
+            std::fs::remove_file(&path).map_err(disk)?;
         }
-        Ok(look)
+        self.deps.live.progress(&job.key.text(), 0.9, "publishes");
+        let change = |manifest: &mut Manifest| {
+            (manifest.meta, manifest.chapters) = (meta, chapters);
+            files.add_to(manifest);
+            // The new info.json has all comments of the one before.
+            if manifest.looks.len() >= limits::LOOKS
+                && let Some(replaced) = manifest.looks.pop()
+            {
+                look.info = look.info.or(replaced.info);
+                look.danmaku.splice(..0, replaced.danmaku);
+            }
+            manifest.looks.push(look);
+        };
+        self.publish_changed(&last.capture, journal, job, change).await
     }
 }
 
@@ -240,39 +306,6 @@ fn next_look(fetched: Timestamp, now: Timestamp) -> Timestamp {
 /// Adds the time of a capture's next check to the batch.
 pub(super) fn plan_look(batch: &mut Batch, capture: &Cid, fetched: Timestamp, now: Timestamp) {
     batch.put(&LOOKS, &due_key(next_look(fetched, now), capture), &fetched);
-}
-
-/// Returns the addresses of the blobs that a file would be stored as.
-pub(super) fn chunks_of(path: &Path) -> std::io::Result<Vec<Cid>> {
-    let bytes = std::fs::read(path)?;
-    Ok(bytes.chunks(limits::CHUNK_BYTES).map(|chunk| Cid::of(Codec::Raw, chunk)).collect())
-}
-
-/// Whether the site offers a better version than it did `then`. This is a higher resolution, a different length, or a
-/// video where only details were archived. The renditions alone are no measure, because they are often smaller than the
-/// original.
-fn is_better(manifest: &Manifest, meta: &Meta, then: &Value, offered: &Value) -> bool {
-    if manifest.renditions.is_empty() {
-        return true;
-    }
-    let side = |object: &Value| Some((object["width"].as_u64()?, object["height"].as_u64()?));
-    let shorter = |object: &Value| side(object).map(|(width, height)| width.min(height));
-    let made = manifest.renditions.iter().map(|made| u64::from(made.width.min(made.height))).max();
-    // Imported files may have no metadata.
-    let (offered, archived) = (shorter(offered), shorter(then).or(made));
-    let taller = offered.zip(archived).is_some_and(|(offered, archived)| offered > archived + 8);
-    let (now, before) = (meta.duration_ms, manifest.meta.duration_ms);
-    let other = now > 0 && before > 0 && now.abs_diff(before) > SAME_MS.max(before / 100);
-    taller || other
-}
-
-/// Whether any visible details changed.
-fn has_new_details(before: &Meta, now: &Meta) -> bool {
-    let name = |meta: &Meta| meta.creator.as_ref().map(|creator| creator.name.clone());
-    before.title != now.title
-        || before.description != now.description
-        || before.tags != now.tags
-        || name(before) != name(now)
 }
 
 #[cfg(test)]
@@ -289,13 +322,5 @@ mod tests {
             days.push(now.ms_since(fetched) / DAY_MS);
         }
         assert_eq!(days, [1, 2, 4, 8, 16, 32, 64, 128, 256, 438]);
-    }
-
-    #[test]
-    fn only_changes_of_visible_details_count() {
-        let meta = Meta { title: "a".to_owned(), duration_ms: 5_000, ..Meta::default() };
-        assert!(!has_new_details(&meta, &Meta { duration_ms: 5_001, ..meta.clone() }));
-        assert!(has_new_details(&meta, &Meta { title: "b".to_owned(), ..meta.clone() }));
-        assert!(has_new_details(&meta, &Meta { tags: vec!["x".to_owned()], ..meta.clone() }));
     }
 }

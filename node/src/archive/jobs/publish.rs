@@ -6,11 +6,11 @@ use horahora_protocol::{
     entry::{Body, Capture},
     group::GroupId,
     limits,
-    manifest::{File, Look, Manifest, MediaKind, Meta},
+    manifest::{File, Manifest, MediaKind},
     summary::Summary,
 };
 
-use super::{EXTRAS, Inner, disk, look::plan_look};
+use super::{EXTRAS, Inner, disk, look::plan_look, part_retries::PartRetries};
 use crate::{
     ledger::{apply, catalogue::Catalogue},
     media::ladder::Plan,
@@ -18,8 +18,8 @@ use crate::{
         blobs::journal::Journal,
         db::{Batch, StoreError},
         tables::{
-            CAPTURES, CaptureRow, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED,
-            State, VIDEOS, VideoRow, picture, rung_prefix,
+            CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
+            RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
         },
     },
     system::clock,
@@ -40,7 +40,8 @@ impl Inner {
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
             && !self.deps.audience.secret_links(&self.video(&manifest.video)?).map_err(disk)?.is_empty();
-        if (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some() {
+        let is_checked = (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some();
+        if is_checked {
             let mut batch = Batch::default();
             plan_look(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
             self.deps.store.write(batch).map_err(disk)?;
@@ -55,7 +56,12 @@ impl Inner {
             // Publishing starts the next copy of the video, whose files replace these.
             self.report_missing_end(&id)?;
         }
-        self.publish(manifest, row, video, journal, job, &later).await
+        let capture = manifest.capture;
+        self.publish(manifest, row, video, journal, job, &later).await?;
+        if is_checked {
+            PartRetries(&self.deps).schedule(&self.video(&id)?, &capture, job)?;
+        }
+        Ok(())
     }
 
     /// Publishes a further revision with one more rendition.
@@ -69,23 +75,6 @@ impl Inner {
         let add = |manifest: &mut Manifest| {
             manifest.renditions.retain(|known| known.id != rendition.id);
             manifest.renditions.push(rendition);
-        };
-        self.publish_changed(capture, journal, job, add).await
-    }
-
-    /// Publishes a further revision with new comments and details from the site. The old ones stay.
-    pub(super) async fn publish_look(
-        &self,
-        look: Look,
-        meta: Meta,
-        capture: &Cid,
-        journal: &Journal,
-        job: &JobRow,
-    ) -> Result<(), Failure> {
-        let add = |manifest: &mut Manifest| {
-            manifest.looks.push(look);
-            // Keep the measured length.
-            manifest.meta = Meta { duration_ms: manifest.meta.duration_ms, ..meta };
         };
         self.publish_changed(capture, journal, job, add).await
     }
@@ -121,7 +110,10 @@ impl Inner {
         manifest.renditions.sort_by_key(|r| (r.kind, std::cmp::Reverse(r.height), r.id.clone()));
         let block = codec::encode(&manifest);
         if let Err(error) = Manifest::decode(&block) {
-            return Err(disk(format!("the new manifest is invalid: {error}")));
+            let reason = format!(
+                "Could not save the video's list of files: {error}. Please report this bug and include the node's log."
+            );
+            return Err(Failure::new(Code::Damaged, reason));
         }
         let cid = self.deps.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await.map_err(disk)?;
         self.deps.blobs.sync().await.map_err(disk)?;

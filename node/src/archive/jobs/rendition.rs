@@ -35,7 +35,8 @@ impl Inner {
         let files = self.restore_originals(&dir, &manifest.original).await?;
         // If the requested rendition is AV1, the node that made the capture wants AV1.
         let av1 = self.deps.av1 || picture(rung).is_some_and(|(_, av1)| av1);
-        let probed = Probed::of_files(&tools, &files, || ()).await?;
+        let info = self.read_json(manifest.info.as_ref()).await;
+        let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
         // Nodes of the first release stretch all parts of a video to one aspect ratio. They compare renditions of other
         // nodes with their own result.
         let keeps_shapes = manifest.renditions.iter().any(|made| is_framed(&made.recipe.args));

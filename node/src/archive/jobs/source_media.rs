@@ -3,14 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use futures::future::{join_all, try_join_all};
-use horahora_protocol::manifest::{Chapter, MediaKind};
+use horahora_protocol::manifest::{Chapter, MediaKind, is_language};
+use serde_json::Value;
 
 use crate::{
     media::{
         encode::Job,
         ladder::{How, Plan, Rung, plan},
         pictures::Frame,
-        probe::{Light, Packets, Probe, TextStream, Timing, VideoStream, probe},
+        probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe},
     },
     storage::tables::{Code, Failure},
     system::tools::Toolset,
@@ -25,6 +26,8 @@ const DESCRIBED: [&str; 2] = ["aac", "opus"];
 pub(super) struct Probed {
     video: Option<(PathBuf, Probe)>,
     audio: Option<(PathBuf, Probe)>,
+    /// Files with the audio in further languages.
+    other_audio: Vec<(PathBuf, Probe)>,
     /// Times of the video frames.
     timing: Timing,
 }
@@ -57,7 +60,12 @@ impl Probed {
         let packets = async { Ok(join_all(files.iter().map(|file| Packets::of_file(tools, file))).await) };
         let (found, packets) = tokio::try_join!(probes, packets)?;
         let mut probed = Self::default();
-        for ((file, found), packets) in files.iter().zip(found).zip(packets) {
+        for ((file, mut found), packets) in files.iter().zip(found).zip(packets) {
+            if let Some(language) = other_language(file) {
+                found.audio.iter_mut().for_each(|audio| audio.lang = Some(language.to_owned()));
+                probed.other_audio.push((file.clone(), found));
+                continue;
+            }
             if probed.video.is_none() && found.video.is_some() {
                 probed.timing = packets?.timing(tools, file, &found).await?;
                 probed.video = Some((file.clone(), found.clone()));
@@ -69,6 +77,25 @@ impl Probed {
         Ok(probed)
     }
 
+    /// Adds what only the site's info.json has: the language of the audio, and an aspect ratio that the creator has set.
+    pub(super) fn with_info(mut self, info: &Value) -> Self {
+        if let Some([audio]) = self.audio.as_mut().map(|(_, probe)| probe.audio.as_mut_slice()) {
+            // YouTube's files have a default language that need not be theirs.
+            let language = info["language"].as_str().filter(|language| is_language(language));
+            let is_reliable = info["extractor_key"] == "Youtube" || audio.lang.is_none();
+            audio.lang = language.filter(|_| is_reliable).map(str::to_owned).or(audio.lang.take());
+        }
+        let ratio = info["stretched_ratio"].as_f64().filter(|ratio| (0.2..5.0).contains(ratio));
+        let video = self.video.as_mut().and_then(|(_, probe)| probe.video.as_mut());
+        // Only YouTube's extractor means the ratio of the picture. Others mean that of a pixel.
+        if let (Some(ratio), Some(video), true) = (ratio, video, info["extractor_key"] == "Youtube") {
+            let width = (f64::from(video.height) * ratio / 2.0).round() as u32 * 2;
+            video.transformed |= width != video.width;
+            video.width = width;
+        }
+        self
+    }
+
     /// Ignores changes of the aspect ratio within the video.
     pub(super) fn in_one_shape(mut self) -> Self {
         self.timing.canvas = None;
@@ -77,14 +104,20 @@ impl Probed {
 
     /// Plans the renditions.
     pub(super) fn plan(self, av1: bool) -> SourceMedia {
-        let Self { video, audio, timing } = &self;
+        let Self { video, audio, timing, .. } = &self;
         let both = Probe {
             video: video.as_ref().and_then(|(_, probe)| probe.video.clone()),
-            audio: audio.as_ref().map_or_else(Vec::new, |(_, probe)| probe.audio.clone()),
+            audio: self.audio_streams().map(|(.., stream)| stream.clone()).collect(),
             duration: video.as_ref().or(audio.as_ref()).map_or(0.0, |(_, probe)| probe.duration),
             ..Probe::default()
         };
         SourceMedia { plan: plan(&both, timing, av1), duration: both.duration, probed: self }
+    }
+
+    /// All audio streams with their files, in the order of their renditions.
+    fn audio_streams(&self) -> impl Iterator<Item = (&PathBuf, &Probe, &AudioStream)> {
+        let files = self.audio.iter().chain(&self.other_audio);
+        files.flat_map(|(file, probe)| probe.audio.iter().map(move |stream| (file, probe, stream)))
     }
 
     /// Returns the source of the poster: a frame of the video, or the cover of the audio file.
@@ -148,14 +181,17 @@ impl SourceMedia {
                 Some((file, video.frame_rate, probe.start, length, false))
             }),
             // If the container does not report the length of the audio, the track may end with silence.
-            MediaKind::Audio => self.probed.audio.as_ref().and_then(|(file, probe)| {
-                let audio = probe.audio.iter().find(|audio| audio.index == rung.stream)?;
-                // For these codecs, the header of an MP4 file contains the same description as that of a copy. For FLAC
-                // it does not.
-                let described =
-                    matches!(rung.how, How::Copy { .. }) && DESCRIBED.contains(&audio.codec.as_str());
-                Some((file, (0, 1), probe.start, audio.duration, described))
-            }),
+            MediaKind::Audio => self
+                .probed
+                .audio_streams()
+                .find(|(.., audio)| audio.index == rung.stream && audio.lang == rung.lang)
+                .map(|(file, probe, audio)| {
+                    // For these codecs, the header of an MP4 file contains the same description as that of a copy. For FLAC
+                    // it does not.
+                    let described =
+                        matches!(rung.how, How::Copy { .. }) && DESCRIBED.contains(&audio.codec.as_str());
+                    (file, (0, 1), probe.start, audio.duration, described)
+                }),
         }
         .ok_or_else(|| {
             Failure::new(
@@ -165,4 +201,9 @@ impl SourceMedia {
         })?;
         Ok(Job { source, rung, frame_rate, start, duration, described })
     }
+}
+
+/// The language of a further audio file. The driver names it `media.audio-LANGUAGE.EXTENSION`.
+fn other_language(file: &Path) -> Option<&str> {
+    file.file_stem()?.to_str()?.strip_prefix("media.audio-").filter(|language| is_language(language))
 }

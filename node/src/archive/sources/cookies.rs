@@ -60,7 +60,7 @@ impl Cookies {
     }
 
     /// Records it if a warning of yt-dlp means that the site has withdrawn these cookies.
-    #[cfg_attr(not(test), expect(dead_code, reason = "the driver does not report warnings yet"))]
+
     pub(super) fn note_warning(&self, warning: &str) {
         self.rotation.note_warning(warning);
     }

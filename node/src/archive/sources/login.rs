@@ -1,7 +1,10 @@
 //! The settings with which yt-dlp acts as the user of an account.
 
-use super::cookies;
-use crate::system::settings::SourceOptions;
+use super::{cookies, sites};
+use crate::{
+    storage::tables::{Code, Failure},
+    system::settings::SourceOptions,
+};
 
 /// Options of yt-dlp that send credentials and that no later option cancels.
 const CREDENTIALS: [&str; 9] = [
@@ -29,6 +32,19 @@ pub(super) fn removed(options: &SourceOptions) -> Option<SourceOptions> {
     anonymous.sites.values_mut().for_each(|site| site.cookies = None);
     anonymous.ytdlp_args.extend(["--no-cookies", "--no-cookies-from-browser"].map(str::to_owned));
     (!has_credentials(options)).then_some(anonymous)
+}
+
+/// The settings for a first attempt without the account, on sites where that is better. YouTube gives accounts fewer formats,
+/// and bans those that download much. Niconico and Bilibili give them better formats.
+pub(super) fn guest_first(options: &SourceOptions, url: &str) -> Option<SourceOptions> {
+    let is_youtube = sites::of_link(url).is_some_and(|video| video.site() == sites::YOUTUBE);
+    (is_youtube && is_used(options, url)).then(|| removed(options)).flatten()
+}
+
+/// Whether a download that failed without an account may work with one.
+pub(super) fn may_help(failure: &Failure) -> bool {
+    use Code::{ExtractorBroken, Forbidden, Gone, Login, RateLimited, Refused};
+    matches!(failure.code, Login | Forbidden | RateLimited | Gone | Refused | ExtractorBroken)
 }
 
 fn has_credentials(options: &SourceOptions) -> bool {

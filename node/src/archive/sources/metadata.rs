@@ -28,6 +28,35 @@ pub fn read_info(json: &[u8]) -> (Meta, Vec<Chapter>) {
     (meta, chapters)
 }
 
+/// Replaces the details, except for the measured length and those that the new ones lack.
+pub fn add_details(known: &mut Meta, new: Meta) {
+    let before = std::mem::take(known);
+    *known = Meta {
+        title: if new.title.is_empty() { before.title } else { new.title },
+        creator: new.creator.or(before.creator),
+        description: if new.description.is_empty() { before.description } else { new.description },
+        tags: if new.tags.is_empty() { before.tags } else { new.tags },
+        published_at: new.published_at.or(before.published_at),
+        duration_ms: before.duration_ms,
+    };
+}
+
+/// Whether a site's response about a known video has no real details, as when the site throttles this node. `id` is the site's
+/// id of the video. Without a title, yt-dlp uses that id or `SITE video #ID`.
+#[must_use]
+pub fn is_placeholder(new: &Meta, known: &Meta, id: &str) -> bool {
+    let lacks_title = |meta: &Meta| {
+        meta.title.is_empty() || meta.title == id || meta.title.ends_with(&format!(" video #{id}"))
+    };
+    let has_details = |meta: &Meta| {
+        meta.creator.is_some()
+            || meta.published_at.is_some()
+            || !meta.description.is_empty()
+            || !meta.tags.is_empty()
+    };
+    (lacks_title(new) && !lacks_title(known)) || (!has_details(new) && has_details(known))
+}
+
 /// Returns the chapters in order, at most one per time, and only those within the video. A `duration_ms` of 0 means that
 /// the length is unknown.
 fn chapters(info: &Value, duration_ms: u64) -> Vec<Chapter> {

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use horahora_protocol::missing::MissingPart;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -14,28 +15,32 @@ pub(super) struct StoredFetched {
     info: Option<String>,
     thumbnail: Option<String>,
     texts: Vec<(String, String, String)>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    missing: Vec<MissingPart>,
 }
 
 impl From<Fetched> for StoredFetched {
     fn from(files: Fetched) -> Self {
-        let Fetched { media, info, thumbnail, texts } = files;
+        let Fetched { media, info, thumbnail, texts, missing } = files;
         Self {
             media: media.into_iter().map(to_text).collect(),
             info: info.map(to_text),
             thumbnail: thumbnail.map(to_text),
             texts: texts.into_iter().map(|(lang, format, path)| (lang, format, to_text(path))).collect(),
+            missing,
         }
     }
 }
 
 impl From<StoredFetched> for Fetched {
     fn from(stored: StoredFetched) -> Self {
-        let StoredFetched { media, info, thumbnail, texts } = stored;
+        let StoredFetched { media, info, thumbnail, texts, missing } = stored;
         Self {
             media: media.into_iter().map(to_path).collect(),
             info: info.map(to_path),
             thumbnail: thumbnail.map(to_path),
             texts: texts.into_iter().map(|(lang, format, text)| (lang, format, to_path(text))).collect(),
+            missing,
         }
     }
 }
@@ -67,6 +72,7 @@ mod tests {
             info: Some("/srv/夏 100%.info.json".into()),
             thumbnail: None,
             texts: vec![("ja".to_owned(), "vtt".to_owned(), "/srv/a.ja.vtt".into())],
+            missing: Vec::new(),
         };
         let text = r#"{"media":["/srv/夏 100%.mp4"],"info":"/srv/夏 100%.info.json","thumbnail":null,"texts":[["ja","vtt","/srv/a.ja.vtt"]]}"#;
         let plain = files("/srv/夏 100%.mp4".as_bytes());

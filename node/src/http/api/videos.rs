@@ -12,19 +12,21 @@ use axum::{
 use horahora_protocol::{
     Cid,
     manifest::{self, Manifest, MediaKind},
+    missing,
 };
 
 use crate::{
     http::{
         api::{
             Paging, cursor_text,
+            missing_parts::{Missing, reason},
             safety::{self, SafetyFilter},
             sharing::visibility_name,
             types::{
                 Id, Page,
                 videos::{
-                    Board, Capture, CaptureInfo, Chapter, Look, Loudness, Making, Recipe, Rendition, Video,
-                    VideoContent, VideoInFull, VideoMore,
+                    Board, Capture, CaptureInfo, Chapter, Look, Loudness, Making, MissingPart, Recipe,
+                    Rendition, Video, VideoContent, VideoInFull, VideoMore,
                 },
             },
         },
@@ -81,6 +83,7 @@ pub(crate) async fn video(
         why: state.why_here(&row)?.to_string(),
         holders: state.holders_for(&row, manifest.as_deref()).await?,
         kept: state.jobs.kept(&row.id)?.map(|job| state.job(&job)),
+        missing_parts: missing_parts(Missing::of(&state, &row)?),
     };
     Ok(Json(VideoInFull { video, more, content: told.map(content) }))
 }
@@ -126,6 +129,18 @@ pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Resu
     let row = state.video_row(&id)?;
     state.jobs.let_go(&row).await?;
     Ok(Json(Id { id: row.id.to_string() }))
+}
+
+fn missing_parts(Missing { parts, retry_at }: Missing) -> Vec<MissingPart> {
+    let convert = |part: missing::MissingPart| MissingPart {
+        part: part.part.name().to_owned(),
+        reason: reason(&part),
+        language: part.language,
+        code: part.code,
+        details: part.details,
+        retry_at: retry_at.map(|at| at.0),
+    };
+    parts.into_iter().map(convert).collect()
 }
 
 fn making(manifest: &Manifest) -> Making {
@@ -318,7 +333,10 @@ impl AppState {
             live: live.map(|cid| cid.to_string()),
             state: row.state,
             code: row.code,
-            reason: row.reason.as_deref().map(without_folders),
+            reason: match &row.reason {
+                Some(reason) => Some(without_folders(reason)),
+                None => Missing::of(self, row)?.about_formats(),
+            },
             progress: self.requests.video_progress(row)?,
             held: held.to_owned(),
             safety: self.jobs.safety().assess(row)?.map(|found| found.state().name().to_owned()),

@@ -34,6 +34,7 @@ use crate::{
 mod copies;
 mod files;
 mod first;
+mod missing_parts;
 mod next;
 mod risk;
 
@@ -132,6 +133,7 @@ impl AppState {
             safety: None,
             risk: None,
             is_lost: false,
+            missing_parts: missing_parts::note(self, row)?,
             audience: super::sharing::audience(self, self.viewer(headers), row).await?,
             frame: self.frame(headers),
             id: row.id.to_string(),

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 68] = [
+pub(super) const TREES: [(&str, Origin); 72] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -89,6 +89,10 @@ pub(super) const TREES: [(&str, Origin); 68] = [
     ("handovers", Feeds),
     ("withdrawn", Database),
     ("request_groups", Database),
+    ("episodes", Machine),
+    ("own_titles", Machine),
+    ("missing_parts", Feeds),
+    ("part_retries", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

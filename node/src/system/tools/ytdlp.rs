@@ -23,6 +23,12 @@ pub const DRIVER: &str = concat!(
     "\n\n",
     include_str!("ytdlp/parts.py"),
     "\n\n",
+    include_str!("ytdlp/originals.py"),
+    "\n\n",
+    include_str!("ytdlp/resume.py"),
+    "\n\n",
+    include_str!("ytdlp/attachments.py"),
+    "\n\n",
     include_str!("ytdlp/driver.py"),
     "\n\n",
     include_str!("ytdlp/serve.py")

@@ -75,8 +75,12 @@ impl Uploads {
         let (dir, media) = (self.folder(id), self.file(&upload));
         let info = dir.join("upload.info.json");
         tokio::fs::write(&info, info_of(&upload.row, &words).to_string()).await?;
-        let files =
-            Fetched { media: vec![media], info: Some(info), thumbnail: thumbnail(&dir), texts: Vec::new() };
+        let files = Fetched {
+            media: vec![media],
+            info: Some(info),
+            thumbnail: thumbnail(&dir),
+            ..Fetched::default()
+        };
         let stand = match self.0.jobs.take_file(&words.title, files, words.group).await {
             Ok(video) => UploadStand::Taken(video),
             Err(failure) => UploadStand::Failed(failure.reason),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use horahora_protocol::{
     Cid,
-    manifest::{File, Manifest, Meta, TextTrack},
+    manifest::{File, Manifest, Meta},
 };
 
 use serde_json::Value;
@@ -13,10 +13,10 @@ use serde_json::Value;
 use super::{Fetched, Inner, disk, info};
 use crate::{
     archive::{
-        jobs::{capture::DANMAKU, extras::Texts, look::chunks_of},
-        sources::read_info,
+        jobs::later_files::{LaterFiles, has_content},
+        sources::{add_details, read_info},
     },
-    media::{pictures, replies::with_earlier},
+    media::replies::with_earlier,
     storage::tables::{Failure, JobRow, VideoRow},
 };
 
@@ -51,11 +51,8 @@ impl Additions {
         let known: Vec<&File> = manifest.subtitles.iter().map(|track| &track.file).collect();
         let danmaku = manifest.all_danmaku().map(|(_, track)| &track.file);
         let known: Vec<&File> = known.into_iter().chain(danmaku).collect();
-        let is_new = |path: &Path| {
-            // An unreadable file is reported when the video is imported.
-            let Ok(chunks) = chunks_of(path) else { return false };
-            !known.iter().any(|file| file.chunks.iter().map(|chunk| chunk.cid).eq(chunks.iter().copied()))
-        };
+        // An unreadable file is reported when the video is imported.
+        let is_new = |path: &Path| has_content(known.iter().copied(), path).is_ok_and(|has| !has);
         let has_more = |path: &PathBuf| has_more(&manifest.meta, info, path);
         let new_info = files
             .info
@@ -119,24 +116,8 @@ impl Inner {
             let (meta, chapters) = read_info(&json);
             details = Some((self.keep_file(path, &journal).await?, meta, chapters));
         }
-        let mut pictures = None;
-        if let Some(path) = &thumbnail {
-            let jpeg = pictures::poster(&*self.deps.tools.ready().await, Some(path), None).await;
-            let poster = match jpeg {
-                Some(jpeg) => Some(self.keep_bytes("poster.jpg", "image/jpeg", jpeg, &journal).await?),
-                None => None,
-            };
-            pictures = Some((self.keep_file(path, &journal).await?, poster));
-        }
-        let (mut danmaku, mut subtitles) = (Vec::new(), Vec::new());
-        for (lang, format, path) in &texts {
-            let track = self.keep_text(lang, format, path, &journal).await?;
-            if DANMAKU.contains(&lang.as_str()) { &mut danmaku } else { &mut subtitles }.push(track);
-        }
-        let (mut made, last) = (Texts::default(), self.last_manifest(&self.capture_row(capture)?).await?);
-        rename(&mut subtitles, &last.subtitles);
-        let all = [last.subtitles.as_slice(), &subtitles].concat();
-        self.convert(&all, &last, &mut made, &journal).await?;
+        let last = self.last_manifest(&self.capture_row(capture)?).await?;
+        let later = LaterFiles::store(self, &last, thumbnail.as_deref(), &texts, &journal).await?;
         let change = |manifest: &mut Manifest| {
             if let Some((file, meta, chapters)) = details {
                 replace_info(manifest, file);
@@ -150,13 +131,7 @@ impl Inner {
             if has_link {
                 manifest.source_url.clone_from(&video.url);
             }
-            if let Some((file, poster)) = pictures {
-                manifest.thumbnail = Some(file);
-                manifest.poster = poster.or(manifest.poster.take());
-            }
-            manifest.danmaku.extend(danmaku);
-            manifest.subtitles.extend(subtitles);
-            made.add_to(manifest);
+            later.add_to(manifest);
         };
         self.publish_changed(capture, &journal, job, change).await?;
         Ok(true)
@@ -193,30 +168,6 @@ pub(super) fn replace_info(manifest: &mut Manifest, file: File) {
     *latest.map_or(&mut manifest.info, |look| &mut look.info) = Some(file);
 }
 
-/// Replaces the details, except for the measured length and those that the new ones lack.
-fn add_details(known: &mut Meta, new: Meta) {
-    let before = std::mem::take(known);
-    *known = Meta {
-        title: if new.title.is_empty() { before.title } else { new.title },
-        creator: new.creator.or(before.creator),
-        description: if new.description.is_empty() { before.description } else { new.description },
-        tags: if new.tags.is_empty() { before.tags } else { new.tags },
-        published_at: new.published_at.or(before.published_at),
-        duration_ms: before.duration_ms,
-    };
-}
-
-/// Gives new subtitles other names than the known ones have. Converted texts are assigned by name.
-pub(super) fn rename(new: &mut [TextTrack], known: &[TextTrack]) {
-    for track in new {
-        let name = track.file.name.clone();
-        let is_taken = |name: &str| known.iter().any(|track| track.file.name == name);
-        let names = (2..).map(|number| format!("{number}-{name}"));
-        track.file.name =
-            std::iter::once(name.clone()).chain(names).find(|name| !is_taken(name)).unwrap_or_default();
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -243,17 +194,5 @@ mod tests {
         let mut meta = known.clone();
         add_details(&mut meta, Meta { description: "d".to_owned(), ..Meta::default() });
         assert_eq!(meta, Meta { description: "d".to_owned(), ..known });
-    }
-
-    #[test]
-    fn new_subtitles_do_not_replace_others_with_the_same_name() {
-        let track = |name: &str| TextTrack {
-            lang: "ja".to_owned(),
-            format: "srt".to_owned(),
-            file: File { name: name.to_owned(), media_type: String::new(), bytes: 0, chunks: Vec::new() },
-        };
-        let mut new = [track("a.srt"), track("b.srt")];
-        rename(&mut new, &[track("a.srt"), track("2-a.srt")]);
-        assert_eq!(new.map(|track| track.file.name), ["3-a.srt", "b.srt"]);
     }
 }

@@ -10,13 +10,9 @@ use horahora_protocol::{
 
 use serde_json::Value;
 
-use super::{
-    Inner,
-    additions::{rename, replace_info},
-    disk,
-};
+use super::{Inner, additions::replace_info, disk};
 use crate::{
-    archive::jobs::{details::DETAILS, extras::Texts},
+    archive::jobs::{details::DETAILS, extras::Texts, later_files::rename},
     media::replies::with_earlier,
     storage::tables::{Failure, JobKey, JobRow},
     system::clock,

@@ -343,7 +343,7 @@ mod tests {
     use super::*;
 
     fn copy(file: &str) -> WaitingCopy {
-        let files = Fetched { media: vec![file.into()], info: None, thumbnail: None, texts: Vec::new() };
+        let files = Fetched { media: vec![file.into()], ..Fetched::default() };
         let found = Found { id: None, title: "a".to_owned(), url: None, files, described: None };
         WaitingCopy::new(found, None)
     }

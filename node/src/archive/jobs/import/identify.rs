@@ -234,7 +234,7 @@ mod tests {
     use crate::archive::sources::Fetched;
 
     fn found(media: &Path) -> Found {
-        let files = Fetched { media: vec![media.to_owned()], info: None, thumbnail: None, texts: Vec::new() };
+        let files = Fetched { media: vec![media.to_owned()], ..Fetched::default() };
         Found { id: None, title: "a".to_owned(), url: None, files, described: None }
     }
 

@@ -162,7 +162,7 @@ fn damaged(failure: Failure) -> Failure {
 }
 
 fn previewed(found: Found, id: Option<VideoId>, standing: Standing, dir: &Path) -> PreviewedVideo {
-    let Fetched { media, info, thumbnail, texts } = found.files;
+    let Fetched { media, info, thumbnail, texts, .. } = found.files;
     let beside = info.into_iter().chain(thumbnail).chain(texts.into_iter().map(|(.., file)| file));
     let beside = beside.map(|file| relative(&file, dir)).collect();
     let bytes = media.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();

@@ -117,7 +117,13 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     let (thumbnail, texts) = (thumbnail(&pictures), text_tracks(tracks, &languages));
     let copy = |files: Vec<File>| {
         let media = files.into_iter().map(|file| file.path).collect();
-        let files = Fetched { media, info: info.clone(), thumbnail: thumbnail.clone(), texts: texts.clone() };
+        let files = Fetched {
+            media,
+            info: info.clone(),
+            thumbnail: thumbnail.clone(),
+            texts: texts.clone(),
+            missing: Vec::new(),
+        };
         let (title, url) = (title.clone().unwrap_or_else(|| name.clone()), url.clone());
         let mut found = Found { id: id.clone(), title, url, files, described: described.clone() };
         if is_section {

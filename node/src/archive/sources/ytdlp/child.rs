@@ -7,8 +7,8 @@ use std::{
     time::Duration,
 };
 
-use horahora_protocol::Timestamp;
-use serde::Deserialize;
+use horahora_protocol::{Timestamp, missing::Part};
+use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use tokio::{
     io::AsyncWriteExt,
@@ -16,14 +16,14 @@ use tokio::{
     time::timeout,
 };
 
-use super::{failure::ReportedFailure, listed_item::ListedItem};
+use super::{failure::ReportedFailure, listed_item::ListedItem, parts::ReportedPart};
 use crate::{
     archive::sources::{cookies::Cookies, site},
     storage::tables::{Code, Failure},
     system::{
         clock,
         process::{Folders, Lines, ProcessError, tail},
-        read_text,
+        read_text, secrets,
         settings::SourceOptions,
         tools::{
             Toolset,
@@ -78,8 +78,7 @@ pub(super) enum Event {
         /// The files of each part of the video.
         media: Vec<Vec<PathBuf>>,
         info: Option<PathBuf>,
-        thumbnail: Option<PathBuf>,
-        texts: Vec<(String, String, PathBuf)>,
+        missing: Vec<ReportedPart>,
     },
     Failure(ReportedFailure),
     /// No more events follow.
@@ -89,8 +88,30 @@ pub(super) enum Event {
 impl Event {
     /// Reads a line. Returns `None` if it is not an event, because extractors may print other text.
     pub(super) fn read(line: &str) -> Option<Self> {
-        serde_json::from_value(read_text::json(line.as_bytes()).ok()?).ok()
+        parse(line)
     }
+}
+
+/// An event that follows [`Event::Done`].
+#[derive(Debug, Deserialize)]
+#[serde(tag = "t", rename_all = "lowercase")]
+pub(super) enum PartEvent {
+    Ask { url: String },
+    Fetching { part: Part },
+    Part(ReportedPart),
+    Failure { kind: Code },
+}
+
+/// An event about the run itself.
+#[derive(Debug, Deserialize)]
+#[serde(tag = "t", rename_all = "lowercase")]
+enum RunEvent {
+    Warning { message: String },
+    End,
+}
+
+fn parse<E: DeserializeOwned>(line: &str) -> Option<E> {
+    serde_json::from_value(read_text::json(line.as_bytes()).ok()?).ok()
 }
 
 #[derive(Debug, Deserialize)]
@@ -132,7 +153,7 @@ pub(super) struct Child {
     /// The folders given to the driver. They are removed from its messages.
     folders: Folders,
     /// Temporary cookie file, which is deleted with this value.
-    _cookies: Option<Cookies>,
+    cookies: Option<Cookies>,
 }
 
 impl Child {
@@ -176,13 +197,30 @@ impl Child {
             ended: false,
             began: clock::steady(),
             folders,
-            _cookies: cookies,
+            cookies,
         })
     }
 
     /// Returns the next event, or `None` at the end.
     pub(super) async fn next(&mut self) -> Result<Option<Event>, Failure> {
-        let Self { lines, complaints, complained, ended, began, folders, .. } = self;
+        let mut event = self.next_with(Event::read).await?;
+        if let Some(Event::Failure(ReportedFailure { message, .. })) = &mut event {
+            *message = self.folders.hide(message);
+        }
+        Ok(event)
+    }
+
+    /// Returns the next event after [`Event::Done`], or `None` at the end.
+    pub(super) async fn next_about_parts(&mut self) -> Result<Option<PartEvent>, Failure> {
+        let mut event = self.next_with(parse).await?;
+        if let Some(PartEvent::Part(ReportedPart { details, .. })) = &mut event {
+            *details = self.folders.hide(details);
+        }
+        Ok(event)
+    }
+
+    async fn next_with<E>(&mut self, read: fn(&str) -> Option<E>) -> Result<Option<E>, Failure> {
+        let Self { lines, complaints, complained, ended, began, cookies, .. } = self;
         let left = TIMEOUT_MS.saturating_sub(clock::steady().ms_since(*began));
         let work = async {
             loop {
@@ -193,22 +231,23 @@ impl Child {
                         told = complaints.as_mut(), if complained.is_none() => *complained = Some(told),
                     }
                 };
-                match Event::read(&line?) {
-                    Some(Event::End) => {
+                let line = line?;
+                match (parse(&line), read(&line)) {
+                    (Some(RunEvent::End), _) => {
                         *ended = true;
                         return None;
                     }
-                    Some(event) => return Some(event),
+                    (Some(RunEvent::Warning { message }), _) => {
+                        cookies.iter().for_each(|cookies| cookies.note_warning(&message));
+                        tracing::debug!("yt-dlp warns: {}", secrets::hide(&message));
+                    }
+                    (None, Some(event)) => return Some(event),
                     // Extractors may print other text.
-                    None => {}
+                    (None, None) => {}
                 }
             }
         };
-        let mut event = within(SILENCE.min(Duration::from_millis(left)), work).await?;
-        if let Some(Event::Failure(ReportedFailure { message, .. })) = &mut event {
-            *message = folders.hide(message);
-        }
-        Ok(event)
+        within(SILENCE.min(Duration::from_millis(left)), work).await
     }
 
     /// Allows the request to a site that the driver is waiting to send.

@@ -90,6 +90,18 @@ pub(crate) struct VideoMore {
     pub(crate) why: String,
     pub(crate) holders: Vec<Holder>,
     pub(crate) kept: Option<Job>,
+    pub(crate) missing_parts: Vec<MissingPart>,
+}
+
+/// A part that the site offers, but that the archive lacks.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct MissingPart {
+    pub(crate) part: String,
+    pub(crate) language: Option<String>,
+    pub(crate) code: Option<String>,
+    pub(crate) reason: String,
+    pub(crate) details: String,
+    pub(crate) retry_at: Option<u64>,
 }
 
 /// Details from the manifest of a video.

@@ -1,10 +1,15 @@
 """Runs yt-dlp and reports events as lines of JSON on standard output.
 
-usage: driver.py list|fetch|inspect SKIP MAX_ITEMS PARENT_PID FOLDER [yt-dlp options] -- URL...
+usage: driver.py list|fetch|inspect SKIP MAX_ITEMS PARENT_PID FOLDER [own options] [yt-dlp options] -- URL...
        driver.py serve          runs several jobs: see `serve`
 
 `inspect` reports the type of each URL without contacting the site. `list` skips about SKIP videos at the start of a list if
-that saves requests. `fetch` downloads to FOLDER.
+that saves requests. `fetch` downloads to FOLDER: first the media, then the other parts (see attachments.py).
+
+Own options:
+--skip-part PART[:LANGUAGE]                does not download this part
+--hurry                                    leaves out parts that take many requests
+--best-thumbnail                           takes no smaller thumbnail after a failure
 
 Lines:
 {"t": "inspected", kind, extractor, site, id}
@@ -14,18 +19,25 @@ Lines:
 {"t": "unusable", title, reason}           an entry that cannot be archived
 {"t": "names", names}
 {"t": "progress", file, bytes, total, files, part, parts}
-{"t": "done", media, info, thumbnail, texts}  `media` has a list of files for each part of the video, in order
+{"t": "done", media, info, missing}        `media` has a list of files for each section of the video, in order.
+                                           `missing` has {part, language, kind, details}; parts without `kind` follow
+{"t": "fetching", part}
+{"t": "part", part, language, files, kind, details}  `files` has [language, format, file]; `kind` only after a failure
+{"t": "warning", message}
 {"t": "failure", kind, message}
 {"t": "ask", url}
 
 `names` is [[site, id], ...]: the current and earlier names of the video in yt-dlp. File names are relative to FOLDER. Before each
-request to a site, the driver sends "ask" and waits for a line on standard input. Downloads need no permission. The exit status does
+request to a site, the driver sends "ask" and waits for a line on standard input. Media files need no permission. The exit status does
 not show success: only "done" (fetch) or at least one "item" (list) does. If `fetch` finds several videos, it reports them as items
 and fails with "parts". The environment variable HORAHORA_YTDLP is the folder of another yt-dlp than Python's own. With
 HORAHORA_INSIDE, sites can lead to this computer and its network.
 """
+import argparse
+import collections.abc
 import fcntl
 import gc
+import functools
 import itertools
 import json
 import os
@@ -57,14 +69,40 @@ gc.enable()
 
 def take(args):
     """Sets the arguments of this run."""
-    global MODE, SKIP, MAX_ITEMS, PARENT, FOLDER, ARGS
+    global MODE, SKIP, MAX_ITEMS, PARENT, FOLDER, ARGS, OWN_OPTIONS
     MODE, SKIP, MAX_ITEMS, PARENT, FOLDER = args[0], *(int(arg) for arg in args[1:4]), args[4]
-    ARGS = args[5:]
+    OWN_OPTIONS, ARGS = argparse.Namespace(skip_part=[], hurry=False, best_thumbnail=False), args[5:]
+    while ARGS[:1] in (['--skip-part'], ['--hurry'], ['--best-thumbnail']):
+        option = ARGS.pop(0)
+        if option == '--skip-part':
+            OWN_OPTIONS.skip_part.append(ARGS.pop(0))
+        else:
+            setattr(OWN_OPTIONS, option[2:].replace('-', '_'), True)
+
+
+def merge_extractor_args(args: list[str]) -> list[str]:
+    """Makes each `--extractor-args` include the earlier ones for its extractor. yt-dlp would use only the last."""
+    merged: list[str] = []
+    known: dict[str, list[str]] = {}
+    for arg in args:
+        option, joined, value = arg.partition('=') if arg.startswith('--extractor-args=') else ('', '', arg)
+        if (joined or merged[-1:] == ['--extractor-args']) and ':' in value:
+            extractor, _, settings = value.partition(':')
+            known.setdefault(extractor.lower(), []).append(settings)
+            value = f'{extractor}:{";".join(filter(None, known[extractor.lower()]))}'
+        merged.append(option + joined + value)
+    return merged
 
 
 def say(**event):
     sys.stdout.write(json.dumps(plain(event)) + '\n')
     sys.stdout.flush()
+
+
+# Maximum number of warnings per run. A list can cause one for each video.
+MAX_WARNINGS = 1_000
+# yt-dlp warns that it cannot merge video and audio, which is intended.
+EXPECTED_WARNING = re.compile('ffmpeg-location /nonexistent|You have requested merging')
 
 
 class Several(Exception):
@@ -76,10 +114,33 @@ class Several(Exception):
 
 
 class Paced(yt_dlp.YoutubeDL):
-    """Asks the node for permission before each request to a site until the download starts, and before each subtitle: there may be hundreds."""
+    """Asks the node for permission before each request to a site, except for media files. Records what extractors leave out."""
+    # Whether the download of the media has begun.
     downloads = False
+    paced = True
     asking = threading.Lock()
     preview = None
+    announced_start: float | None = None
+    # The last error that `ignoreerrors` let pass.
+    ignored: BaseException | None = None
+    record: DownloadRecord | None = None
+    # The file to which plain HTTP responses are being written.
+    target: str | None = None
+
+    def __init__(self, *args: object) -> None:
+        self.warnings: list[str] = []
+        self.missing: dict[str, dict] = {}
+        self.dubs: list[dict] = []
+        self.announced_formats: list[dict] = []
+        self.watched: set[str] = set()
+        self.on_progress = lambda status: None
+        super().__init__(*args)
+        self.requested = dict(self.params)
+        self.add_progress_hook(lambda status: self.on_progress(status))
+
+    def lacks(self, part: str, kind: str, details: object) -> None:
+        if is_wanted(part):
+            self.missing[part] = {'part': part, 'kind': kind, 'details': details_of(details)}
 
     def leave(self, url):
         with self.asking:
@@ -88,22 +149,37 @@ class Paced(yt_dlp.YoutubeDL):
                 os._exit(1)
 
     def urlopen(self, req):
-        if not self.downloads:
+        if self.paced:
             self.leave(req if isinstance(req, str) else getattr(req, 'url', None) or req.get_full_url())
-        return super().urlopen(req)
+        response = super().urlopen(req)
+        if self.target:
+            self.record.check(self.target, response)
+        return response
 
     def dl(self, name, info, subtitle=False, test=False):
-        """Skips subtitles that the site refuses, because the video is still useful without them."""
-        if not subtitle:
-            return super().dl(name, info, subtitle, test)
-        self.leave(info.get('url'))
+        is_plain = self.record and not subtitle and not test and info.get('protocol') in ('http', 'https')
+        self.target = name if is_plain else None
         try:
             return super().dl(name, info, subtitle, test)
-        except Exception as error:
-            refused = [cause.status for cause in causes(error) if isinstance(cause, HTTPError)]
-            if refused and kind_of_status(refused[0]) not in ('rate_limited', 'transient'):
-                return False
-            raise
+        finally:
+            self.target = None
+
+    def get_info_extractor(self, ie_key: str) -> 'yt_dlp.extractor.common.InfoExtractor':
+        extractor = super().get_info_extractor(ie_key)
+        if ie_key not in self.watched:
+            self.watched.add(ie_key)
+            extractor.extract_subtitles = functools.partial(self.optional_subtitles, extractor.extract_subtitles)
+            if ie_key == 'Youtube':
+                watch_youtube(self, extractor)
+        return extractor
+
+    def optional_subtitles(self, extract: collections.abc.Callable, *args: object, **kwargs: object) -> dict:
+        """Some extractors request the list of subtitles, and would fail with it."""
+        try:
+            return extract(*args, **kwargs)
+        except utils.ExtractorError as error:
+            self.lacks('subtitles', failure_of_part(error)['kind'], error)
+            return {}
 
     def add_default_info_extractors(self):
         """Adds all sites. yt-dlp compares each of their 1,800 names with all others, which takes half of the time of a short run."""
@@ -118,14 +194,32 @@ class Paced(yt_dlp.YoutubeDL):
         """Reuses files from an earlier run."""
         return super().existing_file(filepaths, default_overwrite=False)
 
+    def note_omission(self, message: str) -> None:
+        for pattern, part, kind in OMISSIONS:
+            if (found := re.search(pattern, re.sub(r'^\[[^]]*\] ', '', message))) and not (part == 'formats' and max_height_of(self.params)):
+                self.lacks(part, kind, found.string)
+
+    def to_screen(self, message: str, *args: object, **kwargs: object) -> None:
+        self.note_omission(str(message))
+        return super().to_screen(message, *args, **kwargs)
+
     def report_warning(self, message, *args, **kwargs):
         if re.search(r'only (?:the )?preview', str(message), re.I):
             self.preview = message
+        self.note_omission(str(message))
+        if len(self.warnings) < MAX_WARNINGS and not EXPECTED_WARNING.match(str(message)):
+            self.warnings.append(str(message))
+            say(t='warning', message=str(message)[:500])
         return super().report_warning(message, *args, **kwargs)
+
+    def trouble(self, *args: object, **kwargs: object) -> None:
+        self.ignored = sys.exc_info()[1]
+        return super().trouble(*args, **kwargs)
 
     def process_ie_result(self, ie_result, *args, **kwargs):
         """Cleans the data from the extractor. Stops if there are several videos, before any of them is requested."""
         mend(ie_result)
+        self.dubs = remove_substitutes(ie_result)
         if ie_result.get('_type') == 'multi_video':
             # Two entries are enough to detect several videos, but a single video needs all its parts.
             self.params['playlist_items'] = None
@@ -138,8 +232,7 @@ class Paced(yt_dlp.YoutubeDL):
         return super().process_ie_result(ie_result, *args, **kwargs)
 
     def post_extract(self, info_dict):
-        """Cleans the comments, which yt-dlp loads last."""
-        super().post_extract(info_dict)
+        """Does not load the comments, which follow the media."""
         mend_texts(info_dict, set())
 
 
@@ -160,7 +253,7 @@ def own(folder):
 def show_progress(status, parts):
     info = status.get('info_dict') or {}
     files = sum(len(files_of(part)) for part in parts) if len(parts) > 1 else len(info.get('requested_formats') or ()) or 1
-    if status.get('status') not in ('downloading', 'finished') or info.get('ext') in ('json', 'vtt', 'xml', 'srt'):
+    if status.get('status') not in ('downloading', 'finished'):
         return
     say(t='progress', file=os.path.basename(status.get('filename') or ''), bytes=status.get('downloaded_bytes') or 0,
         total=status.get('total_bytes') or status.get('total_bytes_estimate'), files=files,
@@ -204,13 +297,6 @@ def here(path):
     return os.path.relpath(path, FOLDER)
 
 
-def texts_of(info):
-    for lang, track in (info.get('requested_subtitles') or {}).items():
-        path = track.get('filepath')
-        if path and os.path.isfile(path):
-            yield lang, track.get('ext') or 'txt', path
-
-
 def files_of(info):
     return info.get('requested_formats') or [info]
 
@@ -224,9 +310,16 @@ def read(ydl, url):
     return info
 
 
+def is_unfinished_stream(info: dict) -> bool:
+    if info.get('live_status') == 'post_live' and info.get('extractor_key') == 'Youtube':
+        # Some formats of a stream that just ended cover only its end.
+        return any('Last 2 hours' in str(file.get('format_note')) for file in files_of(info))
+    return info.get('live_status') in ('is_live', 'is_upcoming', 'post_live')
+
+
 def refusal(ydl, info, parts):
     """The reason not to download a video, as a kind and a message. None if there is no reason."""
-    if any(part.get('live_status') in ('is_live', 'is_upcoming', 'post_live') for part in parts):
+    if any(map(is_unfinished_stream, parts)):
         return 'not_yet', 'This is a live stream that has not ended yet.'
     if ydl.preview:
         return 'login', ydl.preview
@@ -256,38 +349,66 @@ def fetch(ydl, url):
         return fail('unsupported', 'There is no video at this URL.')
     say(t='names', names=names_of(ydl, info))
     if refused := refusal(ydl, info, parts):
-        return fail(*refused)
+        ydl.announced_start = moment(info.get('release_timestamp')) or ydl.announced_start
+        return fail(*refused, **({'at': ydl.announced_start} if refused[0] == 'not_yet' and 'at' in fail.__code__.co_varnames else {}))
     whole = whole_of(ydl, info, parts)
-    download(ydl, parts)
-    words = ydl.params.get('skip_download')
-    media = [[file['filepath'] for file in files_of(part) if file.get('filepath')] for part in parts]
-    if not words and not all(files and all(map(os.path.isfile, files)) for files in media):
+    media = download(ydl, parts)
+    if not all(files and all(map(os.path.isfile, files)) for files in media):
         return fail('refused', 'yt-dlp finished without creating a file.')
-    pictures = [here(picture['filepath']) for picture in parts[0].get('thumbnails') or () if picture.get('filepath')]
-    say(t='done', media=[] if words else [[here(file) for file in files] for files in media],
-        info=clean_metadata(parts[0].get('infojson_filename'), whole), thumbnail=next(iter(pictures), None),
-        texts=[[lang, form, here(path)] for lang, form, path in join_texts(parts, texts_of)])
-    return None
+    info_file = clean_metadata(parts[0].get('infojson_filename'), whole)
+    attachments = attachments_of(ydl, parts, info_file)
+    say(t='done', media=[[here(file) for file in files] for files in media], info=info_file,
+        missing=[*ydl.missing.values(), *({'part': one.part, 'language': one.language} for one in attachments)])
+    return download_attachments(ydl, attachments, number(parts[0].get('comment_count')) or 0)
 
 
 def download(ydl, parts):
+    """Writes info.json and downloads the media, unless only the details are wanted. Returns the files of each part."""
     # At this point the formats are chosen, and encrypted ones are excluded. This setting now only keeps video and audio in
     # separate files, as the site sent them. Without it, yt-dlp fails because it has no ffmpeg.
     ydl.params['allow_unplayable_formats'] = True
     # The node enforces the size limit. yt-dlp would apply it to each part, and report a part that is too large as missing.
     ydl.params['max_filesize'] = None
-    ydl.downloads = True
-    ydl.add_progress_hook(lambda status: show_progress(status, parts))
+    ydl.params.update(writesubtitles=False, writeautomaticsub=False, writethumbnail=False, write_all_thumbnails=False)
+    ydl.downloads, ydl.paced = True, False
+    ydl.on_progress = lambda status: show_progress(status, parts)
+    if ydl.params.get('skip_download'):
+        download_parts(ydl, parts)
+        return []
+    ydl.record = DownloadRecord(FOLDER, parts)
+    try:
+        return download_parts(ydl, parts)
+    except Replaced:
+        ydl.record.start_again()
+        return download_parts(ydl, parts)
+
+
+def download_parts(ydl: Paced, parts: list[dict]) -> list[list[str]]:
     name = ydl.params['outtmpl']['default']
     for index, part in enumerate(parts):
-        if index:
-            ydl.params['outtmpl']['default'] = f'part{index + 1}-{name}'
-        ydl.process_info(part)
+        ydl.params['outtmpl']['default'] = f'part{index + 1}-{name}' if index else name
+        try:
+            ydl.process_info(part)
+        finally:
+            ydl.params['outtmpl']['default'] = name
+    media = [[file['filepath'] for file in files_of(part) if file.get('filepath')] for part in parts]
+    if ydl.params.get('allow_multiple_audio_streams') and len(parts) == 1 and not ydl.params.get('skip_download'):
+        for file in other_audio(ydl.dubs):
+            path = utils.replace_extension(parts[0]['_filename'], f'audio-{file["language"]}.{file["ext"]}', parts[0].get('ext'))
+            ydl.dl(path, {'id': parts[0]['id'], 'protocol': utils.determine_protocol(file), **file})
+            media[0].append(path)
+    return media
+
+
+if 'report_failure' not in globals():
+    def report_failure(ydl, error, url):
+        kind = kind_of(error, url)
+        fail(kind_while_downloading(kind) if ydl.downloads else kind, error)
 
 
 def main():
     parsed = yt_dlp.parse_options(['--ignore-config', '--no-color', '--quiet', '--no-progress', '--no-warnings',
-                                   '--concat-playlist', 'never', *ARGS])
+                                   '--concat-playlist', 'never', *merge_extractor_args(ARGS)])
     plugin_dirs.value = parsed.options.plugin_dirs
     load_all_plugins()
     options = dict(parsed.ydl_opts, ignoreerrors=False, logtostderr=True)
@@ -309,6 +430,5 @@ def main():
             if outside and outside.refused:
                 fail('refused', outside.refused)
             else:
-                kind = kind_of(error, parsed.urls[0])
-                fail(kind_while_downloading(kind) if ydl.downloads else kind, error)
+                report_failure(ydl, error, parsed.urls[0])
     return lock

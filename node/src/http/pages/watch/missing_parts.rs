@@ -1,0 +1,32 @@
+//! The note on the watch page about parts that the archive lacks.
+
+use horahora_web::{MissingPartsNote, tr};
+
+use crate::{
+    http::{
+        api::missing_parts::{Missing, reason},
+        format::until,
+        state::AppState,
+    },
+    storage::{db::StoreError, tables::VideoRow},
+    system::clock,
+};
+
+/// Attempts that begin within this time count as running.
+const SOON_MS: u64 = 60_000;
+
+pub(super) fn note(state: &AppState, video: &VideoRow) -> Result<Option<MissingPartsNote>, StoreError> {
+    let Missing { parts, retry_at } = Missing::of(state, video)?;
+    if parts.is_empty() {
+        return Ok(None);
+    }
+    let next = match retry_at {
+        Some(at) if at.ms_since(clock::now()) < SOON_MS => tr("missing-next-now"),
+        Some(at) => tr("missing-next-at").with("when", until(at.0)),
+        None if video.gone.is_some() => tr("missing-next-gone"),
+        None => tr("missing-next-check"),
+    };
+    let details =
+        parts.iter().map(|part| part.details.clone()).filter(|details| !details.is_empty()).collect();
+    Ok(Some(MissingPartsNote { reasons: parts.iter().map(reason).collect(), next: next.into(), details }))
+}

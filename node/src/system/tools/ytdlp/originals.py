@@ -1,0 +1,99 @@
+"""Makes yt-dlp choose the creator's own video and audio, and detects formats that a site withholds. Runs before driver.py in the same
+program."""
+import re
+
+# YouTube's suffix for formats that it enlarged with AI.
+UPSCALED = '-sr'
+# Maximum number of further audio tracks. The node makes renditions of eight in all.
+MAX_OTHER_AUDIO = 7
+
+
+def has_video(file: dict) -> bool:
+    return file.get('vcodec') != 'none'
+
+
+def has_audio(file: dict) -> bool:
+    return file.get('acodec') != 'none'
+
+
+def short_side(file: dict) -> float:
+    return min(filter(None, (number(file.get('width')), number(file.get('height')))), default=0)
+
+
+def language_rank(file: dict) -> float:
+    rank = number(file.get('language_preference'))
+    return -1 if rank is None else rank
+
+
+def remove_substitutes(info: dict) -> list[dict]:
+    """Removes upscaled and dubbed formats, which yt-dlp would prefer if they are larger or have a better codec. Returns the dubbed
+    ones."""
+    formats = info.get('formats')
+    if not isinstance(formats, list) or not all(isinstance(file, dict) for file in formats):
+        return []
+
+    def keep(wanted: list[dict]) -> list[dict]:
+        # A substitute is better than no video at all.
+        return wanted if any(has_video(file) and short_side(file) for file in wanted) or not any(map(short_side, formats)) else formats
+
+    formats = keep([file for file in formats if not str(file.get('format_id')).endswith(UPSCALED) or info.get('extractor_key') != 'Youtube'])
+    original = max(filter(has_audio, formats), key=language_rank, default={})
+    dubs = [file for file in formats if has_audio(file) and 0 < language_rank(original) > language_rank(file)
+            and file.get('language') != original.get('language')]
+    info['formats'] = keep([file for file in formats if not any(file is dub for dub in dubs)])
+    return dubs
+
+
+def other_audio(dubs: list[dict]) -> list[dict]:
+    """The best audio file of each further language."""
+    files = [file for file in dubs if not has_video(file) and not file.get('has_drm') and re.fullmatch(r'[\w-]+', str(file.get('language') or ''))]
+    files.sort(key=lambda file: (number(file.get('quality')) or 0, number(file.get('tbr')) or 0))
+    best = {file['language']: file for file in files}
+    return sorted(best.values(), key=language_rank, reverse=True)[:MAX_OTHER_AUDIO]
+
+
+def withheld_formats(announced: list[dict], extracted: list[dict], max_height: float | None) -> str | None:
+    """Describes better formats that YouTube announces, but for which it gives no URL. None if there are none."""
+    announced = [file for file in announced if not file.get('drmFamilies') and file.get('type') != 'FORMAT_STREAM_TYPE_OTF']
+    best = max(map(short_side, announced), default=0)
+    available = max((short_side(file) for file in extracted if has_video(file)), default=0)
+    is_enough = available >= min(best, max_height or best)
+    # The only format that remains then has audio of low quality, often in a dubbed language.
+    lacks_audio = any(file.get('audioQuality') for file in announced) and all(str(file.get('format_id')) == '18' for file in extracted if has_audio(file))
+    if is_enough and not lacks_audio:
+        return None
+    return f'The site has {best:.0f}p with separate audio, but gave only {available:.0f}p.'
+
+
+def max_height_of(options: dict) -> float | None:
+    """The limit for the resolution in yt-dlp's option `-S res:HEIGHT`."""
+    return next((number(field[4:]) for field in options.get('format_sort') or () if field.startswith('res:')), None)
+
+
+def watch_youtube(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtractor') -> None:
+    """Adds checks to YouTube's extractor that need more than its result."""
+    extract, player_responses = extractor.extract, getattr(extractor, '_extract_player_responses', None)
+
+    def extract_original(url: str) -> dict | None:
+        ydl.announced_formats = []
+        info = extract(url)
+        if info and info.get('_type') == 'url' and info.get('id') not in (None, extractor.get_temp_id(url)):
+            extractor.raise_login_required('This video requires payment to watch, and the site offers only its trailer')
+        if info and info.get('formats') and (withheld := withheld_formats(ydl.announced_formats, info['formats'], max_height_of(ydl.params))):
+            ydl.lacks('formats', 'forbidden', withheld)
+        return info
+
+    def read_responses(*args: object, **kwargs: object) -> tuple:
+        result = player_responses(*args, **kwargs)
+        responses = utils.traverse_obj(result, (0, ..., {dict}))
+        ydl.announced_formats = utils.traverse_obj(responses, (..., 'streamingData', 'adaptiveFormats', ..., {dict}))
+        ydl.announced_start = moment(utils.get_first(responses, (
+            'playabilityStatus', 'liveStreamability', 'liveStreamabilityRenderer', 'offlineSlate', 'liveStreamOfflineSlateRenderer',
+            'scheduledStartTime'))) or utils.parse_iso8601(utils.get_first(responses, (
+                'microformat', 'playerMicroformatRenderer', 'liveBroadcastDetails', 'startTimestamp')))
+        return result
+
+    extractor.extract = extract_original
+    # A later yt-dlp may rename this private method. Downloads must go on then.
+    if player_responses:
+        extractor._extract_player_responses = read_responses
