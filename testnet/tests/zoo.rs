@@ -4,6 +4,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use horahora_engine::{media::probe::Packets, system::tools::Toolset};
+use horahora_protocol::manifest::Manifest;
 use horahora_testnet::{
     cluster::{Node, shared_dir, tools},
     zoo::{self, Animal, Expected},
@@ -294,4 +295,51 @@ async fn an_index_says_what_reading_the_whole_file_says() {
         assert!(!by_index.contains(name), "{name}");
     }
     println!("{} by their index: {by_index:?}", by_index.len());
+}
+
+#[tokio::test]
+async fn audio_with_gaps_stays_in_sync_and_other_audio_is_still_copied() {
+    let (ffmpeg, dir) = (tools().await.unwrap().ffmpeg, tempfile::tempdir().unwrap());
+    let run = async |args: &str, last: &str| {
+        let mut command = Command::new(&ffmpeg);
+        let done =
+            command.args(["-v", "error"]).args(args.split_whitespace()).arg(last).output().await.unwrap();
+        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+        done.stdout
+    };
+    let gap = "-bsf:a noise=drop='between(pts*tb,1,3)'";
+    // File, ffmpeg's options, and whether the audio is copied. Each has a beep from 5 s on.
+    let cases = [
+        ("plain.mp4", String::new(), true),
+        ("jitter.flv", "-bsf:a setts=ts='TS+mod(N,2)*0.015/TB'".to_owned(), true),
+        ("gap.mp4", gap.to_owned(), false),
+        ("gap.ts", gap.to_owned(), false),
+        ("opus.mkv", format!("-c:a libopus {gap}"), false),
+        ("flac.mkv", format!("-c:a flac {gap}"), false),
+        (
+            "drops.mp4",
+            "-movflags frag_keyframe+delay_moov -bsf:a noise=drop='eq(mod(n,10),5)*lt(n,200)'".to_owned(),
+            false,
+        ),
+    ];
+    for (name, options, _) in &cases {
+        let inputs = "-f lavfi -i color=s=64x64:r=5:d=6 -f lavfi -i sine=r=48000:d=6,volume=0:enable='lt(t,5)' \
+                      -c:v libx264 -bf 0 -c:a aac";
+        run(&format!("{inputs} {options}"), dir.path().join(name).to_str().unwrap()).await;
+    }
+    let fixture = horahora_testnet::cluster::fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let videos = crate::download::imported(&node, dir.path()).await;
+    for (name, _, is_copied) in cases {
+        let video = videos.iter().find(|video| video["url"] == format!("file:{name}")).unwrap();
+        let cid = video["manifest"].as_str().unwrap();
+        let manifest = Manifest::decode(&node.bytes(&format!("/blobs/{cid}")).await.unwrap()).unwrap();
+        let audio = manifest.renditions.iter().find(|rendition| rendition.id == "a0").unwrap();
+        assert_eq!(audio.recipe.args.iter().any(|arg| arg == "copy"), is_copied, "{name}");
+        // Like a browser, this plays the samples one after another and ignores their timestamps.
+        let playlist = node.url(&format!("/media/{cid}/a0/playlist.m3u8"));
+        let samples = run(&format!("-i {playlist} -af asetpts=N/SR/TB -ac 1 -ar 8000 -f s8"), "-").await;
+        let beep_s = samples.iter().position(|sample| sample.cast_signed() > 5).unwrap() as f64 / 8000.0;
+        assert!((beep_s - 5.0).abs() < 0.2, "{name}: the beep is at {beep_s} s");
+    }
 }

@@ -200,7 +200,8 @@ pub fn plan(probe: &Probe, timing: &Timing, av1: bool) -> Plan {
 fn sounds(streams: &[AudioStream], trimmed: bool, every: u32) -> Vec<Rung> {
     let mut rungs = Vec::new();
     let mut surrounds = 0;
-    for (number, audio) in streams.iter().take(SOUNDS).enumerate() {
+    for (place, audio) in streams.iter().take(SOUNDS).enumerate() {
+        let number = place + audio.skipped_before;
         let rung = |id: String, how: How| Rung {
             id,
             kind: MediaKind::Audio,
@@ -275,13 +276,14 @@ fn copies_video(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
         && timing.longest_gop(duration) <= LONGEST_GOP
 }
 
-fn copies_audio(audio: &AudioStream) -> bool {
+/// Whether browsers play the audio in sync without re-encoding.
+pub(super) fn copies_audio(audio: &AudioStream) -> bool {
     let known = match audio.codec.as_str() {
         "aac" => audio.profile == "LC" && matches!(audio.channels, 1 | 2 | SURROUND | 8),
         "opus" | "flac" => matches!(audio.channels, 1 | 2 | SURROUND),
         _ => false,
     };
-    known && audio.start.abs() < LATE
+    known && audio.start.abs() < LATE && !audio.has_gaps
 }
 
 fn encoded(video: &VideoStream, timing: &Timing, short: u32, cuts: Option<Vec<f64>>) -> Rung {
@@ -346,6 +348,8 @@ mod tests {
             codec: "aac".into(),
             profile: "LC".into(),
             described_in_packets: false,
+            has_gaps: false,
+            skipped_before: 0,
             channels: 2,
             sample_rate: 48_000,
             start: 0.0,

@@ -13,7 +13,7 @@ use super::{
     remux::remux,
 };
 use crate::{
-    storage::tables::Failure,
+    storage::tables::{Code, Failure},
     system::{process::Invocation, tools::Toolset},
 };
 
@@ -21,6 +21,8 @@ const PROBLEM: &str = "Could not write the video as one file";
 /// Codecs that players expect in MP4 files, by ffmpeg's names.
 const MP4: [&str; 12] =
     ["h264", "hevc", "av1", "vp9", "mpeg4", "aac", "mp3", "ac3", "eac3", "opus", "flac", "alac"];
+/// Other compressed audio codecs that Matroska supports.
+const MATROSKA_AUDIO: [&str; 4] = ["dts", "mp2", "truehd", "vorbis"];
 /// Codes in MP4 and Matroska files (ISO 639-2) of the languages that video sites use most.
 const LANGUAGES: [(&str, &str); 20] = [
     ("ar", "ara"),
@@ -60,6 +62,15 @@ pub struct Contents<'a> {
     pub duration_ms: u64,
 }
 
+/// The streams of the original files that go into the file. Extra streams that ffmpeg cannot decode never do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Streams {
+    /// All, unchanged.
+    All,
+    /// The main video, and the audio. Unusual audio codecs are converted to FLAC, which loses nothing.
+    Supported,
+}
+
 /// Whether players expect a codec in MP4 files.
 #[must_use]
 pub fn fits_mp4(codec: &str) -> bool {
@@ -82,12 +93,28 @@ fn container(parts: &[Probe]) -> &'static str {
 /// # Errors
 /// If a part cannot be read, the disk is full, or ffmpeg cannot write the streams.
 pub async fn write(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> Result<PathBuf, Failure> {
-    let (parts, texts) = (&contents.parts, &contents.subtitles);
     let mut found = Vec::new();
-    for part in parts {
+    for part in &contents.parts {
         found.push(probe(tools, part).await?);
     }
-    let extension = container(&found);
+    match write_streams(tools, contents, &found, Streams::All, folder).await {
+        // Only ffmpeg can tell which codecs a container accepts.
+        Err(failure) if failure.code == Code::Postprocess => {
+            write_streams(tools, contents, &found, Streams::Supported, folder).await
+        }
+        written => written,
+    }
+}
+
+async fn write_streams(
+    tools: &Toolset,
+    contents: &Contents<'_>,
+    found: &[Probe],
+    streams: Streams,
+    folder: &Path,
+) -> Result<PathBuf, Failure> {
+    let (parts, texts) = (&contents.parts, &contents.subtitles);
+    let extension = container(found);
     let into = folder.join(format!("whole.{extension}"));
     let details = folder.join("details.ffmetadata");
     fs::write(&details, metadata(contents)).map_err(Failure::local)?;
@@ -108,21 +135,18 @@ pub async fn write(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> R
     if let Some(cover) = contents.cover.as_ref().filter(|_| is_mp4) {
         ffmpeg = ffmpeg.args(guarded("jpeg_pipe")).args(["-f", "jpeg_pipe", "-i"]).args([cover]);
     }
-    for number in 0..parts.len() {
-        // Skip the covers in the original files.
-        ffmpeg = ffmpeg.args(["-map".into(), format!("{number}:V?"), "-map".into(), format!("{number}:a?")]);
-    }
+    let (copied, videos) = stream_args(found, streams);
+    ffmpeg = ffmpeg.args(copied);
     for (number, (_, language)) in texts.iter().enumerate() {
         ffmpeg = ffmpeg.args(["-map".into(), format!("{}:s", parts.len() + number)]);
         let (track, code) = (format!("-metadata:s:s:{number}"), language_code(language));
         ffmpeg = ffmpeg.args([track.clone(), format!("language={code}"), track, format!("title={language}")]);
     }
     let at = (parts.len() + texts.len()).to_string();
-    ffmpeg = ffmpeg.args(["-map_metadata", &at, "-map_chapters", &at, "-c", "copy"]);
+    ffmpeg = ffmpeg.args(["-map_metadata", &at, "-map_chapters", &at]);
     ffmpeg = ffmpeg.args(["-c:s", if is_mp4 { "mov_text" } else { "subrip" }]);
     ffmpeg = match &contents.cover {
         Some(_) if is_mp4 => {
-            let videos = found.iter().filter(|part| part.video.is_some()).count();
             let cover = (parts.len() + texts.len() + 1).to_string();
             ffmpeg.args(["-map".into(), cover, format!("-disposition:v:{videos}"), "attached_pic".into()])
         }
@@ -137,6 +161,29 @@ pub async fn write(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> R
     let format = if is_mp4 { "mp4" } else { "matroska" };
     remux(tools, ffmpeg, format, &sources, &into, PROBLEM).await?;
     Ok(into)
+}
+
+/// ffmpeg's arguments that select the streams and their codecs, and the number of video streams among them.
+fn stream_args(parts: &[Probe], streams: Streams) -> (Vec<String>, usize) {
+    let (mut args, mut videos, mut audios) = (vec!["-c".to_owned(), "copy".to_owned()], 0, 0);
+    for (number, part) in parts.iter().enumerate() {
+        let others = part.other_videos.iter().copied().filter(|_| streams == Streams::All);
+        let mut indexes: Vec<u32> = part.video.iter().map(|video| video.index).chain(others).collect();
+        indexes.sort_unstable();
+        videos += indexes.len();
+        let mut tracks: Vec<_> = part.audio.iter().collect();
+        tracks.sort_by_key(|audio| audio.index);
+        for audio in tracks {
+            let is_usual = fits_mp4(&audio.codec) || MATROSKA_AUDIO.contains(&audio.codec.as_str());
+            if streams == Streams::Supported && !is_usual {
+                args.extend([format!("-c:a:{audios}"), "flac".to_owned()]);
+            }
+            indexes.push(audio.index);
+            audios += 1;
+        }
+        args.extend(indexes.iter().flat_map(|index| ["-map".to_owned(), format!("{number}:{index}")]));
+    }
+    (args, videos)
 }
 
 /// ffmpeg's text file of tags and chapters (<https://ffmpeg.org/ffmpeg-formats.html#Metadata-2>).
@@ -157,10 +204,14 @@ fn metadata(contents: &Contents<'_>) -> String {
 fn escape(value: &str) -> String {
     let mut text = String::new();
     for letter in value.chars().filter(|letter| *letter != '\0') {
-        if matches!(letter, '=' | ';' | '#' | '\\' | '\n') {
+        if matches!(letter, '=' | ';' | '#' | '\\' | '\n' | '\r') {
             text.push('\\');
         }
         text.push(letter);
+    }
+    // ffmpeg continues a line after any backslash, even an escaped one. A zero byte ends the value before the line break.
+    if text.ends_with('\\') {
+        text.push('\0');
     }
     text
 }

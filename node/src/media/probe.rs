@@ -14,13 +14,16 @@ use crate::{
     },
 };
 
+mod gaps;
 mod index;
 mod report;
 mod shape;
 mod tags;
 mod timing;
 
+pub use gaps::with_gaps;
 use report::Report;
+pub use report::UNDECODABLE;
 pub use tags::{description, tags};
 pub use timing::{Packets, Timing};
 
@@ -36,7 +39,10 @@ pub(super) const HEADER_ALONE: &str = "-nofind_stream_info";
 pub struct Probe {
     /// The video stream to show, or `None` for audio files.
     pub video: Option<VideoStream>,
-    /// The audio streams, with the default one first. Empty for silent videos.
+    /// Indexes of the other video streams that ffmpeg can decode, such as further camera angles.
+    pub other_videos: Vec<u32>,
+    /// The audio streams, with the default one first. Empty for silent videos. Streams that ffmpeg cannot decode are left
+    /// out, unless there are no others.
     pub audio: Vec<AudioStream>,
     /// The subtitle streams that contain text.
     pub texts: Vec<TextStream>,
@@ -112,6 +118,10 @@ pub struct AudioStream {
     /// Whether the codec parameters are in each packet, as in broadcast streams, and not in the file's header, as in
     /// MP4.
     pub described_in_packets: bool,
+    /// Whether its timestamps have gaps or overlaps. Only [`with_gaps`] finds that out.
+    pub has_gaps: bool,
+    /// Number of streams that were left out between the first audio stream and this one. They count in the ids of renditions.
+    pub skipped_before: usize,
     /// Number of channels.
     pub channels: u32,
     /// Samples per second.

@@ -11,7 +11,7 @@ use crate::{
         encode::Job,
         ladder::{How, Plan, Rung, plan},
         pictures::Frame,
-        probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe},
+        probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe, with_gaps},
     },
     storage::tables::{Code, Failure},
     system::tools::Toolset,
@@ -71,7 +71,7 @@ impl Probed {
                 probed.video = Some((file.clone(), found.clone()));
             }
             if probed.audio.is_none() && !found.audio.is_empty() {
-                probed.audio = Some((file.clone(), found));
+                probed.audio = Some((file.clone(), with_gaps(tools, file, found).await));
             }
         }
         Ok(probed)

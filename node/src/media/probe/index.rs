@@ -46,6 +46,27 @@ pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
     Some((stream, frames(track, timescale)?))
 }
 
+/// The seconds from each packet of a stream to the next. `None` if the index is missing, or is not the only source of the
+/// times, as with fragments and several edits.
+pub(super) fn steps(file: &Path, stream: u32) -> Option<Vec<f64>> {
+    let moov = moov(file)?;
+    let movie = Boxes(&moov);
+    let mut tracks = movie.into_iter().filter(|(kind, _)| *kind == TRAK).map(|(_, body)| Boxes(body));
+    let track = tracks.nth(usize::try_from(stream).ok()?)?;
+    let edits = track.inner(b"edts").and_then(Boxes::leaf::<Elst>).map_or(0, |edits| edits.entries.len());
+    if movie.has(FRAGMENTS) || edits > 1 {
+        return None;
+    }
+    let media = track.inner(b"mdia")?;
+    let table = media.inner(b"minf")?.inner(b"stbl")?;
+    let timescale = f64::from(media.leaf::<Mdhd>()?.timescale);
+    let StszSamples::Different { sizes } = table.leaf::<Stsz>()?.samples else { return None };
+    let times = decoded(&table.leaf::<Stts>()?, sizes.len())?;
+    timescale
+        .is_normal()
+        .then(|| times.windows(2).map(|pair| (pair[1] - pair[0]) as f64 / timescale).collect())
+}
+
 /// The content of the `moov` box, if the file is complete.
 fn moov(path: &Path) -> Option<Vec<u8>> {
     let mut file = File::open(path).ok()?;

@@ -8,6 +8,28 @@ use serde::Deserialize;
 
 use super::{AudioStream, Light, Probe, TextStream, VideoStream};
 
+/// Audio and video codecs that ffmpeg can name but cannot decode. A test compares the list with the installed ffmpeg.
+pub const UNDECODABLE: [&str; 18] = [
+    "4gv",
+    "a64_multi",
+    "a64_multi5",
+    "ac4",
+    "apple_apac",
+    "celt",
+    "codec2",
+    "daala",
+    "dnxuc",
+    "evc",
+    "jpegxs",
+    "lc3",
+    "lcevc",
+    "ljpeg",
+    "mpegh_3d_audio",
+    "smv",
+    "sonic",
+    "sonicls",
+];
+
 #[derive(Deserialize)]
 pub(super) struct Report {
     #[serde(default)]
@@ -100,10 +122,13 @@ impl Report {
             found.sort_by_key(|stream| stream.disposition.default == 0);
             found
         };
-        let video = of_kind("video").into_iter().next();
-        let audio: Vec<_> =
-            of_kind("audio").into_iter().filter(|s| s.channels.is_some_and(|n| n > 0)).collect();
-        let longest = video.into_iter().chain(audio.first().copied());
+        let mut videos = of_kind("video");
+        videos.sort_by_key(|stream| !stream.is_decodable());
+        let video = videos.first().copied();
+        let other_videos =
+            videos.iter().skip(1).filter(|s| s.is_decodable() && s.video(file_start).is_some());
+        let audio = playable(of_kind("audio"));
+        let longest = video.into_iter().chain(audio.first().map(|(stream, _)| *stream));
         let longest = longest.map(|s| seconds(s.duration.as_ref())).fold(0.0, f64::max);
         let end = seconds(format.and_then(|format| format.duration.as_ref()));
         // For Matroska, `duration` is the end time. For all others it is the length.
@@ -111,7 +136,8 @@ impl Report {
         let whole = if is_matroska { (end - file_start).max(0.0) } else { end };
         Probe {
             video: video.and_then(|stream| stream.video(file_start)),
-            audio: audio.into_iter().map(|stream| stream.audio(file_start)).collect(),
+            other_videos: other_videos.map(|stream| stream.index).collect(),
+            audio: audio.into_iter().map(|(stream, skipped)| stream.audio(file_start, skipped)).collect(),
             texts: of_kind("subtitle").into_iter().filter_map(Stream::text).collect(),
             chapters: self
                 .chapters
@@ -126,7 +152,22 @@ impl Report {
     }
 }
 
+/// The audio streams to use, each with its [`AudioStream::skipped_before`]. If none can be decoded, all stay, so that the video
+/// fails with the reason instead of being silent.
+fn playable(mut streams: Vec<&Stream>) -> Vec<(&Stream, usize)> {
+    streams.retain(|stream| stream.channels.is_some_and(|channels| channels > 0));
+    let Some(first) = streams.iter().position(|stream| stream.is_decodable()) else {
+        return streams.into_iter().map(|stream| (stream, 0)).collect();
+    };
+    let decodable = streams.into_iter().skip(first).enumerate().filter(|(_, stream)| stream.is_decodable());
+    decodable.enumerate().map(|(kept, (place, stream))| (stream, place - kept)).collect()
+}
+
 impl Stream {
+    fn is_decodable(&self) -> bool {
+        self.codec_name.as_deref().is_some_and(|codec| !UNDECODABLE.contains(&codec))
+    }
+
     fn video(&self, file_start: f64) -> Option<VideoStream> {
         let (width, height) = (self.width?, self.height?);
         if width == 0 || height == 0 {
@@ -172,7 +213,7 @@ impl Stream {
         known.then(|| TextStream { index: self.index, lang: self.tags.lang() })
     }
 
-    fn audio(&self, file_start: f64) -> AudioStream {
+    fn audio(&self, file_start: f64, skipped_before: usize) -> AudioStream {
         let tags = &self.tags;
         // MP4 tools write names such as `SoundHandler`, which do not describe the track.
         let named = |name: &&String| !name.trim().is_empty() && !name.contains("Handler");
@@ -181,6 +222,8 @@ impl Stream {
             codec: self.codec_name.clone().unwrap_or_default(),
             profile: self.profile.clone().unwrap_or_default(),
             described_in_packets: self.codec_name.as_deref() == Some("aac") && self.extradata_size.is_none(),
+            has_gaps: false,
+            skipped_before,
             channels: self.channels.unwrap_or(2),
             sample_rate: self.sample_rate.as_deref().and_then(|rate| rate.parse().ok()).unwrap_or(48_000),
             start: seconds(self.start_time.as_ref()) - file_start,
@@ -240,6 +283,20 @@ mod tests {
         let json = r#"{"streams":[{"codec_type":"audio","channels":2}],
             "format":{"format_name":"matroska,webm","duration":"13.0","start_time":"10.0"}}"#;
         assert!((serde_json::from_str::<Report>(json).unwrap().read().duration - 3.0).abs() < 1e-9);
+    }
+
+    #[test]
+    fn audio_that_cannot_be_decoded_is_left_out_unless_there_is_no_other() {
+        let kept = |codecs: &[&str]| {
+            let stream = |(index, codec)| {
+                format!(r#"{{"index":{index},"codec_type":"audio","channels":2,"codec_name":{codec}}}"#)
+            };
+            let probe = read(&codecs.iter().enumerate().map(stream).collect::<Vec<_>>().join(","));
+            probe.audio.iter().map(|audio| (audio.index, audio.skipped_before)).collect::<Vec<_>>()
+        };
+        assert_eq!(kept(&[r#""aac""#, "null", r#""ac3""#]), [(0, 0), (2, 1)]);
+        assert_eq!(kept(&[r#""ac4""#, r#""aac""#]), [(1, 0)]);
+        assert_eq!(kept(&["null"]), [(0, 0)]);
     }
 
     #[test]
