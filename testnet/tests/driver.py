@@ -9,6 +9,8 @@ import random
 import re
 import sys
 import tempfile
+import time
+import typing
 
 DRIVER = sys.argv[1]
 sys.argv[1:] = ['list', '0', '100', '0', '.']
@@ -42,6 +44,10 @@ def told(work, *args):
 class NoSite:
     """Of yt-dlp the names of videos alone."""
     _ies = {}
+    downloads, announced_start = False, None
+
+    def __init__(self, *warnings: str) -> None:
+        self.warnings: list[str] = list(warnings)
 
     def _make_archive_id(self, info):
         return f'site {info["id"]}' if info.get('id') else None
@@ -91,27 +97,155 @@ def check_inner_lists():
     assert left['title'] == 'Best' and 'removed' in left['reason'], left
 
 
-def check_failures():
+def from_site(message: str, ident: str = 'abcdefghijk', **options: object) -> Exception:
+    """An error of an extractor, wrapped as `YoutubeDL.extract_info` does it."""
     from yt_dlp.utils import ExtractorError
-    for message, kind in [
-        ('Video unavailable', 'gone'),
-        ('Video unavailable. This video is not available', 'forbidden'),
-        ('Video unavailable. This video has been removed by the uploader', 'gone'),
-        ("This video isn't available anymore", 'gone'),
-        ('Video unavailable. This video is no longer available because the YouTube account associated with this video has been '
-         'terminated.', 'gone'),
-        ('The uploader has not made this video available in your country', 'geo'),
-        ("Private video. Sign in if you've been granted access to this video", 'login'),
-        ("Sign in to confirm you're not a bot", 'rate_limited'),
-        ("This content isn't available, try again later", 'rate_limited'),
-        ('The following content is not available on this app', 'extractor_broken'),
-        ('Premieres in 3 hours', 'not_yet'),
-        ('This video is not available yet. Release date: 2030', 'not_yet'),
-        ('This video may be deleted or geo-restricted. You might want to try a VPN', 'gone'),
-        ('Requested format is not available', 'extractor_broken'),
-    ]:
-        found = driver['kind_of'](ExtractorError(message, expected=True))
-        assert found == kind, (message, found)
+    return wrapped(ExtractorError(message, **{'expected': True, 'video_id': ident, 'ie': 'youtube', **options}))
+
+
+def wrapped(error: Exception) -> Exception:
+    from yt_dlp.utils import DownloadError
+    return DownloadError(f'ERROR: {error}', (type(error), error, None))
+
+
+def http_error(status: int, url: str = 'https://site.example/watch/1') -> Exception:
+    from yt_dlp.networking import Response
+    return driver['HTTPError'](Response(io.BytesIO(), url, {}, status))
+
+
+def with_status(status: int, url: str = 'https://site.example/watch/1') -> Exception:
+    cause = http_error(status, url)
+    return from_site(f'Unable to download webpage: {cause}', cause=cause)
+
+
+def after_retries(cause: Exception) -> Exception:
+    """The error of yt-dlp's own downloader after its last retry."""
+    from yt_dlp import YoutubeDL
+    from yt_dlp.downloader.http import HttpFD
+    ydl = YoutubeDL({'quiet': True}, auto_init=False)
+    ydl.to_stderr = lambda *_, **__: None
+    try:
+        HttpFD(ydl, ydl.params).report_retry(cause, 6, 5)
+    except Exception as error:
+        return error
+    raise AssertionError('the downloader did not give up')
+
+
+def check_every_row_of_the_failure_table() -> None:
+    from yt_dlp import utils
+    from yt_dlp.networking.exceptions import IncompleteRead, TransportError
+    hint = 'Use --cookies-from-browser or --cookies for the authentication'
+    cases = [
+        ('full disk', 'disk_full', utils.DownloadError('ERROR: unable to write data: [Errno 28] No space left on device')),
+        ('blocked country', 'geo', wrapped(utils.GeoRestrictedError('This video is not available from your location'))),
+        ('unknown site', 'unsupported', wrapped(utils.UnsupportedError('https://site.example/login'))),
+        ('channel without a stream', 'not_yet', wrapped(utils.UserNotLive(video_id='@rabbit'))),
+        ('missing page', 'gone', with_status(404)),
+        ('missing page', 'gone', with_status(404, 'https://www.youtube.com/youtubei/v1/navigation/resolve_url')),
+        ('missing part', 'transient', with_status(404, 'https://www.youtube.com/youtubei/v1/next?prettyPrint=false')),
+        ('missing part', 'transient', with_status(410, 'https://cdn.example/index.m3u8')),
+        ('missing part', 'transient', after_retries(http_error(404))),
+        ('too many requests', 'rate_limited', with_status(429)),
+        ('too many requests', 'rate_limited', after_retries(http_error(429))),
+        ('denied request', 'forbidden', with_status(403)),
+        ('legal block', 'legal', with_status(451)),
+        ('failed server', 'transient', with_status(502)),
+        ('failed server', 'transient', after_retries(http_error(503))),
+        ('other status', 'refused', with_status(400)),
+        ('failed connection', 'transient', from_site('Unable to download webpage', cause=TransportError('timed out'))),
+        ('interrupted download', 'transient', after_retries(IncompleteRead(100, 900))),
+        ('interrupted download', 'transient', after_retries(utils.ContentTooShortError(100, 1000))),
+        ('interrupted download', 'transient', utils.DownloadError('ERROR: fragment 3 not found, unable to continue')),
+        ('interrupted download', 'transient', utils.DownloadError('ERROR: Did not get any data blocks')),
+        ('empty response', 'transient', from_site('Incomplete data received')),
+        ('country in the message', 'geo', from_site('The uploader has not made this video available in your country')),
+        ('rejected client', 'extractor_broken', from_site('The following content is not available on this app')),
+        ('rejected client', 'extractor_broken', from_site('Requested format is not available. Use --list-formats for a list')),
+        ('rejected client', 'extractor_broken', from_site('The page needs to be reloaded.')),
+        ('removal with a cause', 'gone', from_site('Video unavailable. This video has been removed by the uploader')),
+        ('removal with a cause', 'gone', from_site(
+            'Video unavailable. This video is no longer available because the YouTube account associated with this video has been '
+            'terminated.')),
+        ('removal with a cause', 'gone', from_site(
+            'Video unavailable. This video is no longer available due to a copyright claim by Premium Records')),
+        ('check for bots', 'rate_limited', from_site(f'Sign in to confirm you\u2019re not a bot. {hint}')),
+        ('check for bots', 'rate_limited', from_site('All player responses are invalid. Your IP is likely being blocked by Youtube')),
+        ('private video', 'login', from_site(f"Private video. Sign in if you've been granted access to this video. {hint}")),
+        ('private video', 'login', from_site(f'Video unavailable, set to private. {hint}')),
+        ('account needed', 'login', from_site(f'Sign in to confirm your age. {hint}')),
+        ('account needed', 'login', from_site('Join this channel to get access to members-only content like this video')),
+        ('request to wait', 'rate_limited', from_site("This content isn't available, try again later")),
+        ('request to wait', 'rate_limited', from_site('Request is rejected by server (352)')),
+        ('not published yet', 'not_yet', from_site('Premieres in 3 hours')),
+        ('not published yet', 'not_yet', from_site('This video is not available yet. Release date: 2030')),
+        ('stream without a recording', 'not_yet', from_site('This live event has ended.')),
+        ('stream without a recording', 'not_yet', from_site('Offline.')),
+        ('maintenance', 'not_yet', from_site('Maintenance is in progress')),
+        ('removal', 'gone', from_site('Video unavailable')),
+        ('removal', 'gone', from_site("This video isn't available anymore")),
+        ('removal', 'gone', from_site('This video may be deleted or geo-restricted. You might want to try a VPN')),
+        ('removal', 'gone', from_site('Video unavailable', 'my_account1')),
+        ('unavailable without a cause', 'forbidden', from_site('Video unavailable. This video is not available')),
+        ('failed processing', 'postprocess', wrapped(utils.PostProcessingError('Conversion failed!'))),
+        ('failed file', 'local_io', wrapped(PermissionError(13, 'Permission denied'))),
+        ('other refusal', 'refused', from_site('This channel does not have a streams tab', '@deleted_scenes')),
+        ('other error', 'extractor_broken', from_site('No video formats found!', 'private-429', expected=False)),
+        ('other error', 'extractor_broken', from_site('Video not found', expected=False)),
+        ('other error', 'extractor_broken', KeyError('deleted')),
+    ]
+    for name, kind, error in cases:
+        rule = driver['rule_of'](error, 'https://site.example/watch/1')
+        assert (rule.name, rule.kind) == (name, kind), (str(error), rule)
+    untested = {rule.name for rule in driver['RULES']} - {name for name, *_ in cases}
+    assert not untested, untested
+
+
+def check_reported_failures() -> None:
+    def report(error: Exception, *warnings: str) -> dict:
+        (line,) = told(driver['report_failure'], NoSite(*warnings), error, 'https://www.youtube.com/watch?v=abcdefghijk')
+        return line
+
+    empty = from_site('Failed to extract any player response', expected=False)
+    warning = '[youtube] Unable to download API page: {0} (caused by {0!r})'
+    assert report(empty, warning.format(http_error(500)), warning.format(http_error(429)))['kind'] == 'rate_limited'
+    assert report(empty, warning.format(http_error(503)))['kind'] == 'transient'
+    assert report(empty, warning.format(http_error(400)))['kind'] == 'extractor_broken'
+    assert report(from_site('Private video'))['private'] and not report(from_site('Please sign in'))['private']
+    before = int(time.time())
+    assert before <= report(from_site('Premieres in 3 hours'))['at'] - 3 * 3_600 <= time.time()
+    assert report(from_site('This content is scheduled to be released at 2030-01-01T09:00:00+09:00'))['at'] == 1_893_456_000
+
+
+def check_lists_that_break_off() -> None:
+    def read(end: typing.Callable[[NoSite], None]) -> tuple[list[str], str]:
+        def tab() -> typing.Iterator[dict]:
+            yield {'id': 'a', 'url': 'http://site.example/a'}
+            end(site)
+
+        site, found = NoSite(), []
+        other = [{'id': name, 'url': f'http://site.example/{name}'} for name in 'bcd']
+        tabs = [{'_type': 'playlist', 'entries': tab()}, {'_type': 'playlist', 'entries': other}]
+        try:
+            told(lambda: [found.append(entry['id']) for entry in driver['videos'](site, tabs)])
+        except Exception as error:
+            return found, driver['kind_of'](error)
+        return found, 'complete'
+
+    def missing_page(_: NoSite) -> None:
+        raise with_status(404)
+
+    assert read(lambda _: None) == (list('abcd'), 'complete')
+    assert read(missing_page) == (list('abcd'), 'transient')
+    warning = f'[site] x: Unable to download JSON metadata: {http_error(500)}'
+    assert read(lambda site: site.warnings.append(warning)) == (list('abcd'), 'transient')
+
+
+def check_keys_of_episodes() -> None:
+    from yt_dlp.utils import smuggle_url
+    entries = [{'url': smuggle_url(f'http://site.example/{number}.mp3', {'force_videoid': guid})} for number, guid in enumerate('abb')]
+    entries += [{'url': 'http://site.example/3.mp3', 'title': 'Bees', 'timestamp': 5}, {'url': 'http://site.example/4.mp3'}]
+    keys = [entry['__episode']['key'] for entry in driver['episodes_of']({'entries': entries})]
+    assert keys == ['a', None, None, 'Bees 5', None], keys
 
 
 def check_patterns():
@@ -141,5 +275,8 @@ check_sites()
 check_values()
 check_entries()
 check_inner_lists()
-check_failures()
+check_every_row_of_the_failure_table()
+check_reported_failures()
+check_lists_that_break_off()
+check_keys_of_episodes()
 print('ok')

@@ -17,7 +17,7 @@ use crate::{
 
 /// A node that checks followed sources at this interval in seconds. The interval is an environment variable, so a script in
 /// the node's folder sets it and then starts the program.
-async fn node_with(fixture: &Fixture, seconds: u32) -> (Node, TempDir) {
+pub(crate) async fn node_with(fixture: &Fixture, seconds: u32) -> (Node, TempDir) {
     let dir = TempDir::with_prefix("horahora-follow-").unwrap();
     let (script, program) = (dir.path().join("horahora"), cluster::binary().unwrap());
     let mut text = "#!/bin/sh\n".to_owned();
@@ -25,14 +25,14 @@ async fn node_with(fixture: &Fixture, seconds: u32) -> (Node, TempDir) {
     std::fs::write(&script, text).unwrap();
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
     // No request limit, because the interval would otherwise grow to respect it.
-    let settings = "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n";
+    let settings = "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n[sites.\"youtube.com\"]\nrequests_per_minute = 0\n";
     std::fs::write(dir.path().join("config.toml"), settings).unwrap();
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
     (Node::start_in(dir.path(), &options).await.unwrap(), dir)
 }
 
-async fn one(node: &Node, id: &str) -> Value {
+pub(crate) async fn one(node: &Node, id: &str) -> Value {
     node.own(&format!("/api/v1/requests/{id}")).await.unwrap()
 }
 

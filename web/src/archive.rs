@@ -95,6 +95,8 @@ pub struct RequestRow {
     /// 0 to 1.
     pub progress: f64,
     pub reason: Option<String>,
+    /// The raw text of a site or tool behind the reason.
+    pub details: Option<String>,
     /// Link to what helps against the reason.
     pub step: Option<NextStep>,
     /// The first videos that could not be archived.
@@ -120,6 +122,8 @@ pub struct MissingVideo {
     pub title: String,
     pub href: String,
     pub why: String,
+    /// The raw text of a site or tool behind the reason.
+    pub details: Option<String>,
     pub step: Option<NextStep>,
 }
 

@@ -50,6 +50,8 @@ pub struct JobRow {
     pub what: String,
     /// `downloading, 41 of 96 MB`, or why the job waits.
     pub doing: String,
+    /// The raw text of a site or tool behind a failure.
+    pub details: Option<String>,
     pub progress: Option<f64>,
     pub state: StateView,
 }

@@ -32,6 +32,8 @@ pub struct WatchPage {
     pub title: String,
     pub state: StateView,
     pub reason: Option<String>,
+    /// The raw text of a site or tool behind the reason.
+    pub details: Option<String>,
     /// 0 to 1.
     pub progress: Option<f64>,
     pub doing: String,

@@ -36,6 +36,7 @@ mod checks;
 mod control;
 mod creators;
 mod import;
+mod new_videos;
 mod view;
 
 pub use approve::{Filter, Queue, ruling};

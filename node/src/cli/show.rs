@@ -54,6 +54,9 @@ pub(super) async fn inspect(global: &Global, url: &str, offline: bool) -> Result
     Ok(DONE)
 }
 
+/// Start of the reason of a request whose list broke off.
+const INCOMPLETE_LIST: &str = "The list is incomplete";
+
 /// The state of a request as a word. Something that was left out makes it incomplete.
 pub(super) fn state_of(request: &Value) -> &str {
     let has_gaps = request["counts"]["failed"].as_u64().is_some_and(|failed| failed > 0)
@@ -193,15 +196,26 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
             text(&job["title"])
         ));
     }
-    let ended =
-        |request: &&Value| !matches!(text(&request["state"]), "done" | "running" | "queued" | "waiting");
-    for request in requests["items"].as_array().into_iter().flatten().filter(ended) {
+    let has_problem = |request: &&Value| match text(&request["state"]) {
+        "done" | "running" | "queued" => false,
+        // The jobs above show why something waits, but not that a list has a gap.
+        "waiting" => text(&request["reason"]).starts_with(INCOMPLETE_LIST),
+        _ => true,
+    };
+    for request in requests["items"].as_array().into_iter().flatten().filter(has_problem) {
         print(format_args!(
             "{:<14} {}  {}",
             text(&request["state"]),
             text(&request["url"]),
             text(&request["reason"])
         ));
+    }
+    // Followed sources are often older than the first page of requests.
+    if !requests["next"].is_null()
+        && let Ok(health) = client.get("/api/v1/health").await
+    {
+        let findings = health["findings"].as_array().into_iter().flatten();
+        findings.filter(|one| one["title"] == "Followed sources").for_each(|one| print(text(&one["said"])));
     }
     Ok(DONE)
 }

@@ -39,22 +39,23 @@ pub(crate) fn translated(message: &str) -> String {
     translate(message).unwrap_or_else(|| message.to_owned())
 }
 
-/// The reason of a failure in the reader's language, with its details.
+/// The reason of a failure in the reader's language, without the raw text of a site or tool.
 ///
-/// Stored reasons are English. Those of nodes with another version may be unknown here. They get the text of their code, and the
-/// site's or tool's own words in brackets. English readers get unknown reasons without brackets unchanged.
+/// Stored reasons are English. Those of nodes with another version may be unknown here, and get the text of their code. English
+/// readers get unknown reasons without raw text unchanged.
 pub(crate) fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option<String> {
-    let reason = &without_folders(reason?);
-    if let Some(text) = translate(reason) {
+    let (message, details) = split_reason(code, &without_folders(reason?));
+    if let Some(text) = translate(&message) {
         return Some(text);
     }
     let name = code.and_then(|code| serde_json::to_value(code).ok());
     let text = name.as_ref().and_then(|name| tr_find(&format!("failure-{}", name.as_str()?)));
-    Some(match (text, in_brackets(reason)) {
-        (Some(text), Some(words)) => format!("{text} ({words})"),
-        (Some(text), None) if Lang::now() != Lang::En => text,
-        _ => reason.clone(),
-    })
+    Some(text.filter(|_| details.is_some() || Lang::now() != Lang::En).unwrap_or(message))
+}
+
+/// The raw text of a site or tool in the reason of a failure. Pages show it under "Details".
+pub(crate) fn reason_details(code: Option<Code>, reason: Option<&String>) -> Option<String> {
+    split_reason(code, &without_folders(reason?)).1
 }
 
 /// Replaces paths in a reason by file names. Rows of older versions and reasons of other nodes can contain paths.
@@ -62,10 +63,18 @@ pub(crate) fn without_folders(reason: &str) -> String {
     Folders::default().hide(&crate::system::secrets::hide(reason))
 }
 
-/// The words in brackets at the end of a reason: `sm9: removed` of `It is gone. (sm9: removed)`.
-fn in_brackets(reason: &str) -> Option<&str> {
-    let (_, words) = reason.trim_end_matches('.').strip_suffix(')')?.split_once(" (")?;
-    Some(words)
+/// Splits a reason into its message and the raw text in brackets: `It is gone. (sm9: removed)`, or for files
+/// `ffmpeg cannot read it (moov atom not found).`
+fn split_reason(code: Option<Code>, reason: &str) -> (String, Option<String>) {
+    let after_sentence = reason.find(". (").map(|at| at + 1);
+    let in_sentence = || reason.find(" (").filter(|_| code == Some(Code::Damaged) && reason.ends_with(")."));
+    // The brackets of a rejection contain the words of a member.
+    let start = after_sentence.or_else(in_sentence).filter(|_| code != Some(Code::Disapproved));
+    let parts = start.and_then(|at| Some((&reason[..at], reason[at + 2..].rsplit_once(')')?)));
+    let Some((before, (details, after))) = parts else { return (reason.to_owned(), None) };
+    // Released versions stored this advice, which no longer fits the pages.
+    let message = format!("{before}{after}").replace("the cause in brackets", "the cause in the details");
+    (message, Some(details.to_owned()).filter(|details| !details.is_empty()))
 }
 
 /// The current step of a job, such as `downloading, 41 of 96 MB`. The English words in the code are the key of the text.
@@ -155,13 +164,30 @@ mod tests {
     }
 
     #[test]
-    fn reasons_have_the_text_of_their_code_and_the_words_of_the_site() {
+    fn reasons_have_the_text_of_their_code_and_the_raw_text_as_details() {
         let text = |code, reason: &str| reason_text(Some(code), Some(&reason.to_owned())).unwrap();
         let gone = "This video is no longer on the original site.";
-        assert_eq!(
-            text(Code::Gone, "It is gone. (sm9: removed (2019))"),
-            format!("{gone} (sm9: removed (2019))")
-        );
+        let limited = "The site is limiting requests. The node will retry automatically.";
+        let advice = "Adding an account's cookies on the Sites page often helps.";
+        let damaged = "The file is damaged: ffmpeg cannot read it";
+        for (code, reason, message, details) in [
+            (
+                Code::Gone,
+                "It is gone. (sm9: removed (2019))".to_owned(),
+                gone.to_owned(),
+                "sm9: removed (2019)",
+            ),
+            (
+                Code::RateLimited,
+                format!("{limited} (x: bot.) {advice}"),
+                format!("{limited} {advice}"),
+                "x: bot.",
+            ),
+            (Code::Damaged, format!("{damaged} (no atom)."), format!("{damaged}."), "no atom"),
+        ] {
+            assert_eq!(text(code, &reason), message);
+            assert_eq!(reason_details(Some(code), Some(&reason)).as_deref(), Some(details));
+        }
         assert_eq!(text(Code::DiskFull, "2 GB are missing."), "2 GB are missing.");
         horahora_web::scope(Lang::Ja, || {
             assert_ne!(text(Code::DiskFull, "2 GB are missing."), "2 GB are missing.")

@@ -126,6 +126,12 @@ impl Batch {
         self.0.insert((table.index, key.to_vec()), Some(bytes));
     }
 
+    /// Whether nothing was changed.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Removes a record.
     pub fn remove<V>(&mut self, table: &Table<V>, key: &[u8]) {
         self.0.insert((table.index, key.to_vec()), None);

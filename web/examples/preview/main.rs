@@ -174,6 +174,7 @@ fn jobs() -> Vec<JobRow> {
         href: Some("watch-light.html".into()),
         what: what.into(),
         doing: doing.into(),
+        details: None,
         progress,
         state: StateView::of(state),
     };

@@ -10,7 +10,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 use horahora_protocol::{Timestamp, VideoId, limits, request::Stand};
 use url::Url;
 
-use super::{Inner, Jobs, disk};
+use super::{Inner, Jobs, disk, listing::Selection};
 use crate::{
     archive::sources::{Item, ListRange, is_arranged},
     ledger::apply::requests::{find, options_of, videos_of},
@@ -22,7 +22,7 @@ use crate::{
     system::clock,
 };
 
-/// Maximum number of pages to read if none of their videos is known.
+/// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
 const PAGES: usize = 3;
 /// Number of videos to read again at the end of a list in which new videos are last.
 const OVERLAP: u64 = 50;
@@ -72,9 +72,14 @@ impl Jobs {
             return Ok(());
         }
         let title = row.title.clone().unwrap_or_else(|| row.url.clone());
-        let job = JobRow::queued(check_key(row), None, row.url.clone(), title, at);
+        let mut job = JobRow::queued(check_key(row), None, row.url.clone(), title, at);
         let mut batch = Batch::default();
         if let Some(known) = self.get(&job.key)? {
+            // A series of failed checks keeps the time of the first one.
+            if state == State::Queued && known.state.ended() && known.state != State::Done {
+                (job.created, job.attempts, job.code) = (known.created, 1, known.code);
+                job.reason.clone_from(&known.reason);
+            }
             // The list of open jobs is sorted by age.
             known.done(at).put(&mut batch);
         }
@@ -130,37 +135,52 @@ impl Inner {
         Ok(())
     }
 
-    /// Reads a list until a page has known videos, and returns the new ones.
+    /// Returns the new videos of a list.
     async fn find_new(&self, url: &str, row: &RequestRow) -> Result<Vec<Item>, Failure> {
-        let options = options_of(row);
-        let arranged = is_arranged(url);
-        let skip = if arranged { row.count.saturating_sub(OVERLAP) } else { 0 };
-        let skip = usize::try_from(skip).unwrap_or(0);
+        let skip = if is_arranged(url) { row.count.saturating_sub(OVERLAP) } else { 0 };
+        match self.find_new_after(url, row, usize::try_from(skip).unwrap_or(0)).await? {
+            Some(found) => Ok(found),
+            None => Ok(self.find_new_after(url, row, 0).await?.unwrap_or_default()),
+        }
+    }
+
+    /// Reads a list until a page has known videos, or to its end if new videos are last. Returns `None` if the list has
+    /// become so much shorter that new videos may be among the skipped ones.
+    async fn find_new_after(
+        &self,
+        url: &str,
+        row: &RequestRow,
+        skip: usize,
+    ) -> Result<Option<Vec<Item>>, Failure> {
+        let (options, selection, arranged) = (options_of(row), Selection::of(self, row), is_arranged(url));
         let wish = ListRange { skip, most: limits::LISTING_ITEMS, since: options.since };
         // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
         // ones.
-        let pages = if options.title.is_some() { 1 } else { PAGES };
+        let mut pages = if options.title.is_some() { 1 } else { PAGES };
         let known = |id: &VideoId| self.is_listed(&row.id, id);
         let (mut lister, mut found) = (self.deps.ingest.list(url, wish).await?, Vec::new());
-        for _ in 0..pages {
-            let page = self.deps.ingest.next(&mut lister, known).await?;
-            let (length, before) = (page.len(), found.len());
-            for mut item in page {
-                self.keep_known_name(&mut item).map_err(disk)?;
-                let old = options.since.zip(item.published).is_some_and(|(since, at)| at < since);
-                if !old && !known(&item.id) {
-                    found.push(item);
-                }
-            }
-            if length == 0 || (!arranged && found.len() - before < length) {
+        let mut has_known = false;
+        loop {
+            let mut page = self.deps.ingest.next(&mut lister, |_| false).await?;
+            let length = page.len();
+            selection.identify(&mut page, &mut lister)?;
+            page.retain(|item| options.wants(None, item.published) && !known(&item.id));
+            has_known |= page.len() < length;
+            found.extend(selection.wanted(page, &mut lister).await?);
+            // A feed arrives in one response, and can have its new episodes at either end.
+            let may_stop = !arranged && lister.needs_request();
+            pages -= usize::from(may_stop);
+            if length == 0 || (may_stop && (has_known || pages == 0)) {
                 break;
             }
         }
-        found.retain(|item| options.wants(item.title.as_deref(), item.published));
+        if lister.skipped > 0 && !has_known && options.title.is_none() {
+            return Ok(None);
+        }
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.find_uploaded(&mut found, &group).map_err(disk)?;
         found.retain(|item| !known(&item.id));
-        Ok(found)
+        Ok(Some(found))
     }
 
     /// Returns a list that has the new videos of a source sooner or with fewer requests. YouTube's list of all uploads of a

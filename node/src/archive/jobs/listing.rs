@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use horahora_protocol::{
-    Cid, VideoId, codec,
+    Cid, VideoId,
+    approval::{Approve, Step},
+    codec,
     entry::{Body, Listed, Listing},
     group::GroupId,
     limits,
@@ -13,7 +15,7 @@ use serde_json::json;
 
 use super::{Inner, disk, origin::Missed};
 use crate::{
-    archive::sources::{Item, ListRange, is_arranged},
+    archive::sources::{Item, Kind, ListRange, is_arranged, of_link},
     ledger::{apply, catalogue::introduce},
     storage::{
         db::{Batch, StoreError},
@@ -25,7 +27,14 @@ use crate::{
     system::clock,
 };
 
-/// When a followed list is checked automatically, failed videos are retried only after this time.
+mod episodes;
+mod selection;
+
+pub(super) use episodes::describe_episode;
+pub(super) use selection::Selection;
+
+/// When a followed list is listed automatically, failed videos are retried only after this time. New ones have their own
+/// schedule: see `requests::new_videos`.
 const FAILED_RETRY_MS: u64 = 30 * clock::DAY_MS;
 
 /// The reason for listing a source.
@@ -93,8 +102,7 @@ impl Parts {
 
 impl Inner {
     pub(super) async fn list(&self, request: Cid, n: u32, job: &JobRow) -> Result<(), Failure> {
-        let text = job.key.text();
-        self.deps.live.progress(&text, 0.0, "asks the site what this is");
+        self.deps.live.progress(&job.key.text(), 0.0, "asks the site what this is");
         let Some((key, row)) = apply::requests::find(&self.deps.store, &request).map_err(disk)? else {
             return Ok(());
         };
@@ -107,19 +115,74 @@ impl Inner {
             }
             return self.list_folder(&key, &row, job).await;
         }
-        if n == row.listings {
-            return self.check(&key, &row, job).await;
+        let listed = if n == row.listings {
+            self.check(&key, &row, job).await
+        } else if let Some(video) = self.named_in_link(&row).await? {
+            self.list_single(&key, &row, n, video).await
+        } else {
+            self.list_source(&key, &row, n, job).await
+        };
+        listed.map_err(|failure| if row.is_list() { failure.of_list() } else { failure })
+    }
+
+    /// Returns the video of a YouTube link if nothing depends on its details before the download. Reading them twice would
+    /// double the requests, which YouTube limits strictly.
+    async fn named_in_link(&self, row: &RequestRow) -> Result<Option<Item>, Failure> {
+        let Some(id) = of_link(&row.url).filter(|id| id.site() == "youtube") else { return Ok(None) };
+        let (options, approvals) = (apply::requests::options_of(row), self.deps.catalogue.approvals());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        let has_rules = approvals.rules(&group).approve != Approve::Never
+            || !approvals.standing(&group, Step::Fetch, 1).map_err(disk)?.is_empty();
+        if has_rules || options.title.is_some() || options.since.is_some() {
+            return Ok(None);
         }
-        let options = apply::requests::options_of(&row);
-        // Videos added or deleted in the middle of a list are found by the occasional complete listing.
-        let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url);
+        self.deps.tools.ready().await;
+        let link = self.deps.ingest.inspect(&row.url).await?;
+        // Clips and embedded lists have links of the same form.
+        let is_video = link.is_some_and(|link| link.kind == Kind::Video && link.id == Some(id.to_string()));
+        Ok(is_video.then(|| Item {
+            url: format!("https://www.youtube.com/watch?v={}", id.site_id()),
+            id,
+            earlier: Vec::new(),
+            title: None,
+            published: None,
+            duration_s: None,
+            creator: None,
+            tags: Vec::new(),
+        }))
+    }
+
+    async fn list_single(
+        &self,
+        key: &[u8],
+        row: &RequestRow,
+        n: u32,
+        mut video: Item,
+    ) -> Result<(), Failure> {
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        self.keep_known_name(&mut video).map_err(disk)?;
+        let mut page = [video];
+        self.find_uploaded(&mut page, &group).map_err(disk)?;
+        self.note_listed(key, &page, &group, None).await?;
+        let mut parts = Parts::new(row.id, n);
+        parts.add(&page[0]);
+        self.finish_listing(&row.id, LeftOut::default(), true)?;
+        self.publish_last(&group, parts).await
+    }
+
+    async fn list_source(&self, key: &[u8], row: &RequestRow, n: u32, job: &JobRow) -> Result<(), Failure> {
+        let (request, text) = (row.id, job.key.text());
+        let (options, selection) = (apply::requests::options_of(row), Selection::of(self, row));
+        // Videos added or deleted in the middle of a list are found by the occasional complete listing. After an
+        // interrupted listing, unknown videos may follow the known ones.
+        let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0;
         let known = |id: &VideoId| stops && self.is_listed(&request, id);
         let most = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
         // An interrupted listing continues slightly before the place where it stopped.
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
         let wish = ListRange { skip, most: most.saturating_sub(skip).max(1), since: options.since };
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let (mut parts, mut title) = (Parts::new(request, n), row.title);
+        let (mut parts, mut title) = (Parts::new(request, n), row.title.clone());
         let mut lister = self.deps.ingest.list(&job.url, wish).await?;
         let mut reached = 0;
         loop {
@@ -128,15 +191,13 @@ impl Inner {
                 break;
             }
             reached += page.len() as u64;
-            page.retain(|item| options.wants(item.title.as_deref(), item.published));
-            for item in &mut page {
-                self.keep_known_name(item).map_err(disk)?;
-            }
+            selection.identify(&mut page, &mut lister)?;
+            let mut page = selection.wanted(page, &mut lister).await?;
             self.find_uploaded(&mut page, &group).map_err(disk)?;
             title =
                 lister.title.clone().or(title).or_else(|| page.first().and_then(|item| item.title.clone()));
             let now = Reached { title: &title, list: lister.list, videos: lister.skipped + reached };
-            self.note_listed(&key, &page, &group, Some(&now)).await?;
+            self.note_listed(key, &page, &group, Some(&now)).await?;
             // Stored first, so that the site never has to be asked for this page again.
             self.deps.store.durable().await.map_err(disk)?;
             parts.part.title.clone_from(&title);
@@ -144,6 +205,10 @@ impl Inner {
                 self.publish_listing(&group, part).await?;
             }
             self.report_progress(&text, now.videos, lister.count);
+        }
+        if lister.skipped + reached >= limits::LISTING_ITEMS as u64 {
+            lister.whole = false;
+            lister.left_out.add("the rest of the list", "a request cannot have more videos");
         }
         // After a complete listing, known videos that are missing from it may be gone.
         let full = n.is_multiple_of(FULL_PASS) || !is_arranged(&job.url);
@@ -155,9 +220,14 @@ impl Inner {
         self.ask_for_missed(missed, &group, &text).await?;
         self.ask_for_details(&request, n, &group, &text).await?;
         self.finish_listing(&request, left_out, seen)?;
+        self.publish_last(&group, parts).await
+    }
+
+    async fn publish_last(&self, group: &GroupId, mut parts: Parts) -> Result<(), Failure> {
         self.deps.store.durable().await.map_err(disk)?;
+        let request = parts.part.request;
         parts.part.last = true;
-        self.publish_listing(&group, parts.part).await?;
+        self.publish_listing(group, parts.part).await?;
         self.deps.live.tell("request", json!({ "id": request.to_string() }));
         Ok(())
     }

@@ -16,6 +16,7 @@ use super::{
     changes::{Archived, Changes, Offered},
     disk,
     later_files::LaterFiles,
+    listing::describe_episode,
     part_retries::PartRetries,
 };
 use crate::{
@@ -211,7 +212,10 @@ impl Inner {
             self.has_room(0)
         };
         let offered = match self.deps.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
-            DownloadOutcome::Files(fetched) => Offered::read(*fetched),
+            DownloadOutcome::Files(fetched) => {
+                describe_episode(&self.deps, &row.id, fetched.info.as_deref())?;
+                Offered::read(*fetched)
+            }
             DownloadOutcome::Parts(_) => return self.give_up_pending(capture, archived).await,
         };
         if archived.is_placeholder(&offered) {

@@ -1,5 +1,5 @@
-//! Checks whether archived videos still exist on their original site. Videos that their source no longer lists are looked
-//! up one by one.
+//! Checks whether archived videos still exist on their original site. Videos that their source no longer lists, or lists
+//! again, are looked up one by one: a list alone is no evidence.
 
 use horahora_protocol::{
     Cid, VideoId,
@@ -9,7 +9,7 @@ use horahora_protocol::{
 
 use super::{Inner, disk};
 use crate::{
-    archive::sources::Lister,
+    archive::sources::{Kind, Lister},
     ledger::apply,
     storage::tables::{Code, Failure, VideoRow},
 };
@@ -23,26 +23,27 @@ const PAGE: usize = 1_000;
 #[derive(Debug, Default)]
 pub(super) struct Missed {
     lost: Vec<VideoRow>,
-    back: Vec<VideoId>,
+    back: Vec<VideoRow>,
 }
 
 impl Inner {
-    /// Looks up the videos that are no longer listed, and reports to the group which ones are gone.
+    /// Looks up the videos that are no longer listed or listed again, and reports to the group which ones are gone or back.
     pub(super) async fn ask_for_missed(
         &self,
         Missed { lost, back }: Missed,
         group: &GroupId,
         job: &str,
     ) -> Result<(), Failure> {
-        for video in back {
-            self.publish_origin(group, video, false).await?;
-        }
-        for (number, video) in (1..).zip(&lost) {
-            let doing = format!("asks for what is not listed any more, {number} of {}", lost.len());
+        let total = lost.len() + back.len();
+        for (number, video) in (1..).zip(lost.iter().chain(&back)) {
+            let doing = format!("asks for what is not listed any more, {number} of {total}");
             self.deps.live.progress(job, 1.0, &doing);
             match self.deps.ingest.ask(&video.url).await {
-                Err(failure) if failure.is_removal() => {
+                Err(failure) if failure.is_removal() && video.gone.is_none() => {
                     self.publish_origin(group, video.id.clone(), true).await?;
+                }
+                Ok(Some(found)) if found.kind == Kind::Video && video.gone.is_some() => {
+                    self.publish_origin(group, video.id.clone(), false).await?;
                 }
                 // The site wants fewer requests. The next listing continues here.
                 Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
@@ -64,7 +65,7 @@ impl Inner {
                 let row = self.deps.catalogue.video(&id).map_err(disk)?;
                 let Some(row) = row.filter(|row| row.manifest.is_some()) else { continue };
                 match (lister.has_listed(&id), row.gone) {
-                    (true, Some(_)) => missed.back.push(id),
+                    (true, Some(_)) if missed.back.len() < MAX_LOOKUPS => missed.back.push(row),
                     (false, None) if missed.lost.len() < MAX_LOOKUPS => missed.lost.push(row),
                     _ => {}
                 }
@@ -83,6 +84,13 @@ impl Inner {
         video: VideoId,
         gone: bool,
     ) -> Result<(), Failure> {
+        // The stored URL of a file from a paid feed lacks its key, so the site's refusal is no evidence.
+        if gone
+            && video.site() == "generic"
+            && !self.deps.audience.secret_links(&self.video(&video)?).map_err(disk)?.is_empty()
+        {
+            return Ok(());
+        }
         let writable = self.deps.feeds.writable().await;
         let groups: Vec<_> = groups.iter().copied().filter(|group| writable.contains(group)).collect();
         tracing::info!(%video, gone, "video availability on the original site changed");

@@ -5,7 +5,7 @@ use std::path::Path;
 use horahora_protocol::VideoId;
 use serde_json::Value;
 
-use super::{Deps, disk};
+use super::{Deps, disk, listing::describe_episode};
 use crate::{
     archive::sources::Fetched,
     ledger::apply::requests::is_local,
@@ -35,6 +35,8 @@ pub(super) async fn protect(
     let (audience, home) = (&deps.audience, deps.feeds.home());
     let (links, chosen) =
         (audience.secret_links(&video).map_err(disk)?, audience.chosen_groups(&video).map_err(disk)?);
+    // The details from a feed can contain secrets as well, so they are added first.
+    describe_episode(deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
     let mut info = read(fetched.info.as_deref());
     let groups = audience.groups_for(&video, &[], true).map_err(disk)?;
     // An upload is in the public group only by the choice of a user.

@@ -7,7 +7,7 @@ use super::{Inner, Jobs, disk, scheduler::LOOK_AHEAD};
 use crate::{
     ledger::apply,
     storage::{
-        db::{Batch, StoreError},
+        db::{Batch, StoreError, Table, if_readable},
         tables::{Code, Failure, JOBS, JobKey, JobRow, Reaction, State, VIDEOS, VideoRow},
     },
     system::{clock, secrets, tasks::Tasks},
@@ -15,6 +15,13 @@ use crate::{
 
 /// Maximum delay between two attempts.
 const LONGEST_PAUSE_MS: u64 = 8 * 3600 * 1000;
+/// Shortest pause after the announced time of a video has passed.
+const LATE_START_MS: u64 = 2 * 60_000;
+/// The version of yt-dlp for which the failed jobs were last retried.
+const RETRIED_WITH: Table<String> = Table::named("meta");
+const RETRIED_WITH_KEY: &[u8] = b"retried_with_ytdlp";
+/// Jobs per database read.
+const PAGE: usize = 1_000;
 
 impl Jobs {
     /// Retries an ended or waiting job now.
@@ -55,13 +62,49 @@ impl Jobs {
         let (jobs, mut changed) = (self.clone(), self.0.deps.tools.changed());
         tasks.spawn("tools-mended", async move {
             while changed.changed().await.is_ok() {
-                if changed.borrow_and_update().is_some()
-                    && let Err(error) = jobs.try_again(&[Code::ToolBroken, Code::ExtractorBroken])
-                {
+                let Some(tools) = changed.borrow_and_update().clone() else { continue };
+                let (jobs, version) =
+                    (jobs.clone(), tools.versions.get("yt-dlp").cloned().unwrap_or_default());
+                let retry = move || {
+                    jobs.try_again(&[Code::ToolBroken, Code::ExtractorBroken])?;
+                    jobs.retry_after_update(&version)
+                };
+                if let Ok(Err(error)) = tokio::task::spawn_blocking(retry).await {
                     tracing::error!("could not retry the jobs that wait for a tool: {error}");
                 }
             }
         });
+    }
+
+    /// Gives each job that failed with another version of yt-dlp one more attempt, even if the job had ended.
+    fn retry_after_update(&self, version: &String) -> Result<(), StoreError> {
+        let store = &self.0.deps.store;
+        if store.get(&RETRIED_WITH, RETRIED_WITH_KEY)?.as_ref() == Some(version) {
+            return Ok(());
+        }
+        let mut names = store.keys(&JOBS, None, PAGE)?;
+        while let Some(last) = names.last().cloned() {
+            for name in names {
+                let _changing = store.changing();
+                let is_stuck = |job: &JobRow| {
+                    job.code == Some(Code::ExtractorBroken)
+                        && matches!(job.state, State::Failed | State::Waiting)
+                };
+                let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
+                if self.0.is_still_needed(&job)? {
+                    let mut batch = Batch::default();
+                    let job = JobRow { state: State::Queued, not_before: Timestamp::default(), ..job };
+                    self.0.put_job(&mut batch, job)?;
+                    store.write(batch)?;
+                }
+            }
+            names = store.keys(&JOBS, Some(&last), PAGE)?;
+        }
+        let mut batch = Batch::default();
+        batch.put(&RETRIED_WITH, RETRIED_WITH_KEY, version);
+        store.write(batch)?;
+        self.wake();
+        Ok(())
     }
 
     /// Stores the new state of a job, and updates its video.
@@ -104,9 +147,15 @@ impl Inner {
         if failure.went_on {
             job.attempts = 0;
         }
-        job.state = match failure.reaction() {
+        job.state = match self.reaction(job, failure)? {
             Reaction::Stop(state) => state,
             Reaction::Retry { tries, then, .. } if job.attempts + 1 >= tries => then,
+            Reaction::Retry { .. } if failure.announced.is_some() => {
+                let at = failure.announced.unwrap_or(now);
+                job.not_before = attempt_for(at, now, job.attempts);
+                job.attempts += u32::from(at <= now);
+                State::Waiting
+            }
             // The pause applies to the whole site, not only to this job.
             Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
                 job.attempts += u32::from(failure.code == Code::RateLimited);
@@ -133,6 +182,31 @@ impl Inner {
         let mut batch = Batch::default();
         self.put_job(&mut batch, job.clone())?;
         self.deps.store.write(batch)
+    }
+
+    fn reaction(&self, job: &JobRow, failure: &Failure) -> Result<Reaction, StoreError> {
+        // The next complete listing of a followed source is days away, and sites answer 404 by mistake.
+        if let (JobKey::List { request, n }, Code::Gone) = (&job.key, failure.code)
+            && let Some((_, row)) = apply::requests::find(&self.deps.store, request)?
+            && row.by_itself
+            && *n < row.listings
+        {
+            return Ok(Reaction::Retry { pause_ms: 60_000, tries: 5, then: State::Gone });
+        }
+        Ok(failure.reaction())
+    }
+
+    /// Whether neither a later listing nor a capture of another member has replaced a job.
+    fn is_still_needed(&self, job: &JobRow) -> Result<bool, StoreError> {
+        Ok(match &job.key {
+            JobKey::List { request, n } => apply::requests::find(&self.deps.store, request)?
+                .is_some_and(|(_, row)| n.saturating_add(1) >= row.listings),
+            JobKey::Capture { video } => {
+                let video = self.deps.catalogue.video(video)?;
+                job.state == State::Waiting || video.is_some_and(|video| video.manifest.is_none())
+            }
+            _ => true,
+        })
     }
 
     /// Adds a job and the resulting state of its video to the batch, and updates open pages.
@@ -198,5 +272,30 @@ impl Inner {
     pub(super) fn video(&self, id: &VideoId) -> Result<VideoRow, Failure> {
         let row = self.deps.store.get(&VIDEOS, id.as_str().as_bytes()).map_err(disk)?;
         row.ok_or_else(|| Failure::new(Code::ToolBroken, "The database has no entry for this video."))
+    }
+}
+
+/// Time of the next attempt for a video that is announced for `at`. Creators can move that time, so it is read again daily.
+/// Once it has passed, pauses stay short for a day, because some creators delete a stream soon after its end.
+fn attempt_for(at: Timestamp, now: Timestamp, attempts: u32) -> Timestamp {
+    if at > now {
+        at.min(now.plus_ms(clock::DAY_MS))
+    } else {
+        let longest = if now.ms_since(at) < clock::DAY_MS { 3_600_000 } else { LONGEST_PAUSE_MS };
+        now.plus_ms((LATE_START_MS << attempts.min(16)).min(longest))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_announced_video_is_tried_at_its_time_and_soon_after() {
+        let minutes = |at: u64, now: u64, attempts| {
+            attempt_for(Timestamp(at * 60_000), Timestamp(now * 60_000), attempts).0 / 60_000
+        };
+        assert_eq!([minutes(10, 0, 0), minutes(5_000, 0, 0)], [10, 1_440]);
+        assert_eq!([minutes(10, 10, 0), minutes(10, 200, 9), minutes(0, 5_000, 40)], [12, 260, 5_480]);
     }
 }

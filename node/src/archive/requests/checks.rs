@@ -16,14 +16,14 @@ use horahora_protocol::{
 use serde::Serialize;
 use url::Url;
 
-use super::{Requests, control::is_followed};
+use super::{Requests, control::is_followed, new_videos};
 use crate::{
-    archive::jobs::check_key,
+    archive::{jobs::check_key, sources::is_arranged},
     ledger::apply::requests::is_local,
     net::claims::JobView,
     storage::{
         db::StoreError,
-        tables::{Code, JobRow, RequestRow, State},
+        tables::{Code, JobKey, JobRow, REQUESTS, RequestRow, State},
     },
     system::clock::DAY_MS,
 };
@@ -36,9 +36,15 @@ const VARIABLE: &str = "HORAHORA_CHECK_SECONDS";
 /// Number of searches for due sources in one interval.
 const TICKS: u64 = 60;
 /// Number of requests that a check usually takes.
-const REQUESTS: u64 = 2;
+const CHECK_REQUESTS: u64 = 2;
 /// Factor by which checks stay below the request limit of a site. The other requests are for downloads.
 const SHARE: u64 = 2;
+/// Number of videos on a page of a playlist. A check reads all pages, because new videos are last.
+const PAGE_VIDEOS: u64 = 100;
+/// Longest time between two checks of a source that fails.
+const LONGEST_FAILING_MS: u64 = DAY_MS / 4;
+/// Number of usual intervals for which a source must fail before a warning appears. Shorter outages need no attention.
+const WARN_AFTER_INTERVALS: u64 = 2;
 
 /// Reason why a check is later than usual.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -105,6 +111,7 @@ impl Requests {
                 view.and_then(|view| checked_by_other(view, now)).filter(|at| at.ms_since(last) > 1_000)
             {
                 self.jobs.note_check(row, at)?;
+                self.retry_new_videos(row, now)?;
                 continue;
             }
             if job.as_ref().is_some_and(|job| !job.state.ended()) {
@@ -115,20 +122,67 @@ impl Requests {
             let is_due = next_check(row, job.as_ref(), interval).plus_ms(turn) <= now;
             if is_due && self.jobs.closed(&row.url).is_none() {
                 self.jobs.check_source(row)?;
+                self.retry_new_videos(row, now)?;
             }
         }
         Ok(())
     }
 
+    fn retry_new_videos(&self, row: &RequestRow, now: Timestamp) -> Result<(), StoreError> {
+        if self.jobs.closed(&row.url).is_some() {
+            return Ok(());
+        }
+        new_videos::retry_due(&self.store, &self.jobs, row, self.checks.usual_ms, now)
+    }
+
+    /// Returns the followed sources that have stopped working.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
+        let mut failing = Vec::new();
+        for (_, row) in self.store.readable(&REQUESTS)? {
+            if is_followed(&row) && !is_local(&row.url) {
+                let has_failed = |job: JobRow| job.state.ended() || keeps_failing(&job, self.checks.usual_ms);
+                if self.unfinished_listing(&row)?.is_some_and(has_failed)
+                    || self.failing_check(&row)?.is_some()
+                {
+                    failing.push(row);
+                }
+            }
+        }
+        Ok(failing)
+    }
+
+    /// Returns the last failure of a followed source whose checks keep failing.
+    pub(super) fn failing_check(&self, row: &RequestRow) -> Result<Option<Late>, StoreError> {
+        let job = if is_followed(row) { self.jobs.get(&check_key(row))? } else { None };
+        Ok(job.filter(|job| keeps_failing(job, self.checks.usual_ms)).map(last_failure))
+    }
+
+    /// Returns the latest listing of a request, unless this node or another member has completed it.
+    pub(super) fn unfinished_listing(&self, row: &RequestRow) -> Result<Option<JobRow>, StoreError> {
+        let job = self.jobs.get(&JobKey::List { request: row.id, n: row.listings - 1 })?;
+        let is_replaced = |job: &JobRow| {
+            let is_over = last_listing(row) > job.created || job.code == Some(Code::Unwanted);
+            // A single video and the files of a folder show their own failures.
+            job.state.ended() && row.count > 0 && (is_over || !row.is_list() || is_local(&row.url))
+        };
+        Ok(job.filter(|job| job.state != State::Done && !is_replaced(job)))
+    }
+
     /// Lengthens the intervals of sources on sites with a request limit, if there are many of them.
     fn plan_intervals(&self, rows: &[&RequestRow]) {
         let mut sources: BTreeMap<String, u64> = BTreeMap::new();
-        rows.iter().for_each(|row| *sources.entry(host(&row.url)).or_default() += 1);
+        for row in rows {
+            let pages = if is_arranged(&row.url) { row.count / PAGE_VIDEOS } else { 0 };
+            *sources.entry(host(&row.url)).or_default() += CHECK_REQUESTS + pages;
+        }
         let sites = if rows.is_empty() { Vec::new() } else { self.ingest.sites() };
         let mut longer = BTreeMap::new();
         for row in rows {
             let host = host(&row.url);
-            let requests = sources.get(&host).copied().unwrap_or(1) * REQUESTS * SHARE;
+            let requests = sources.get(&host).copied().unwrap_or(CHECK_REQUESTS) * SHARE;
             let site =
                 sites.iter().find(|site| host == site.site || host.ends_with(&format!(".{}", site.site)));
             let limits = [
@@ -177,12 +231,31 @@ impl Requests {
     }
 }
 
+/// Whether the attempts of a check or a listing have failed for a while.
+fn keeps_failing(job: &JobRow, interval_ms: u64) -> bool {
+    let has_failed = job.state != State::Done && (job.state.ended() || job.attempts > 0);
+    has_failed && job.updated.ms_since(job.created) >= WARN_AFTER_INTERVALS * interval_ms
+}
+
+/// A running job has no failure, so it gets a general one.
+fn last_failure(job: JobRow) -> Late {
+    let running = || "The node is trying again now.".to_owned();
+    Late { code: job.code.unwrap_or(Code::Transient), reason: job.reason.unwrap_or_else(running) }
+}
+
+/// Time at which a member completed the last listing, or at which the current one began.
+fn last_listing(row: &RequestRow) -> Timestamp {
+    Timestamp(row.next_at.0.saturating_sub(row.interval_ms))
+}
+
 /// Time of the last complete listing or quick check, even if the check failed.
 fn last_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Timestamp {
-    let listed = Timestamp(row.next_at.0.saturating_sub(row.interval_ms));
+    let listed = last_listing(row);
     let checked = job.map(|job| match job.state {
         // This check was added one interval after the last one.
-        State::Queued | State::Running => Timestamp(job.created.0.saturating_sub(interval_ms)),
+        State::Queued | State::Running if job.attempts == 0 => {
+            Timestamp(job.created.0.saturating_sub(interval_ms))
+        }
         _ => job.updated,
     });
     checked.map_or(listed, |checked| checked.max(listed))
@@ -192,8 +265,10 @@ fn last_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Times
 fn next_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Timestamp {
     let next = match job {
         Some(job) if job.state == State::Waiting => job.not_before,
-        // The source may be gone for good.
-        Some(job) if job.state.ended() && job.state != State::Done => job.updated.plus_ms(DAY_MS),
+        // The source may be gone for good, so the pause grows with the time for which it has failed.
+        Some(job) if job.state.ended() && job.state != State::Done => {
+            job.updated.plus_ms(job.updated.ms_since(job.created).min(LONGEST_FAILING_MS).max(interval_ms))
+        }
         _ => last_check(row, job, interval_ms).plus_ms(interval_ms),
     };
     next.min(row.next_at)
@@ -223,7 +298,7 @@ mod tests {
     use horahora_protocol::{Codec, NodeKey, request::Options};
 
     use super::*;
-    use crate::{ledger::apply::requests::schedule_next_listing, storage::tables::JobKey};
+    use crate::ledger::apply::requests::schedule_next_listing;
 
     const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -241,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_is_checked_often_but_rarely_after_a_final_failure() {
+    fn a_source_is_checked_often_but_less_often_the_longer_it_fails() {
         let row = row();
         assert!(matches!(check_key(&row), JobKey::List { n: 1, .. }));
         let last = |job: Option<&JobRow>| last_check(&row, job, USUAL_MS);
@@ -252,7 +327,10 @@ mod tests {
         let gone = job(&row, State::Gone, later);
         let queued = job(&row, State::Queued, later);
         assert_eq!(last(Some(&queued)).plus_ms(USUAL_MS), later);
-        assert_eq!(next_check(&row, Some(&gone), USUAL_MS), row.next_at, "the listing tries it anyway");
+        assert_eq!(next_check(&row, Some(&gone), USUAL_MS), later.plus_ms(USUAL_MS));
+        let still_gone = JobRow { created: NOW, ..gone.clone() };
+        assert_eq!(next_check(&row, Some(&still_gone), USUAL_MS), later.plus_ms(3_600_000));
+        assert!(keeps_failing(&still_gone, USUAL_MS) && !keeps_failing(&gone, USUAL_MS));
         let waits = JobRow { not_before: later.plus_ms(5), ..job(&row, State::Waiting, later) };
         assert_eq!(next_check(&row, Some(&waits), USUAL_MS), later.plus_ms(5));
     }

@@ -78,6 +78,9 @@ pub struct RequestView {
     pub late: Option<Late>,
     /// Parts of the source that cannot be archived.
     pub left_out: Option<LeftOut>,
+    /// Whether the state and the reason are those of the source instead of its videos.
+    #[serde(skip)]
+    pub is_about_source: bool,
 }
 
 /// Number of videos in each state.
@@ -163,11 +166,11 @@ impl Requests {
             next_at: checks.next.map(|_| row.next_at),
             late: checks.late,
             left_out: None,
+            is_about_source: false,
             options,
         };
-        let listing = JobKey::List { request: row.id, n: row.listings - 1 }.text();
-        let listing: Option<JobRow> = self.store.get(&JOBS, listing.as_bytes())?;
-        if row.count == 0 && listing.as_ref().is_some_and(|job| job.state == State::Done) {
+        let listing = self.unfinished_listing(row)?;
+        if row.count == 0 && listing.is_none() {
             // The listing may have ended after this row was read. The row then lacks the videos that were found.
             let newer = crate::ledger::apply::requests::find(&self.store, &row.id)?
                 .filter(|(_, newer)| newer.count > 0);
@@ -175,8 +178,6 @@ impl Requests {
                 return self.build_view(&newer);
             }
         }
-        let listing = listing.filter(|job| job.state != State::Done);
-        let listing = listing.filter(|job| row.count == 0 || !job.state.ended());
         if row.count > 0 {
             let sum = self.sum(row, named)?;
             let queued = sum.first.get(&State::Queued).map(|video| video.url.clone());
@@ -185,9 +186,18 @@ impl Requests {
                 self.show_pause(&mut view, &url);
             }
         }
-        if let Some(job) = listing {
-            (view.state, view.code, view.reason) = (job.state, job.code, job.reason);
+        let is_busy = row.count > 0 && matches!(view.state, State::Queued | State::Running);
+        if let Some(job) = listing.filter(|job| !job.state.ended() || !is_busy) {
+            let broke_off = row.is_list() && row.reached > 0 && !is_local(&row.url);
+            let reason = job.reason.map(|why| match broke_off {
+                true => format!("The list is incomplete: reading stopped after entry {}. {why}", row.reached),
+                false => why,
+            });
+            (view.state, view.code, view.reason, view.is_about_source) = (job.state, job.code, reason, true);
             self.show_pause(&mut view, &row.url);
+        } else if let Some(Late { code, reason }) = self.failing_check(row)?.filter(|_| !is_busy) {
+            (view.state, view.code, view.is_about_source) = (State::NeedsOperator, Some(code), true);
+            view.reason = Some(format!("The checks for new videos keep failing. {reason}"));
         } else if row.count == 0 {
             view.state = State::Done;
             view.progress = 1.0;

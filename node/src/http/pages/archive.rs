@@ -21,7 +21,7 @@ use crate::{
             requests::{local_path, without_path},
         },
         error::ApiError,
-        format::{ago, count, host, reason_text, translated},
+        format::{ago, count, host, reason_details, reason_text, translated},
         pages::{
             PageResult,
             request_options::{self, WishForm},
@@ -219,7 +219,9 @@ impl AppState {
             },
             state => StateView::of(state.name()),
         };
-        let reason = if request.state.ended() && missing.count + missing.skipped > 0 {
+        let is_about_videos =
+            !request.is_about_source && request.state.ended() && missing.count + missing.skipped > 0;
+        let reason = if is_about_videos {
             let skipped = (missing.skipped > 0).then(|| tr("request-skipped").with("n", missing.skipped));
             let skipped = skipped.map(String::from).into_iter();
             let left_out = left_out.and_then(LeftOut::sentence).map(|sentence| translated(&sentence));
@@ -248,6 +250,7 @@ impl AppState {
             progress: request.progress,
             step: reason.as_ref().and_then(|_| next_step(request.code, viewer, &request.id)),
             reason,
+            details: reason_details(request.code, request.reason.as_ref()).filter(|_| !is_about_videos),
             missing: missing.first,
             missing_count: missing.count,
             retry: !paused

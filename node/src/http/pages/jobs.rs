@@ -7,7 +7,7 @@ use crate::{
     http::{
         api::{ROWS, jobs::names, requests::without_path},
         error::ApiError,
-        format::{doing, host, reason_text, until},
+        format::{doing, host, reason_details, reason_text, until},
         state::{AppState, viewer::Viewer},
     },
     net::claims::JobView as Claimed,
@@ -66,6 +66,7 @@ impl AppState {
             href,
             what: what.with("site", site).into(),
             doing,
+            details: reason_details(job.code, job.reason.as_ref()).filter(|_| !elsewhere && now.is_none()),
             progress: claimed.filter(|_| elsewhere).map(|view| view.progress).or(now.map(|now| now.fraction)),
             state: StateView::of(if elsewhere { Stand::Running.name() } else { job.state.name() }),
         }

@@ -15,7 +15,7 @@ use crate::{
     http::{
         api::{self, requests},
         error::ApiError,
-        format::{reason_text, translated},
+        format::{reason_details, reason_text, translated},
         pages::{PageOptions, request_options::WishForm, watch_path},
         state::{AppState, Shared, viewer::Viewer},
     },
@@ -46,6 +46,7 @@ pub(crate) async fn page(
         href: Some(watch_path(video)),
         what: video.id.to_string(),
         doing: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+        details: reason_details(video.code, video.reason.as_ref()),
         progress: None,
         state: StateView::of(video.state.name()),
     };
@@ -130,6 +131,7 @@ impl AppState {
                     title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
                     href: watch_path(video),
                     why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+                    details: reason_details(video.code, video.reason.as_ref()),
                     step: next_step(video.code, viewer, &request.id),
                 });
             }

@@ -16,7 +16,7 @@ use files::{complete, downloads, missing, original};
 use crate::{
     http::{
         error::ApiError,
-        format::{count, date, doing, reason_text},
+        format::{count, date, doing, reason_details, reason_text},
         jellyfin::ids::ItemId,
         media::is_playable,
         pages::{
@@ -140,6 +140,8 @@ impl AppState {
             href: watch_path(row),
             title: row.title.clone(),
             state: StateView::of(row.state.name()),
+            details: reason_details(row.code, row.reason.as_ref())
+                .filter(|_| reason == reason_text(row.code, row.reason.as_ref())),
             reason,
             progress,
             doing,

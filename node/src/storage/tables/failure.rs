@@ -1,5 +1,6 @@
 //! Reasons for failures, and how the node reacts to them.
 
+use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -82,6 +83,8 @@ pub struct Failure {
     pub went_on: bool,
     /// Number of bytes for which the disk had no space, if known.
     pub lacks: u64,
+    /// Time for which the site announces the video, if it is not available yet.
+    pub announced: Option<Timestamp>,
 }
 
 impl Failure {
@@ -89,7 +92,7 @@ impl Failure {
     #[must_use]
     pub fn new(code: Code, reason: impl Into<String>) -> Self {
         let reason = Folders::default().hide(&reason.into());
-        Self { code, reason, went_on: false, lacks: 0 }
+        Self { code, reason, went_on: false, lacks: 0, announced: None }
     }
 
     /// Failure for a disk without enough free space.
@@ -108,6 +111,16 @@ impl Failure {
             ["private video", "video is private", "made private", "members-only", "members only", "非公開"];
         let is_closed = || CLOSED.iter().any(|words| self.reason.to_lowercase().contains(words));
         matches!(self.code, Code::Gone | Code::Legal) || (self.code == Code::Login && is_closed())
+    }
+
+    /// Rewords a failure that occurred while a list was read.
+    #[must_use]
+    pub fn of_list(self) -> Self {
+        let gone = "This list is no longer on the original site. If it has moved, archive its new link.";
+        Self {
+            reason: self.reason.replacen("This video is no longer on the original site.", gone, 1),
+            ..self
+        }
     }
 
     /// Failure of this node's disk or database. Recognises a full disk.
@@ -135,7 +148,8 @@ impl Failure {
                 Reaction::Stop(State::Refused)
             }
             Code::Geo | Code::Login | Code::TooLarge => Reaction::Stop(State::NeedsOperator),
-            Code::NotYet => retry(60 * MINUTE, 48, State::Failed),
+            // Some creators delete a stream soon after its end.
+            Code::NotYet => retry(10 * MINUTE, 50, State::Failed),
             // The pause also depends on the site: see `pace`.
             Code::RateLimited => retry(30 * SECOND, 12, State::Failed),
             Code::Budget => retry(MINUTE, u32::MAX, State::Failed),

@@ -1,11 +1,12 @@
 //! Turns the failures that the driver reports into reasons for users.
 
+use horahora_protocol::Timestamp;
 use serde::Deserialize;
 
 use crate::{
     archive::sources::{cookies, site},
     storage::tables::{Code, Failure},
-    system::settings::SourceOptions,
+    system::{clock, settings::SourceOptions},
 };
 
 /// A failure as the driver reports it. `failures.py` decides its kind.
@@ -13,41 +14,68 @@ use crate::{
 pub(super) struct ReportedFailure {
     pub kind: Code,
     pub message: String,
+    /// Unix time for which the site announces the video.
+    #[serde(default)]
+    pub at: Option<u64>,
+    /// Whether the creator made the video private.
+    #[serde(default)]
+    pub private: bool,
 }
 
 impl ReportedFailure {
     /// Explains the failure at a site, taking the site's proxy and cookies into account.
     pub(super) fn explain(&self, options: &SourceOptions, url: &str) -> Failure {
         let (code, message) = (self.kind, self.message.as_str());
-        let mut failure = explain(code, message);
         let proxy = site::proxy(options, url).filter(|_| message.to_lowercase().contains("proxy"));
         if let (Code::Transient, Some(proxy)) = (code, proxy) {
-            failure.reason = format!("The proxy {proxy} does not answer. The node will retry automatically.");
+            let proxy = without_login(proxy);
+            let reason = format!("The proxy {proxy} does not answer. The node will retry automatically.");
+            return Failure::new(code, reason);
         }
         // Sites that block automated requests often accept those of an account.
-        let robot = code == Code::RateLimited && message.contains("not a bot");
-        if robot {
-            failure.reason.push_str(" Adding an account's cookies on the Sites page often helps.");
-        }
-        if (code == Code::Login || robot)
-            && let Some(why) = cookies::login_problem(options, url)
-        {
-            failure.reason = format!("{why} ({message})");
-        }
-        failure
+        let is_robot = code == Code::RateLimited && message.contains("not a bot");
+        let cookies = || cookies::login_problem(options, url).filter(|_| code == Code::Login || is_robot);
+        let announced = self.at.map(|seconds| Timestamp(seconds.saturating_mul(1_000)));
+        let meaning = if self.private {
+            "This video is private on the original site. Only an account that the creator invited can download it."
+                .to_owned()
+        } else if announced.is_some_and(|at| at > clock::now()) {
+            "This video is not available yet. The node will retry at its announced time.".to_owned()
+        } else if let Some(problem) = cookies() {
+            problem
+        } else if is_robot {
+            format!("{} Adding an account's cookies on the Sites page often helps.", meaning(code))
+        } else {
+            meaning(code).to_owned()
+        };
+        Failure { announced, ..Failure::new(code, format!("{meaning} ({})", without_advice(message))) }
     }
 }
 
 /// Explains a failure to the user, followed by the site's own message.
 pub(super) fn explain(code: Code, message: &str) -> Failure {
+    Failure::new(code, format!("{} ({})", meaning(code), without_advice(message)))
+}
+
+/// Reasons are shown to visitors and published to groups.
+fn without_login(proxy: &str) -> String {
+    let (scheme, rest) = proxy.split_once("://").map_or((None, proxy), |(scheme, rest)| (Some(scheme), rest));
+    let host = rest.rsplit('@').next().unwrap_or(rest);
+    scheme.map_or_else(|| host.to_owned(), |scheme| format!("{scheme}://{host}"))
+}
+
+/// Removes the extractor's name, and advice that is meant for users who run yt-dlp themselves.
+fn without_advice(message: &str) -> String {
     let words = message.split_once("] ").map_or(message, |(_, rest)| rest);
-    // Remove advice that is meant for users who run yt-dlp themselves.
-    let words = ["; please report this issue", ". Use --cookies", "Use --cookies"]
+    ["; please report this issue", ". Use --cookies", "Use --cookies"]
         .iter()
         .fold(words, |words, advice| words.split(advice).next().unwrap_or(words))
         .trim()
-        .replace('\n', " ");
-    let means = match code {
+        .replace('\n', " ")
+}
+
+fn meaning(code: Code) -> &'static str {
+    match code {
         Code::Gone => "This video is no longer on the original site.",
         Code::Legal => "The site blocks this video for legal reasons.",
         Code::Geo => {
@@ -68,7 +96,7 @@ pub(super) fn explain(code: Code, message: &str) -> Failure {
         Code::DiskFull => "This node's disk is full. Free some space; the node then continues automatically.",
         Code::Postprocess => "yt-dlp could not finish processing the files.",
         Code::Refused => {
-            "The request was rejected. Fix the cause in brackets, then retry on the Archive page."
+            "The request was rejected. Fix the cause in the details, then retry on the Archive page."
         }
         Code::Duplicate => "This video is already archived.",
         Code::Parts => "This link has several videos. They are listed separately.",
@@ -82,13 +110,18 @@ pub(super) fn explain(code: Code, message: &str) -> Failure {
         | Code::Paused
         | Code::Approval
         | Code::Disapproved => "yt-dlp could not process this link.",
-    };
-    Failure::new(code, format!("{means} ({words})"))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_password_of_a_proxy_is_not_part_of_a_reason() {
+        assert_eq!(without_login("socks5://ann:p@ss@proxy.example:1080"), "socks5://proxy.example:1080");
+        assert_eq!(without_login("ann:pass@proxy.example:80"), "proxy.example:80");
+    }
 
     #[test]
     fn reasons_give_advice_and_the_sites_own_message() {

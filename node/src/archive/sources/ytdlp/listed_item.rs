@@ -24,13 +24,37 @@ pub(super) struct ListedItem {
     /// Data from the site, in the fields of info.json.
     #[serde(default)]
     about: Value,
+    /// True for an entry that stands for a deleted or private video.
+    #[serde(default)]
+    placeholder: Value,
+    #[serde(default)]
+    episode: Value,
+}
+
+/// The data of a feed about one of its entries.
+#[derive(Debug)]
+pub struct Episode {
+    /// A text that stays the same when the URL changes, usually the GUID.
+    pub key: Option<String>,
+    /// Description of the episode.
+    pub description: Option<String>,
 }
 
 impl ListedItem {
+    pub(super) fn is_placeholder(&self) -> bool {
+        self.placeholder == true
+    }
+
+    /// `None` if the list is not a feed.
+    pub(super) fn episode(&self) -> Option<Episode> {
+        let field = |name: &str| text(&self.episode[name]);
+        self.episode.is_object().then(|| Episode { key: field("key"), description: field("description") })
+    }
+
     /// Converts it to an [`Item`], or returns `None` if there is no URL. A video without a usable id is identified by its
     /// URL.
     pub(super) fn item(self) -> Option<Item> {
-        let Self { url, site, id, names, about } = self;
+        let Self { url, site, id, names, about, .. } = self;
         let url = text(&url)?;
         let name = |site: &Value, id: &Value| video_id(&text(site)?, &text(id)?, &url).ok();
         let id = name(&site, &id).unwrap_or_else(|| by_address(&url));

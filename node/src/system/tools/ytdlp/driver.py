@@ -350,7 +350,7 @@ def fetch(ydl, url):
     say(t='names', names=names_of(ydl, info))
     if refused := refusal(ydl, info, parts):
         ydl.announced_start = moment(info.get('release_timestamp')) or ydl.announced_start
-        return fail(*refused, **({'at': ydl.announced_start} if refused[0] == 'not_yet' and 'at' in fail.__code__.co_varnames else {}))
+        return fail(*refused, at=ydl.announced_start if refused[0] == 'not_yet' else None)
     whole = whole_of(ydl, info, parts)
     media = download(ydl, parts)
     if not all(files and all(map(os.path.isfile, files)) for files in media):
@@ -398,12 +398,6 @@ def download_parts(ydl: Paced, parts: list[dict]) -> list[list[str]]:
             ydl.dl(path, {'id': parts[0]['id'], 'protocol': utils.determine_protocol(file), **file})
             media[0].append(path)
     return media
-
-
-if 'report_failure' not in globals():
-    def report_failure(ydl, error, url):
-        kind = kind_of(error, url)
-        fail(kind_while_downloading(kind) if ydl.downloads else kind, error)
 
 
 def main():

@@ -2,6 +2,7 @@
 import collections
 import itertools
 import re
+import typing
 import urllib.parse
 
 
@@ -36,6 +37,33 @@ def name_by_url(ydl, info):
     return info
 
 
+# YouTube's playlists keep an entry with one of these titles for a video that is no longer available.
+PLACEHOLDERS: tuple[str, ...] = ('[Deleted video]', '[Private video]')
+
+
+def episodes_of(feed: dict) -> list[dict]:
+    """The entries of an RSS feed, with the name of the show and a key that stays the same when the URL of an episode changes."""
+    def key_of(entry: dict) -> str | None:
+        guid = utils.unsmuggle_url(entry['url'], {})[1].get('force_videoid')
+        dated = entry.get('title') and entry.get('timestamp') and f'{entry["title"]} {entry["timestamp"]}'
+        return text(guid or dated or '').strip() or None
+
+    keys = [key_of(entry) for entry in feed['entries']]
+    # Some feeds give all episodes the same GUID.
+    uses = collections.Counter(keys)
+    return [
+        {'uploader': feed.get('title'), **entry,
+         '__episode': {'key': key if uses[key] == 1 else None, 'description': utils.clean_html(text(entry.get('description')))}}
+        for key, entry in zip(keys, feed['entries'])]
+
+
+def is_feed(info: dict) -> bool:
+    """Whether yt-dlp has read an RSS feed. Only its reader for feeds gives every entry of a page the field `episode`."""
+    entries = info.get('entries')
+    return (info.get('extractor_key') == 'Generic' and isinstance(entries, list)
+            and all(isinstance(entry, dict) and 'episode' in entry and entry.get('url') for entry in entries))
+
+
 def tell_item(ydl, info, source=None):
     """Reports a video, or the reason why it cannot be archived. Errors in one entry do not affect the others. `source` is a URL that
     leads only to this video. Returns whether it is a video."""
@@ -54,7 +82,8 @@ def tell_item(ydl, info, source=None):
         # The entries of a feed are files on any site, so the node identifies them by their URLs.
         known = name_by_url(ydl, {**info, 'url': text(info.get('url')) or link})
         (site, ident), *names = names_of(ydl, known) or [['generic', 'x']]
-        say(t='item', site=site, id=ident, url=utils.unsmuggle_url(link)[0], names=names, about=about(info))
+        say(t='item', site=site, id=ident, url=utils.unsmuggle_url(link)[0], names=names, about=about(info),
+            placeholder=site == 'youtube' and title in PLACEHOLDERS, episode=info.get('__episode'))
         return True
     except Exception as error:
         return leave_out(title, f'its details could not be read: {type(error).__name__}, {error}')
@@ -127,17 +156,24 @@ def inner(ydl, entry):
 def videos(ydl, entries):
     """The videos of a list and its inner lists. The lists take turns, so that new videos of each one come early."""
     lists, links, opened, found, failures = collections.deque([(iter(entries), 0, None)]), set(), 0, False, []
+    begun, interruption = set(), None
     while lists:
         entries, depth, name = lists.popleft()
         try:
-            entry = next(entries)
+            entry = next_entry(ydl, entries, entries in begun)
         except StopIteration:
             continue
         except Exception as failed:
-            if not depth or kind_of(failed) not in LEFT_OUT:
+            kind = kind_of(failed)
+            if kind == 'rate_limited':
                 raise
-            failures.append((name, failed))
+            # The other lists are read first, so that a page that keeps failing does not hide their videos.
+            if depth and kind in LEFT_OUT:
+                failures.append((name, failed))
+            else:
+                interruption = interruption or failed
             continue
+        begun.add(entries)
         lists.append((entries, depth, name))
         if not entry:
             continue
@@ -157,10 +193,30 @@ def videos(ydl, entries):
             opened += 1
             say(t='list')
             lists.append((inner(ydl, entry), depth + 1, text(entry.get('title')) or link))
+        else:
+            leave_out(text(entry.get('title')) or link, 'the source has too many lists')
+    if interruption:
+        raise interruption
     if failures and not found:
         raise failures[-1][1]
     for name, failed in failures:
         leave_out(name, f'the list could not be read: {getattr(failed, "orig_msg", None) or failed}')
+
+
+def next_entry(ydl: 'yt_dlp.YoutubeDL', entries: typing.Iterator, has_begun: bool) -> object:
+    """The next entry of a list. Raises a temporary error if the list breaks off instead of ending."""
+    warned = len(ydl.warnings)
+    try:
+        return next(entries)
+    except StopIteration:
+        # Some extractors only warn about a page that fails, and end the list.
+        if request := failed_request(ydl.warnings[warned:]):
+            raise ConnectionError(request[1]) from None
+        raise
+    except Exception as error:
+        if has_begun and rule_of(error).name == 'missing page':
+            raise ConnectionError('A later page of the list is missing.') from None
+        raise
 
 
 def after(ydl, entries, skip):
@@ -180,10 +236,12 @@ def list_source(ydl, url):
     if not info:
         return fail('unsupported', 'There is nothing to archive at this URL.')
     if info.get('_type') != 'playlist':
+        if ydl.params.get('ignore_no_formats_error'):
+            require_own_title(ydl)
         if not tell_item(ydl, info, url):
             fail('unsupported', 'There is no video at this URL.')
         return None
-    entries, skipped = after(ydl, info.get('entries') or (), SKIP)
+    entries, skipped = after(ydl, episodes_of(info) if is_feed(info) else info.get('entries') or (), SKIP)
     count = number(info.get('playlist_count'))
     say(t='source', title=text(info.get('title')) or text(info.get('id')), count=count and int(count), skipped=skipped)
     told, alone = skipped, None
@@ -198,9 +256,21 @@ def list_source(ydl, url):
         told += tell_item(ydl, entry)
     if alone:
         told += tell_item(ydl, alone, url)
+    if any('results are available in this order' in str(warning) for warning in ydl.warnings):
+        leave_out('the rest of the list', 'the site does not show it')
     if not told:
         fail('unsupported', 'The list at this URL has no videos that can be archived.')
     return None
+
+
+def require_own_title(ydl: 'yt_dlp.YoutubeDL') -> None:
+    """Raises the site's refusal if it withholds the details of a video. yt-dlp then only warns, and takes a translated title."""
+    if request := failed_request(ydl.warnings):
+        raise ConnectionError(request[1])
+    for warning in ydl.warnings:
+        refusal = utils.ExtractorError(str(warning), expected=True)
+        if kind_of(refusal) == 'rate_limited':
+            raise refusal
 
 
 # Extractors with these names return lists, if they do not declare what they return.
