@@ -1382,6 +1382,7 @@ type-Shelf = One page of the favourites, the videos to watch later or the watch 
 type-Shelves = Personal lists, playback positions and followed searches of a user.
     .favourites = Favourites.
     .history = Watched videos.
+    .history_paused = Whether the watch history is paused.
     .later = Videos to watch later.
     .progress = Playback positions and watched marks.
     .searches = Followed searches.

@@ -1358,6 +1358,7 @@ type-Shelf = お気に入り、「あとで見る」、視聴履歴の1ページ
 type-Shelves = ユーザーの個人のリスト、再生位置、フォロー中の検索。
     .favourites = お気に入り。
     .history = 視聴した動画。
+    .history_paused = 視聴履歴の記録を一時停止しているかどうか。
     .later = あとで見る動画。
     .progress = 再生位置と視聴済みマーク。
     .searches = フォロー中の検索。

@@ -1358,6 +1358,7 @@ type-Shelf = 收藏、“稍后再看”或观看历史中的一页。
 type-Shelves = 用户的个人列表、播放进度和关注的搜索。
     .favourites = 收藏。
     .history = 观看过的视频。
+    .history_paused = 是否已暂停记录观看历史。
     .later = 稍后再看的视频。
     .progress = 播放进度和已看完标记。
     .searches = 关注的搜索。

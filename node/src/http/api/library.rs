@@ -211,6 +211,7 @@ impl AppState {
             favourites: all(Shelf::Favourites)?,
             later: all(Shelf::Later)?,
             history: all(Shelf::History)?,
+            history_paused: self.people.is_paused(&person.id)?,
             progress: self.people.all_progress(&person.id)?.into_iter().map(played).collect(),
             searches: searches.into_iter().map(|(search, _)| search).collect(),
         })

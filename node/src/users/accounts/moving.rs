@@ -37,6 +37,7 @@ struct Shelves {
     favourites: Vec<Item>,
     later: Vec<Item>,
     history: Vec<Item>,
+    history_paused: bool,
     progress: Vec<Position>,
     searches: Vec<String>,
 }
@@ -105,7 +106,7 @@ impl People {
             Err(PeopleError::Store(error)) => Err(PeopleError::Store(error)),
             Ok(()) | Err(_) => Ok(()),
         };
-        let Shelves { favourites, later, history, progress, searches } = export.shelves;
+        let Shelves { favourites, later, history, history_paused, progress, searches } = export.shelves;
         let shelves = [(Shelf::Favourites, favourites), (Shelf::Later, later), (Shelf::History, history)];
         for (shelf, items) in shelves {
             let items: Vec<_> = items.into_iter().map(|item| (item.video, item.at)).collect();
@@ -116,6 +117,7 @@ impl People {
             let _changing = self.store.changing();
             self.put_progress(&person.id, &progress)?;
         }
+        self.set_paused(&person.id, history_paused)?;
         for search in searches.into_iter().take(SEARCHES) {
             fits(self.set_followed(&person.id, &search, true))?;
         }
@@ -145,7 +147,7 @@ mod tests {
         let export = format!(
             r#"{{"id": "x", "secret_key": "{secret}", "rank": "admin",
                  "shelves": {{"favourites": [{{"video": "niconico:sm2", "at": 2}}, {{"video": "niconico:sm1", "at": 1}}],
-                              "later": [{{"video": "niconico:sm3"}}], "history": [], "searches": ["q=piano"],
+                              "later": [{{"video": "niconico:sm3"}}], "history": [], "history_paused": true, "searches": ["q=piano"],
                               "progress": [{{"video": "niconico:sm1", "position_ms": 40000, "duration_ms": 90000, "watched": true, "at": 3}}]}},
                  "lists": [{{"name": "Kettles", "about": "", "public": true, "videos": ["niconico:sm1"]}}],
                  "app_settings": {{"home": "[1]"}}}}"#
@@ -168,6 +170,7 @@ mod tests {
         assert_eq!(people.shelf(&ada.id, Shelf::Later).unwrap().len(), 1);
         let (video, progress) = people.unfinished(&ada.id).unwrap().remove(0);
         assert_eq!((video.as_str(), progress.position_ms, progress.watched), ("niconico:sm1", 40_000, true));
+        assert!(people.is_paused(&ada.id).unwrap());
         assert!(people.follows(&ada.id, "q=piano").unwrap());
         assert_eq!(people.lists(&ada.id).unwrap()[0].1.videos.len(), 1);
         assert_eq!(people.app_settings(&ada.id, "home").unwrap().as_deref(), Some("[1]"));

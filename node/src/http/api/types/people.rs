@@ -152,6 +152,7 @@ pub(crate) struct Shelves {
     pub(crate) favourites: Vec<OnShelf>,
     pub(crate) later: Vec<OnShelf>,
     pub(crate) history: Vec<OnShelf>,
+    pub(crate) history_paused: bool,
     pub(crate) progress: Vec<Played>,
     pub(crate) searches: Vec<String>,
 }
