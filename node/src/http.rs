@@ -43,8 +43,6 @@ pub use state::{AppState, Services, auth::Auth, popular::Popular, replies::Repli
 
 /// Maximum size of an exported account, with full favourites, history and lists.
 const ACCOUNT_BYTES: usize = 8 << 20;
-/// Maximum size of a watch history from another program. Years of it take some ten MB.
-const HISTORY_BYTES: usize = 64 << 20;
 
 /// Runs the HTTP server until `stop`. Open requests are completed.
 pub async fn serve(listener: TcpListener, state: Arc<AppState>, stop: CancellationToken) {
@@ -198,12 +196,7 @@ fn page_routes() -> Router<Arc<AppState>> {
         .route("/account", get(pages::account::page).post(pages::account::change))
         .route("/account/tokens", get(pages::account::page).post(pages::tokens::form))
         .route("/language", post(auth::language::choose))
-        .route(
-            "/library",
-            get(pages::library::page)
-                .post(pages::library::change)
-                .layer(DefaultBodyLimit::max(HISTORY_BYTES)),
-        )
+        .route("/library", get(pages::library::page).post(pages::library::change))
         .route("/following", get(pages::following::page).post(pages::following::change))
         .route("/lists", get(pages::lists::all).post(pages::lists::make))
         .route("/lists/{list}", get(pages::lists::page).post(pages::lists::change))

@@ -55,7 +55,8 @@ pub use folder::system_folder;
 pub use folder::{Found, Left, Scan, is_beside_media, is_media, scan};
 pub(crate) use folder::{are_parts, are_title, complete_link, of_record, padding, without_quality};
 pub use link_file::{
-    Channel, LinkFile, Watched, import_history, is_packed, read_history, read_links, read_packed,
+    Channel, FileError, HistoryEntry, HistoryNotes, LinkFile, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker,
+    Watched, fingerprint, import_history, read_history, read_link_file, read_links,
 };
 pub use metadata::{add_details, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};

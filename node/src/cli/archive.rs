@@ -3,7 +3,7 @@
 use std::{
     collections::HashSet,
     fs::File,
-    io::{Read, Seek},
+    io::{self, Read},
     path::{Path, PathBuf},
     process::ExitCode,
 };
@@ -23,15 +23,11 @@ use super::{
     show::{text, wait_for},
 };
 use crate::{
-    archive::sources::{Channel, LinkFile, is_packed, read_links, read_packed},
+    archive::sources::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, read_link_file},
     config::{Config, RunOptions},
-    system::{read_text::read_bytes, tools},
+    system::tools,
 };
 
-/// Maximum size of a file with links.
-const MOST_BYTES: u64 = 256 << 20;
-/// Number of bytes that show whether a file is an archive or a database.
-const MARK_BYTES: u64 = 16;
 /// Maximum number of ignored lines that are shown with their text. Further ones are listed by line number only.
 const NAMED: usize = 20;
 /// Exit status if some videos or entries of the requested lists are not archived, but nothing else failed.
@@ -45,7 +41,7 @@ pub(super) struct Archive {
     #[arg(required_unless_present = "from")]
     urls: Vec<String>,
     /// File with links: plain text, bookmarks, yt-dlp's download archive, or subscriptions of YouTube, NewPipe, FreeTube or a
-    /// feed reader, also as a ZIP archive. "-" reads standard input
+    /// feed reader, also as a ZIP or tgz archive. "-" reads standard input
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     /// With exported subscriptions: request all videos of the channels, not only those published from today on
@@ -69,36 +65,44 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     if wish.is_none() && !file.channels.is_empty() {
         bail!("{}", ask_for_options(&file.channels));
     }
-    let mut seen = HashSet::new();
-    let links = args.urls.iter().chain(&file.links).filter(|link| seen.insert(link.as_str()));
-    let mut wanted: Vec<(&str, Value)> = links.map(|link| (link.as_str(), args.wish.json())).collect();
+    let mut given = HashSet::new();
+    let urls: Vec<_> = args.urls.iter().filter(|url| given.insert(url.as_str())).collect();
+    let links = urls.into_iter().chain(file.links.iter().filter(|link| !given.contains(link.as_str())));
+    let count = links.clone().count() + file.channels.len();
     let mut errors = left_out(&file.left_out);
-    if wanted.is_empty() && file.channels.is_empty() {
+    if count == 0 {
         errors.insert(0, "no links found".to_owned());
         bail!("{}", errors.join("\n"));
     }
     let client = Client::new(global)?;
     let group = args.destination.resolve(&client).await?;
-    if let Some(wish) = wish.filter(|_| !file.channels.is_empty()) {
-        let known = if wish.only_new { requested(&client, &group).await? } else { HashSet::new() };
+    let wish = wish.filter(|_| !file.channels.is_empty());
+    let known = if wish.as_ref().is_some_and(|wish| wish.only_new) {
+        requested(&client, &group).await?
+    } else {
+        HashSet::new()
+    };
+    let channels = file.channels.iter().map(|channel| {
         // An earlier request without a date limit stays unlimited.
-        let options = |link: &str| if known.contains(link) { args.wish.json() } else { wish.options.clone() };
-        wanted.extend(file.channels.iter().map(|channel| (channel.link.as_str(), options(&channel.link))));
-    }
-    let mut answers = Vec::new();
-    for (url, options) in &wanted {
+        let wish = wish.as_ref().filter(|_| !known.contains(&channel.link));
+        (&channel.link, wish.map_or_else(|| args.wish.json(), |wish| wish.options.clone()))
+    });
+    // A history has hundreds of thousands of links, so only the ids of the responses are kept.
+    let mut ids = Vec::new();
+    for (url, options) in links.map(|link| (link, args.wish.json())).chain(channels) {
         let body = json!({ "url": url, "group": group, "options": options });
         match client.post("/api/v1/requests", &body).await {
-            Ok(answer) => answers.push(answer),
-            Err(error) if wanted.len() == 1 && errors.is_empty() => return Err(error),
+            Ok(answer) if global.json && !args.wait => print(&answer),
+            Ok(answer) => ids.push(text(&answer["id"]).to_owned()),
+            Err(error) if count == 1 && errors.is_empty() => return Err(error),
             // Continue with the other links.
             Err(error) => errors.push(format!("{url}: {error:#}")),
         }
     }
     let mut missing = Vec::new();
     if args.wait {
-        for answer in &answers {
-            let path = format!("/api/v1/requests/{}", text(&answer["id"]));
+        for id in &ids {
+            let path = format!("/api/v1/requests/{id}");
             match wait(global, &client, &path).await {
                 Ok((request, lines)) => {
                     missing.extend(lines);
@@ -108,10 +112,8 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
                 Err(error) => errors.push(format!("{error:#}")),
             }
         }
-    } else if global.json {
-        answers.iter().for_each(print);
-    } else {
-        print_result(answers.len(), &file, args);
+    } else if !global.json {
+        print_result(ids.len(), &file, args);
     }
     if !global.json {
         missing.iter().for_each(print);
@@ -185,23 +187,32 @@ async fn requested(client: &Client, group: &str) -> Result<HashSet<String>> {
 }
 
 async fn read(global: &Global, path: &Path, run: RunOptions) -> Result<LinkFile> {
-    let bytes = if path == Path::new("-") {
-        let mut bytes = Vec::new();
-        std::io::stdin().take(MOST_BYTES).read_to_end(&mut bytes).context("could not read standard input")?;
-        bytes
+    // Only databases need the tools, so a wrong configuration does not stop other files.
+    let tools = Config::load(&global.data_dir(), run).ok().and_then(|config| tools::find(&config.tools_dir));
+    let python = tools.map_or_else(|| "python3".into(), |tools| tools.python);
+    let (unpacker, owned) =
+        (Unpacker { python: Some(python), folder: std::env::temp_dir() }, path.to_owned());
+    let read = tokio::task::spawn_blocking(move || read_link_file(open(&owned)?, &unpacker)).await?;
+    let name = if path == Path::new("-") { "standard input".into() } else { path.to_string_lossy() };
+    read.with_context(|| format!("could not read {name}"))
+}
+
+/// Opens a file. Pipes are copied to a temporary file, because the list of a ZIP archive is at its end.
+fn open(path: &Path) -> Result<File, FileError> {
+    let pipe: Box<dyn Read> = if path == Path::new("-") {
+        Box::new(io::stdin())
     } else {
-        let failed = || format!("could not read {}", path.display());
-        let (mut file, mut start) = (File::open(path).with_context(failed)?, Vec::new());
-        file.by_ref().take(MARK_BYTES).read_to_end(&mut start).with_context(failed)?;
-        if is_packed(&start) {
-            file.rewind().with_context(failed)?;
-            let tools = tools::find(&Config::load(&global.data_dir(), run)?.tools_dir);
-            let python = tools.map_or_else(|| "python3".into(), |tools| tools.python);
-            return read_packed(&python, file).await.with_context(failed);
+        let file = File::open(path)?;
+        if file.metadata()?.is_file() {
+            return Ok(file);
         }
-        read_bytes(path, MOST_BYTES).with_context(failed)?
+        Box::new(file)
     };
-    Ok(read_links(&bytes))
+    let mut copy = tempfile::tempfile().map_err(FileError::Io)?;
+    if io::copy(&mut pipe.take(MAX_FILE_BYTES + 1), &mut copy)? > MAX_FILE_BYTES {
+        return Err(FileError::TooLarge);
+    }
+    Ok(copy)
 }
 
 /// Lists the ignored lines of a file: the first ones with their text, the others by line number.

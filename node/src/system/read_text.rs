@@ -8,6 +8,9 @@ use encoding_rs::{Encoding, GB18030, GBK, UTF_8, UTF_16BE, UTF_16LE};
 use serde_json::Value;
 
 mod language;
+mod stream;
+
+pub use stream::TextStream;
 
 /// Number of bytes at the start of a file that are searched for a declared encoding, as in XML, HTML and Python.
 const DECLARATION: usize = 1_024;

@@ -20,6 +20,7 @@ use crate::{
 
 mod app_settings;
 mod error;
+mod history_import;
 mod house;
 mod invitations;
 mod lists;
@@ -37,6 +38,7 @@ mod unfinished;
 
 pub use app_settings::{LONGEST_SETTINGS, SETTINGS_EACH};
 pub use error::PeopleError;
+pub use history_import::{HistoryImport, ImportedHistory};
 pub use invitations::InvitationRow;
 pub use lists::ListChange;
 pub use moving::AccountExport;

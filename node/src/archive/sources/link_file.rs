@@ -6,17 +6,35 @@ use std::collections::HashSet;
 use url::Url;
 
 use super::address;
-use crate::system::read_text::{decode, without_notes};
+use crate::system::read_text::{TextStream, without_notes};
 
+mod combined;
+mod error;
 mod json;
+mod json_parts;
 mod lines;
 mod markup;
 mod packed;
 mod table;
+mod takeout_page;
+mod tokens;
 mod watched;
+mod written_time;
 
-pub use packed::{import_history, is_packed, read_packed};
-pub use watched::{Watched, read_history};
+pub use combined::read_link_file;
+pub use error::{FileError, MAX_FILE_BYTES, MAX_READ_MINUTES};
+pub use packed::Unpacker;
+pub use watched::{HistoryEntry, HistoryNotes, Watched, fingerprint, import_history, read_history};
+
+/// Number of bytes at the start of a text that show its kind. Takeout's pages begin with 140 kB of styles.
+const SAMPLE_BYTES: usize = 512 << 10;
+/// Maximum size of the lines of a list or table that are read together.
+const BLOCK_BYTES: usize = 256 << 10;
+/// Limits for the result of a file, which stays in memory: about 130 MB at most.
+const MAX_LINKS: usize = 1_000_000;
+const MAX_LINKS_MB: usize = 64;
+const MAX_CHANNELS: usize = 100_000;
+const MAX_UNUSABLE: usize = 100_000;
 
 /// A channel that a user follows in another program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,38 +58,103 @@ pub struct LinkFile {
     pub notes: Vec<String>,
     /// Number of text lines directly above a link that were taken for its title.
     pub titles: usize,
-    /// The links in [`Self::links`] and [`Self::channels`], without URL fragments.
-    known: HashSet<String>,
+    /// Fingerprints of the links in [`Self::links`] and [`Self::channels`], without URL fragments.
+    known: HashSet<u64>,
+    /// Size of these links together.
+    link_bytes: usize,
     /// Number of links in the file, with duplicates.
     found: usize,
 }
 
-/// Reads a file with links, in any common encoding.
+/// Reads a text with links, in any common encoding.
 #[must_use]
-pub fn read_links(bytes: &[u8]) -> LinkFile {
+pub fn read_links(mut bytes: &[u8]) -> LinkFile {
+    let refused = |why: String| LinkFile { left_out: vec![why], ..LinkFile::default() };
+    if packed::is_packed(bytes) {
+        return refused("this is a binary file".to_owned());
+    }
+    let read =
+        TextStream::new(&mut bytes).map_err(FileError::from).and_then(|mut text| read_stream(&mut text));
+    read.unwrap_or_else(|error| refused(error.to_string()))
+}
+
+fn read_stream(text: &mut TextStream<'_>) -> Result<LinkFile, FileError> {
     let mut file = LinkFile::default();
-    if is_packed(bytes) {
-        let why = "this is a binary file; give its name instead of standard input";
-        file.left_out.push(why.to_owned());
-        return file;
+    let (sample, _) = text.peek(SAMPLE_BYTES)?;
+    let (is_history, is_markup, is_json) =
+        (watched::is_takeout_history(sample), is_markup(sample.trim_start()), is_json(sample));
+    if is_history {
+        read_watched(text, &mut file)?;
+    } else if is_markup {
+        markup::read(text, &mut file)?;
+    } else if !is_json || !json::read(text, &mut file)? {
+        read_rows(text, &mut file)?;
     }
-    let text = decode(bytes, None);
-    if packed::is_takeout_history(&text) {
-        let videos = read_history(bytes).into_iter().map(|watched| watched.video);
-        videos.filter_map(|id| address::video(id.site(), id.site_id())).for_each(|link| file.add_link(link));
-        return file;
+    Ok(file)
+}
+
+fn read_watched(text: &mut TextStream<'_>, file: &mut LinkFile) -> Result<(), FileError> {
+    let mut notes = HistoryNotes::default();
+    watched::read_text(text, &mut notes, &mut |entry| {
+        if let HistoryEntry::Watched(Watched { video, .. }) = entry
+            && let Some(link) = address::video(video.site(), video.site_id())
+        {
+            file.add_link(link);
+        }
+        file.check_limits()
+    })?;
+    if notes.is_damaged {
+        file.left_out
+            .push("the history is damaged or incomplete; only its readable entries are used".to_owned());
     }
-    let start = text.trim_start();
-    let is_json = without_notes(start).starts_with(['{', '[']);
-    if is_markup(start) {
-        markup::read(&text, &mut file);
-        return file;
+    if notes.advertisements > 0 {
+        file.notes
+            .push(format!("Advertisements in the history that are not requested: {}.", notes.advertisements));
     }
-    let is_read = (is_json && json::read(&text, &mut file)) || table::read(&text, &mut file);
-    if !is_read {
-        lines::read(&text, &mut file);
+    Ok(())
+}
+
+/// Reads a table or a list in blocks of lines. The first block shows which of the two it is.
+fn read_rows(text: &mut TextStream<'_>, file: &mut LinkFile) -> Result<(), FileError> {
+    let (mut lines_before, mut separator) = (0, None);
+    loop {
+        let (next, is_all) = text.peek(BLOCK_BYTES)?;
+        let block = if is_all { next } else { &next[..block_length(next)] };
+        match separator {
+            Some(separator) => table::read_more(block, lines_before, separator, file),
+            None => {
+                separator = if lines_before == 0 { table::read(block, file) } else { None };
+                if separator.is_none() {
+                    lines::read(block, lines_before, file);
+                }
+            }
+        }
+        file.check_limits()?;
+        if is_all {
+            return Ok(());
+        }
+        lines_before += block.matches('\n').count();
+        let length = block.len();
+        text.replace_start(length, "");
     }
-    file
+}
+
+/// A block ends with a link outside quotation marks if possible, so that no title or row is separated from its link.
+fn block_length(text: &str) -> usize {
+    let (mut length, mut quotes, mut best) = (0, 0, None);
+    for line in text.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
+        length += line.len();
+        quotes += line.matches('"').count();
+        if quotes % 2 == 0 && line.contains("://") && length > text.len() / 2 {
+            best = Some(length);
+        }
+    }
+    let last_separator = || text.rfind(['\n', ' ', ',']).map(|at| at + 1);
+    best.or((length > 0).then_some(length)).or_else(last_separator).unwrap_or(text.len())
+}
+
+fn is_json(text: &str) -> bool {
+    without_notes(text).starts_with(['{', '['])
 }
 
 /// Whether a text starts with a tag. A link in angle brackets does not count.
@@ -81,6 +164,17 @@ fn is_markup(text: &str) -> bool {
 }
 
 impl LinkFile {
+    fn check_limits(&self) -> Result<(), FileError> {
+        let limits = [
+            (self.links.len(), MAX_LINKS, "links"),
+            (self.link_bytes >> 20, MAX_LINKS_MB, "MB of links"),
+            (self.channels.len(), MAX_CHANNELS, "channels"),
+            (self.left_out.len(), MAX_UNUSABLE, "entries without a link"),
+        ];
+        let exceeded = limits.into_iter().find(|(count, limit, _)| count > limit);
+        exceeded.map_or(Ok(()), |(_, limit, what)| Err(FileError::TooMany { what, limit }))
+    }
+
     fn add_link(&mut self, link: String) {
         if self.is_new(&link) {
             self.links.push(link);
@@ -90,7 +184,7 @@ impl LinkFile {
     fn add_channel(&mut self, link: String, name: Option<&str>) {
         if self.is_new(&link) {
             // Terminals would execute control characters.
-            let name = name.unwrap_or_default().replace(char::is_control, "");
+            let name = lines::short(name.unwrap_or_default()).replace(char::is_control, "");
             let name = Some(name.trim()).filter(|name| !name.is_empty()).unwrap_or(&link).to_owned();
             self.channels.push(Channel { link, name });
         }
@@ -106,7 +200,7 @@ impl LinkFile {
         match channel.and_then(address::channel) {
             Some(link) => self.add_channel(link, name),
             None => {
-                let name = name.map(|name| format!(", {name}")).unwrap_or_default();
+                let name = name.map(|name| format!(", {}", lines::short(name))).unwrap_or_default();
                 self.left_out.push(format!("{}{name}: not a link to a channel", place()));
             }
         }
@@ -118,7 +212,11 @@ impl LinkFile {
         if let Some(url) = &mut url {
             url.set_fragment(None);
         }
-        self.known.insert(url.map_or_else(|| link.to_owned(), String::from))
+        let is_new = self.known.insert(fingerprint(url.as_ref().map_or(link, Url::as_str)));
+        if is_new {
+            self.link_bytes += link.len();
+        }
+        is_new
     }
 }
 
@@ -229,7 +327,7 @@ mod tests {
             archive.left_out,
             ["line 2, somesite 123: listed in yt-dlp's archive, but its id is not enough to create a link"]
         );
-        assert!(read_links(b"PK\x03\x04rest").left_out[0].contains("standard input"));
+        assert!(read_links(b"PK\x03\x04rest").left_out[0].contains("binary"));
     }
 
     #[test]
@@ -315,6 +413,36 @@ mod tests {
         let blog = "<opml><outline text=\"Blog & more\" xmlUrl=\"https://blog.example/feed\"><outline xmlUrl=\"https://www.youtube.com/feeds/videos.xml?user=one\">";
         let file = read_links(blog.as_bytes());
         assert_eq!((file.channels.len(), file.left_out.len()), (1, 1), "{file:?}");
+    }
+
+    #[test]
+    fn long_lists_and_tables_are_read_across_blocks() {
+        let link = |number: usize| format!("https://www.nicovideo.jp/watch/sm{number}");
+        let count = 2 * BLOCK_BYTES / link(0).len();
+        let list: String = (0..count).map(|number| format!("A title\n{}\n", link(number))).collect();
+        let table: String = (0..count).map(|number| format!("\"A\ntitle\",{}\n", link(number))).collect();
+        for (text, last_line) in [(list, 2 * count + 1), (format!("Title,Link\n{table}"), 2 * count + 2)] {
+            let file = read_links(format!("{text}nonsense\n").as_bytes());
+            assert!(file.links.into_iter().eq((0..count).map(link)));
+            assert_eq!(file.left_out, [format!("line {last_line}, nonsense: no link")]);
+        }
+    }
+
+    #[test]
+    fn a_file_with_too_many_unusable_entries_is_refused_with_the_limit() {
+        let file = read_links("x\n".repeat(MAX_UNUSABLE + 1).as_bytes());
+        assert_eq!(file.left_out, ["the file has too many entries without a link: the limit is 100000"]);
+    }
+
+    #[test]
+    fn bookmarks_with_times_in_their_titles_are_not_a_history() {
+        let bookmarks = format!(
+            "<DL><p>\n<DT><A HREF=\"{TUBE}\">Live 2024-03-05 10:15:00</A>\n<DT><A HREF=\"https://a.example/v\">B</A>\n\
+            <DT><A HREF=\"place:x\" ADD_DATE=\"1\">C</A>\n"
+        );
+        let file = read_links(bookmarks.as_bytes());
+        assert_eq!(file.links, [TUBE, "https://a.example/v"]);
+        assert_eq!(file.left_out, ["line 4, place:x: not the address of a web page"]);
     }
 
     proptest! {

@@ -1,24 +1,19 @@
 //! The pages of the user's own videos: favourites, videos to watch later, unfinished and watched ones.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::time::Duration;
 
 use axum::{
     Form,
-    extract::{FromRequest, Multipart, Query, Request, State},
+    extract::{FromRequest, Query, Request, State},
     http::{HeaderMap, Uri, header},
     middleware::Next,
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_protocol::{NodeId, Timestamp, VideoId};
-use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos, tr};
+use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
 use serde::Deserialize;
 
 use crate::{
-    archive::sources::{Watched, import_history, read_history},
     http::{
         api::library::{SHOWN, ShelfQuery, next, unknown},
         auth::client,
@@ -32,8 +27,11 @@ use crate::{
         state::{AppState, Shared, viewer::Viewer},
     },
     storage::{db::StoreError, tables::VideoRow},
-    users::accounts::{People, PersonRow, Playback, Shelf},
+    users::accounts::{People, PersonRow, Shelf},
 };
+
+mod import;
+mod upload;
 
 /// Number of unfinished videos on the home page.
 const CONTINUED: usize = 12;
@@ -127,10 +125,11 @@ pub(crate) async fn change(
 ) -> Result<Response, ApiError> {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with("multipart/") {
-        return match Multipart::from_request(request, &state).await {
-            Ok(form) => state.add_history(viewer, &headers, form).await,
-            Err(refused) => Ok(refused.into_response()),
-        };
+        let person = state.me(&headers)?;
+        let said = Some(import::import(&state, person.id, request).await?);
+        let view = ShelfQuery { of: "history".to_owned(), from: 0 };
+        let page = LibraryPage { said, ..state.library_page(&person, viewer, &view, &headers)? };
+        return Ok(Html(horahora_web::library(&page)).into_response());
     }
     match Form::from_request(request, &state).await {
         Ok(Form(change)) => state.change_shelf(&headers, &change),
@@ -179,56 +178,6 @@ impl AppState {
             older: next(view.from, total).map(page_at),
             rows: rows.iter().map(row).collect(),
         })
-    }
-
-    async fn add_history(
-        &self,
-        viewer: Viewer,
-        headers: &HeaderMap,
-        mut form: Multipart,
-    ) -> Result<Response, ApiError> {
-        let person = self.me(headers)?;
-        let broken = |_| ApiError::bad("bad-request", "The upload was interrupted. Send it again.");
-        let (mut watched, mut played) = (BTreeMap::new(), Vec::new());
-        while let Some(field) = form.next_field().await.map_err(broken)? {
-            let bytes = field.bytes().await.map_err(broken)?;
-            // Only databases need the tools, which a new node may still be downloading.
-            let found = match self.tools.now() {
-                Some(tools) => import_history(&tools, &bytes).await,
-                None => read_history(&bytes),
-            };
-            for Watched { video, at, position_ms, duration_ms } in found {
-                let latest = watched.entry(video.clone()).or_insert(at);
-                *latest = at.max(*latest);
-                if position_ms > 0 {
-                    played.push(Playback { video, position_ms, duration_ms, at });
-                }
-            }
-        }
-        played.sort_by_key(|played| Reverse(played.at));
-        self.people.play(&person.id, &played)?;
-        let known: BTreeSet<_> =
-            self.people.shelf(&person.id, Shelf::History)?.into_iter().map(|(video, _)| video).collect();
-        let mut new = Vec::new();
-        for (video, at) in watched.into_iter().filter(|(video, _)| !known.contains(video)) {
-            new.push((self.catalogue.video(&video)?.is_none(), Reverse(at), video));
-        }
-        // Archived videos come first, then recently watched ones.
-        new.sort();
-        let (found, room) = (new.len(), Shelf::History.limit().saturating_sub(known.len()));
-        let new: Vec<_> = new.into_iter().take(room).map(|(_, Reverse(at), video)| (video, at)).collect();
-        self.people.fill(&person.id, Shelf::History, &new)?;
-        let said = match (found, new.len()) {
-            (0, _) => tr("library-brought-none").into(),
-            (_, 0) => tr("library-brought-full").into(),
-            (_, added) if added < found => {
-                tr("library-brought-part").with("n", added).with("rest", found - added).into()
-            }
-            (_, added) => tr("library-brought").with("n", added).into(),
-        };
-        let view = ShelfQuery { of: "history".to_owned(), from: 0 };
-        let page = LibraryPage { said: Some(said), ..self.library_page(&person, viewer, &view, headers)? };
-        Ok(Html(horahora_web::library(&page)).into_response())
     }
 
     /// The videos that the viewer can continue, for the home page.

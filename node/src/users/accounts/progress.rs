@@ -15,7 +15,7 @@ use crate::{
 pub const PROGRESS: Table<Progress> = Table::named("progress");
 
 /// Maximum number of videos per user. Beyond it, the ones with the oldest change are forgotten.
-const VIDEOS: usize = 10_000;
+pub(super) const VIDEOS: usize = 10_000;
 /// Positions before this one count as the beginning. In short videos it is a twentieth of the duration.
 const BEGUN_MS: u64 = 15_000;
 

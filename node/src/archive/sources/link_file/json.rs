@@ -5,8 +5,12 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::{LinkFile, address, lines::short};
-use crate::system::{damaged_json::complete_objects, links, read_text};
+use super::{FileError, LinkFile, address, json_parts::Part, lines::short};
+use crate::system::{
+    damaged_json::complete_objects,
+    links,
+    read_text::{self, TextStream},
+};
 
 /// Keys that contain the link of an entry, best one first.
 const LINK_KEYS: [&str; 6] = ["webpage_url", "titleUrl", "url", "uri", "link", "href"];
@@ -14,47 +18,136 @@ const LINK_KEYS: [&str; 6] = ["webpage_url", "titleUrl", "url", "uri", "link", "
 const PICTURES: [&str; 5] = ["avatar", "icon", "iconuri", "thumbnail", "thumbnails"];
 /// Keys of watch and search histories.
 const HISTORY: [&str; 5] = ["history", "searchHistory", "watchHistory", "watchPositions", "watch_history"];
+/// Keys of yt-dlp whose links belong to streams, subtitles and authors.
+const DETAILS: [&str; 7] = [
+    "automatic_captions",
+    "comments",
+    "formats",
+    "requested_downloads",
+    "requested_formats",
+    "requested_subtitles",
+    "subtitles",
+];
+/// Maximum size of FreeTube's profiles together. A subscription has 200 bytes.
+const MAX_PROFILES_MB: usize = 32;
 
-/// Reads a text that looks like JSON. Returns false if it is not.
-pub(super) fn read(text: &str, file: &mut LinkFile) -> bool {
-    if let Ok(value) = read_text::json(text.as_bytes()) {
-        take(&value, file);
-        return true;
-    }
-    let (documents, damaged) = one_per_line(text);
-    if !documents.is_empty() && documents.len() >= damaged.len() {
-        latest(documents).iter().for_each(|document| take(document, file));
-        let why = damaged.iter().map(|line| format!("line {line}: damaged JSON"));
-        file.left_out.extend(why);
-        return true;
-    }
-    let entries = objects(text);
-    if entries.is_empty() {
-        return false;
-    }
-    file.left_out.push("the JSON is damaged; only its readable entries are used".to_owned());
-    let is_export = text.contains("\"subscriptions\"");
-    for (entry, number) in entries.iter().zip(1..) {
-        if is_export { subscribe(entry, number, file) } else { take(entry, file) }
-    }
-    true
+/// The values in a text, as far as they can be read.
+pub(super) struct Documents {
+    pub(super) values: Vec<Value>,
+    pub(super) damage: Damage,
 }
 
-/// Returns the JSON values of a text, as far as they can be read.
-pub(super) fn documents(text: &str) -> Vec<Value> {
-    if let Ok(value) = read_text::json(text.as_bytes()) {
-        return vec![value];
+/// The unreadable parts of a text.
+#[derive(PartialEq)]
+pub(super) enum Damage {
+    None,
+    /// These lines of a text with one object per line.
+    Lines(Vec<usize>),
+    /// Everything around the values.
+    Structure,
+}
+
+impl Documents {
+    pub(super) fn read(text: &str) -> Self {
+        if text.trim().is_empty() {
+            return Self { values: Vec::new(), damage: Damage::None };
+        }
+        if let Ok(value) = read_text::json(text.as_bytes()) {
+            return Self { values: vec![value], damage: Damage::None };
+        }
+        let (documents, lines) = one_per_line(text);
+        if !documents.is_empty() && documents.len() >= lines.len() {
+            let damage = if lines.is_empty() { Damage::None } else { Damage::Lines(lines) };
+            return Self { values: latest(documents), damage };
+        }
+        let mut values = Vec::new();
+        complete_objects(text, |object| values.push(object));
+        Self { values, damage: Damage::Structure }
     }
-    let (documents, _) = one_per_line(text);
-    if documents.is_empty() { objects(text) } else { latest(documents) }
+}
+
+/// Reads a text that looks like JSON. Returns false and consumes nothing if it is not.
+pub(super) fn read(text: &mut TextStream<'_>, file: &mut LinkFile) -> Result<bool, FileError> {
+    let (mut is_first, mut lines_before, mut entries_before) = (true, 0, 0);
+    let mut profiles = Profiles::default();
+    while let Some(part) = Part::peek(text)? {
+        let Documents { values, damage } = Documents::read(&part.text);
+        if std::mem::take(&mut is_first) && values.is_empty() {
+            return Ok(false);
+        }
+        part.consume(text);
+        let is_export = damage == Damage::Structure && part.text.contains("\"subscriptions\"");
+        for (value, number) in values.iter().zip(1..) {
+            match value {
+                _ if is_export => subscribe(value, number, file),
+                Value::Array(items) => {
+                    take_list(items, entries_before, file);
+                    entries_before += items.len();
+                }
+                _ if profiles.keep(value) => {}
+                _ => take(value, file),
+            }
+        }
+        let why = "the JSON is damaged; only its readable entries are used";
+        match damage {
+            Damage::Lines(lines) => {
+                file.left_out
+                    .extend(lines.iter().map(|line| format!("line {}: damaged JSON", lines_before + line)));
+            }
+            Damage::Structure if !file.left_out.iter().any(|known| known == why) => {
+                file.left_out.push(why.to_owned())
+            }
+            _ => {}
+        }
+        lines_before += part.text.matches('\n').count();
+        file.check_limits().and(profiles.check_limit())?;
+    }
+    profiles.take_all(file).map(|()| true)
+}
+
+/// The profiles of FreeTube as JSON, by their ids. They wait until the end, because a later line can replace or delete them.
+#[derive(Default)]
+struct Profiles {
+    by_id: HashMap<String, (usize, String)>,
+    count: usize,
+}
+
+impl Profiles {
+    /// Returns whether the value is a profile or its deletion.
+    fn keep(&mut self, value: &Value) -> bool {
+        let Some(id) = value["_id"].as_str() else { return false };
+        self.by_id.remove(id);
+        if value["subscriptions"].as_array().is_some_and(|channels| !channels.is_empty()) {
+            self.count += 1;
+            self.by_id.insert(id.to_owned(), (self.count, value.to_string()));
+            return true;
+        }
+        value["$$deleted"] == true
+    }
+
+    fn check_limit(&self) -> Result<(), FileError> {
+        let bytes: usize = self.by_id.values().map(|(_, json)| json.len()).sum();
+        let too_many = FileError::TooMany { what: "MB of profiles", limit: MAX_PROFILES_MB };
+        if bytes >> 20 > MAX_PROFILES_MB { Err(too_many) } else { Ok(()) }
+    }
+
+    fn take_all(self, file: &mut LinkFile) -> Result<(), FileError> {
+        let mut all: Vec<_> = self.by_id.into_values().collect();
+        all.sort_unstable();
+        all.iter().try_for_each(|(_, json)| {
+            take(&serde_json::from_str(json).unwrap_or_default(), file);
+            file.check_limits()
+        })
+    }
 }
 
 /// Reads a text with one object per line. Returns the objects, and the numbers of unreadable lines.
 fn one_per_line(text: &str) -> (Vec<Value>, Vec<usize>) {
     let (mut documents, mut damaged) = (Vec::new(), Vec::new());
-    for (line, number) in text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty()) {
-        match read_text::json(line.as_bytes()) {
-            Ok(value) if value.is_object() => documents.push(value),
+    for (line, number) in text.lines().zip(1..).filter(|(line, _)| !read_text::without_notes(line).is_empty())
+    {
+        match line.contains('{').then(|| read_text::json(line.as_bytes())) {
+            Some(Ok(value)) if value.is_object() => documents.push(value),
             _ => damaged.push(number),
         }
     }
@@ -69,21 +162,14 @@ fn latest(documents: Vec<Value>) -> Vec<Value> {
         if let Some(earlier) = place {
             kept[earlier] = Value::Null;
         }
-        kept.push(if document["$$deleted"] == true { Value::Null } else { document });
+        kept.push(document);
     }
     kept
 }
 
-/// Returns the complete objects of a damaged text.
-fn objects(text: &str) -> Vec<Value> {
-    let mut found = Vec::new();
-    complete_objects(text, |object| found.push(object));
-    found
-}
-
 fn take(value: &Value, file: &mut LinkFile) {
     match value {
-        Value::Array(items) => take_list(items, file),
+        Value::Array(items) => take_list(items, 0, file),
         // Texts with other words are titles and descriptions.
         Value::String(text) => {
             let links = links::read(text);
@@ -97,9 +183,9 @@ fn take(value: &Value, file: &mut LinkFile) {
 }
 
 /// Reads a list. If most entries have a link, the others are reported.
-fn take_list(items: &[Value], file: &mut LinkFile) {
+fn take_list(items: &[Value], entries_before: usize, file: &mut LinkFile) {
     let mut without_link = Vec::new();
-    for (item, number) in items.iter().zip(1..) {
+    for (item, number) in items.iter().zip(entries_before + 1..) {
         let before = (file.found, file.left_out.len());
         take(item, file);
         // Folders of bookmarks can be empty.
@@ -143,7 +229,7 @@ fn take_parts(entry: &Value, file: &mut LinkFile) {
         let is_list = part.as_array().is_some_and(|items| !items.is_empty());
         match key.as_str() {
             "subscriptions" => {}
-            key if PICTURES.contains(&key) || part.is_string() => {}
+            key if PICTURES.contains(&key) || DETAILS.contains(&key) || part.is_string() => {}
             key if HISTORY.contains(&key) => {
                 let note = "the watch history is not requested; import it on the Watch history page";
                 if is_list && !file.notes.iter().any(|known| known == note) {

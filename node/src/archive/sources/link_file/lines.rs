@@ -24,7 +24,7 @@ enum Kind {
     Text,
 }
 
-pub(super) fn read(text: &str, file: &mut LinkFile) {
+pub(super) fn read(text: &str, lines_before: usize, file: &mut LinkFile) {
     let is_shortcut = text.lines().any(|line| SHORTCUTS.contains(&line.trim().to_lowercase().as_str()));
     let is_id = |line: &&str| link_of_id(line.trim(), false).is_some();
     let filled = text.lines().filter(|line| !line.trim().is_empty()).count();
@@ -42,7 +42,7 @@ pub(super) fn read(text: &str, file: &mut LinkFile) {
         } else {
             "no link"
         };
-        file.left_out.push(format!("line {}, {}: {why}", at + 1, short(line)));
+        file.left_out.push(format!("line {}, {}: {why}", lines_before + at + 1, short(line)));
     }
 }
 

@@ -1,19 +1,13 @@
-"""Prints the content of a ZIP archive, a database or a binary property list as JSON. Standard input is the file, which has to be seekable.
+"""Prints a database or a binary property list as text. The argument is the path of the file.
 
-The result is a list of names and texts. The text of an unreadable file is null. NewPipe's database becomes one text with the
-field names of FreeTube. A property list, such as a `.webloc` file of Safari, becomes XML."""
+NewPipe's database becomes JSON with the field names of FreeTube. A property list, such as a `.webloc` file of Safari, becomes XML."""
 import json
 import plistlib
 import sqlite3
 import sys
-import zipfile
-import zlib
+from collections.abc import Iterable
+from pathlib import Path
 
-# Maximum size of a database or text in bytes. A history of ten years has less than 100 MB.
-MOST = 256 << 20
-# Maximum number of bytes of all texts together. It is below the limit for the output.
-ALL = 400 << 20
-TEXTS = ('.csv', '.db', '.html', '.json', '.opml', '.plist', '.txt', '.webloc', '.xml')
 SUBSCRIPTIONS = 'SELECT url, name FROM subscriptions'
 PLAYLISTS = 'SELECT DISTINCT s.url FROM playlist_stream_join j JOIN streams s ON s.uid = j.stream_id'
 REMOTE_PLAYLISTS = 'SELECT url FROM remote_playlists'
@@ -21,61 +15,35 @@ HISTORY = '''
     SELECT s.url, max(h.access_date) AS timeWatched, p.progress_time / 1000.0 AS watchProgress, s.duration AS lengthSeconds
     FROM streams s LEFT JOIN stream_history h ON h.stream_id = s.uid LEFT JOIN stream_state p ON p.stream_id = s.uid
     WHERE h.stream_id IS NOT NULL OR p.stream_id IS NOT NULL GROUP BY s.uid'''
+LISTS = {'subscriptions': [SUBSCRIPTIONS], 'history': [HISTORY], 'playlists': [PLAYLISTS, REMOTE_PLAYLISTS]}
+# A manipulated database could contain queries that need any amount of memory.
+MAX_HEAP_BYTES = 64 << 20
 
 
-def rows(database, query):
+def rows(database: sqlite3.Connection, query: str) -> Iterable[sqlite3.Row]:
     try:
-        return [dict(row) for row in database.execute(query)]
-    except sqlite3.Error:
+        return database.execute(query)
+    except sqlite3.OperationalError:
+        # Old versions of NewPipe lack some tables.
         return []
 
 
-def read_database(data):
-    database = sqlite3.connect(':memory:')
-    # These two bytes mean that the database has a separate log, which a database in memory cannot have.
-    database.deserialize(data[:18] + b'\1\1' + data[20:])
+def print_database(path: Path) -> None:
+    database = sqlite3.connect(f'{path.resolve().as_uri()}?immutable=1', uri=True)
     database.execute('PRAGMA trusted_schema = OFF')
+    database.execute(f'PRAGMA hard_heap_limit = {MAX_HEAP_BYTES}')
     database.row_factory = sqlite3.Row
-    return json.dumps({
-        'subscriptions': rows(database, SUBSCRIPTIONS),
-        'history': rows(database, HISTORY),
-        'playlists': rows(database, PLAYLISTS) + rows(database, REMOTE_PLAYLISTS),
-    })
+    for place, (name, queries) in enumerate(LISTS.items()):
+        sys.stdout.write(f'{"," if place else "{"}"{name}":[')
+        for number, row in enumerate(row for query in queries for row in rows(database, query)):
+            sys.stdout.write((',' if number else '') + json.dumps(dict(row), separators=(',', ':')))
+        sys.stdout.write(']')
+    sys.stdout.write('}')
 
 
-def read(name, data):
-    if data.startswith(b'SQLite format 3\0'):
-        return [name, read_database(data)]
-    if data.startswith(b'bplist'):
-        try:
-            return [name, plistlib.dumps(plistlib.loads(data)).decode()]
-        except (plistlib.InvalidFileException, OverflowError, RecursionError, TypeError, ValueError):
-            return [name, None]
-    return [name, data.decode('utf-8-sig', 'replace')]
-
-
-def texts(archive):
-    room = ALL
-    for entry in archive.infolist():
-        name = entry.filename
-        is_text = name.lower().endswith(TEXTS) or '.' not in name.rsplit('/', 1)[-1]
-        if entry.is_dir() or not is_text:
-            continue
-        if entry.file_size > min(MOST, room):
-            yield [name, None]
-            continue
-        try:
-            with archive.open(entry) as file:
-                data = file.read(MOST)
-        except (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, NotImplementedError):
-            yield [name, None]
-            continue
-        room -= len(data)
-        yield read(name, data)
-
-
-source = sys.stdin.buffer
-start = source.read(2)
-source.seek(0)
-found = list(texts(zipfile.ZipFile(source))) if start == b'PK' else [read('the file', source.read(MOST))]
-json.dump(found, sys.stdout)
+with open(sys.argv[1], 'rb') as source:
+    if source.read(6) == b'bplist':
+        source.seek(0)
+        plistlib.dump(plistlib.load(source), sys.stdout.buffer)
+    else:
+        print_database(Path(sys.argv[1]))

@@ -9,16 +9,12 @@ use crate::system::links;
 /// Number of lines that a text in quotation marks may have. An unclosed quotation mark does not hide more lines.
 const LINES_PER_ROW: usize = 50;
 
-/// Reads a text that looks like a table. Returns false if it is not.
-pub(super) fn read(text: &str, file: &mut LinkFile) -> bool {
+/// Reads a text that looks like a table. Returns its separator, or `None` if it is not a table.
+pub(super) fn read(text: &str, file: &mut LinkFile) -> Option<u8> {
     let rows = rows(text);
-    let Some(separator) = separator(&rows) else { return false };
-    let row = |(number, line): &(usize, String)| {
-        let (number, fields) = (*number, fields(line, separator));
-        Row { number, line: line.clone(), fields }
-    };
-    let rows: Vec<Row> = rows.iter().map(row).collect();
-    let Some(first) = rows.iter().position(|row| entry(&row.fields).is_some()) else { return false };
+    let separator = separator(&rows)?;
+    let rows = split(rows, 0, separator);
+    let first = rows.iter().position(|row| entry(&row.fields).is_some())?;
     // Programs write titles and dates above the names of the columns, and old playlists of Takeout begin with another
     // table.
     let filled = |row: &Row| row.fields.iter().filter(|field| !field.trim().is_empty()).count();
@@ -31,9 +27,28 @@ pub(super) fn read(text: &str, file: &mut LinkFile) -> bool {
         None => matches!(entry(&rows[0].fields), Some(Entry::Channel { .. })),
     };
     if !is_table {
-        return false;
+        return None;
     }
-    for Row { number, line, fields } in &rows[header.map_or(0, |header| header + 1)..] {
+    take(&rows[header.map_or(0, |header| header + 1)..], file);
+    Some(separator)
+}
+
+/// Reads further rows of a table.
+pub(super) fn read_more(text: &str, lines_before: usize, separator: u8, file: &mut LinkFile) {
+    take(&split(rows(text), lines_before, separator), file);
+}
+
+fn split(rows: Vec<(usize, String)>, lines_before: usize, separator: u8) -> Vec<Row> {
+    let row = |(number, line): (usize, String)| Row {
+        number: lines_before + number,
+        fields: fields(&line, separator),
+        line,
+    };
+    rows.into_iter().map(row).collect()
+}
+
+fn take(rows: &[Row], file: &mut LinkFile) {
+    for Row { number, line, fields } in rows {
         match entry(fields) {
             Some(Entry::Channel { id, name }) => {
                 file.add_subscription(Some(id), name, || format!("line {number}"))
@@ -42,7 +57,6 @@ pub(super) fn read(text: &str, file: &mut LinkFile) -> bool {
             None => file.left_out.push(format!("line {number}, {}: no link", short(line))),
         }
     }
-    true
 }
 
 /// A row of a table.
@@ -72,8 +86,8 @@ fn rows(text: &str) -> Vec<(usize, String)> {
     let is_open = |text: &str| text.matches('"').count() % 2 == 1;
     let (mut rows, mut at) = (Vec::new(), 0);
     while let Some(line) = lines.get(at) {
-        let following = lines[at + 1..].iter().take(LINES_PER_ROW).position(|line| is_open(line));
-        let whole = following.filter(|_| is_open(line)).map(|last| lines[at..at + last + 2].join("\n"));
+        let following = || lines[at + 1..].iter().take(LINES_PER_ROW).position(|line| is_open(line));
+        let whole = is_open(line).then(following).flatten().map(|last| lines[at..at + last + 2].join("\n"));
         // Two rows that each have a single quotation mark stay separate.
         let whole = whole.filter(|whole| links::read(whole).found.len() <= 1);
         let number = at + 1;
@@ -134,6 +148,10 @@ fn entry(row: &[String]) -> Option<Entry<'_>> {
 }
 
 fn fields(line: &str, separator: u8) -> Vec<String> {
+    // Setting up a reader takes much longer than reading a row.
+    if !line.contains('"') {
+        return line.split(char::from(separator)).map(str::to_owned).collect();
+    }
     let mut reader =
         ReaderBuilder::new().delimiter(separator).has_headers(false).from_reader(line.as_bytes());
     let row = reader.records().next().and_then(Result::ok).unwrap_or_default();
