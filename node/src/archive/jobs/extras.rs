@@ -1,11 +1,11 @@
 //! Makes additional data for viewers: a storyboard, loudness values, and subtitles that browsers can read. If something
 //! cannot be made, it is left out. The video plays without it.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::Path};
 
 use bytes::Bytes;
 use horahora_protocol::{
-    Cid, Codec,
+    Cid, Codec, limits,
     manifest::{Blob, File, Loudness, Manifest, MediaKind, Storyboard, TextTrack},
 };
 
@@ -17,7 +17,7 @@ use crate::{
     },
     storage::{
         blobs::journal::Journal,
-        tables::{CaptureRow, Failure, JobRow},
+        tables::{Failure, JobRow},
     },
     system::tools::Toolset,
 };
@@ -69,28 +69,49 @@ impl Texts {
         let is_danmaku = |track: &mut TextTrack| self.danmaku.contains(&track.file.name);
         let moved = manifest.subtitles.extract_if(.., is_danmaku);
         manifest.danmaku.extend(moved.map(|track| TextTrack { lang: "danmaku".to_owned(), ..track }));
-        // New versions replace the ones from an earlier run.
-        let made_again = |known: &TextTrack| self.made.iter().any(|text| text.file.name == known.file.name);
-        manifest.subtitles.retain(|known| !made_again(known));
-        manifest.subtitles.extend(self.made);
+        // New versions replace the ones from an earlier run. The numbers of the tracks are part of their addresses.
+        for made in self.made {
+            match manifest.subtitles.iter_mut().find(|known| known.file.name == made.file.name) {
+                Some(known) => *known = made,
+                None => manifest.subtitles.push(made),
+            }
+        }
     }
 }
 
 impl Inner {
-    /// Makes the extras of a captured video and publishes the next revision of its manifest.
+    /// Makes the extras that a captured video lacks, and publishes the next revision of its manifest.
     pub(super) async fn extras(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.open_folder(&capture)?;
         let text = job.key.text();
         let report = |done: f64, doing: &str| self.deps.live.progress(&text, done, doing);
+        let mut manifest = self.last_manifest(&self.capture_row(&capture)?).await?;
+        let mut made = Extras::default();
+        if needs_original(&manifest) {
+            made = self.extras_of_original(&manifest, &dir, &journal, &report).await?;
+            // Subtitles may have been added meanwhile.
+            manifest = self.last_manifest(&self.capture_row(&capture)?).await?;
+        }
+        report(0.9, "reads the subtitles");
+        self.convert(&manifest.subtitles, &manifest, &mut made.texts, &journal).await?;
+        report(0.95, "publishes");
+        self.publish_changed(&capture, &journal, job, |manifest| made.add_to(manifest)).await
+    }
+
+    async fn extras_of_original(
+        &self,
+        manifest: &Manifest,
+        dir: &Path,
+        journal: &Journal,
+        report: &(impl Fn(f64, &str) + Sync),
+    ) -> Result<Extras, Failure> {
+        let tools = self.deps.tools.ready().await;
         report(0.0, "reads the original");
-        let row = self.capture_row(&capture)?;
-        let manifest = self.last_manifest(&row).await?;
-        let files = self.restore_originals(&dir, &manifest.original).await?;
+        let files = self.restore_originals(dir, &manifest.original).await?;
         let sources = SourceMedia::of_files(&tools, &files, self.deps.av1).await?;
         report(0.1, "makes the preview pictures");
         let mut made =
-            Extras { storyboard: self.storyboard(&tools, &sources, &journal).await?, ..Extras::default() };
+            Extras { storyboard: self.storyboard(&tools, &sources, journal).await?, ..Extras::default() };
         report(0.5, "measures the loudness");
         for rung in sources.sounds() {
             let source = sources.encode_job(rung)?;
@@ -100,22 +121,13 @@ impl Inner {
         }
         report(0.8, "reads the subtitles");
         if let Some((file, streams)) = sources.texts() {
-            for (n, (lang, vtt)) in texts::extract(&tools, file, streams, &dir).await.into_iter().enumerate()
-            {
+            for (n, (lang, vtt)) in texts::extract(&tools, file, streams, dir).await.into_iter().enumerate() {
                 let lang = lang.unwrap_or_else(|| UNKNOWN.to_owned());
                 let name = format!("inside-{n}.{lang}.vtt");
-                made.texts.made.push(self.keep_vtt(lang, name, vtt, &journal).await?);
+                made.texts.made.push(self.keep_vtt(lang, name, vtt, journal).await?);
             }
         }
-        // The first revision contains only the site's own texts. Later ones also contain converted texts.
-        let first = CaptureRow { revisions: row.revisions.iter().take(1).copied().collect(), ..row };
-        let originals = self
-            .last_manifest(&first)
-            .await
-            .map_or_else(|_| manifest.subtitles.clone(), |first| first.subtitles);
-        self.convert(&originals, &manifest, &mut made.texts, &journal).await?;
-        report(0.95, "publishes");
-        self.publish_changed(&capture, &journal, job, |manifest| made.add_to(manifest)).await
+        Ok(made)
     }
 
     async fn storyboard(
@@ -136,7 +148,7 @@ impl Inner {
         Ok(Some(Storyboard { width, height, columns, rows, every_ms, pictures, sheets }))
     }
 
-    /// Converts those of the site's own subtitles to WebVTT that browsers cannot read.
+    /// Converts those subtitles to WebVTT that browsers cannot read and that have no converted track yet.
     pub(super) async fn convert(
         &self,
         originals: &[TextTrack],
@@ -150,7 +162,19 @@ impl Inner {
         let frame_rate = video.map(|video| video.frame_rate);
         for track in originals {
             let TextTrack { lang, format, file } = track;
-            let (bytes, language) = (self.read_text_file(file).await?, lang.clone());
+            if file.bytes > texts::BYTES as u64 {
+                tracing::warn!(
+                    file = file.name,
+                    "subtitle file cannot be displayed, because it is larger than {} MB",
+                    texts::BYTES >> 20
+                );
+                found.formats.extend((format == "vtt").then(|| (file.name.clone(), "webvtt")));
+                if self.begins_like_danmaku(file).await? {
+                    found.danmaku.push(file.name.clone());
+                }
+                continue;
+            }
+            let (bytes, language) = (self.read_chunks(&file.chunks).await?, lang.clone());
             let read = move || {
                 let read = texts::read_for(&bytes, Some(&language), frame_rate);
                 let is_sami = matches!(read, Some(Subtitles::Converted { format: "smi", .. }));
@@ -187,9 +211,10 @@ impl Inner {
                 let [name, other] = texts::names(&source);
                 let name = if taken.insert(name.clone()) { name } else { other };
                 let made = self.keep_vtt(lang, name, webvtt.into_bytes(), journal).await?;
-                // In a mirrored capture, the originals already include the texts that the first node converted.
-                let is_same =
-                    |known: &TextTrack| known.format == "vtt" && known.file.chunks == made.file.chunks;
+                // An earlier run or another node may have converted the track.
+                let is_same = |known: &TextTrack| {
+                    known.format == "vtt" && known.lang == made.lang && known.file.chunks == made.file.chunks
+                };
                 if !last.subtitles.iter().any(is_same) {
                     found.made.push(made);
                 }
@@ -198,13 +223,14 @@ impl Inner {
         Ok(())
     }
 
-    /// Reads the start of a text file. Only very large files are longer.
-    async fn read_text_file(&self, file: &File) -> Result<Vec<u8>, Failure> {
+    async fn begins_like_danmaku(&self, file: &File) -> Result<bool, Failure> {
+        let start = self.read_chunks(&file.chunks[..file.chunks.len().min(1)]).await?;
+        tokio::task::spawn_blocking(move || danmaku::is_danmaku(&start)).await.map_err(disk)
+    }
+
+    async fn read_chunks(&self, chunks: &[Blob]) -> Result<Vec<u8>, Failure> {
         let mut bytes = Vec::new();
-        for chunk in &file.chunks {
-            if bytes.len() >= texts::BYTES {
-                break;
-            }
+        for chunk in chunks {
             bytes.extend_from_slice(&self.deps.blobs.read_verified(chunk.cid).await.map_err(disk)?);
         }
         Ok(bytes)
@@ -228,10 +254,13 @@ impl Inner {
         bytes: Vec<u8>,
         journal: &Journal,
     ) -> Result<File, Failure> {
-        let blob = self.keep_blob(bytes, journal).await?;
+        let mut chunks = Vec::new();
+        for chunk in bytes.chunks(limits::CHUNK_BYTES) {
+            chunks.push(self.keep_blob(chunk.to_vec(), journal).await?);
+        }
         // Names can contain the language of an embedded track, which programs may have written in any way.
         let (name, media_type) = (name.replace(['/', '\\', '\0'], "_"), media_type.to_owned());
-        Ok(File { name, media_type, bytes: blob.bytes, chunks: vec![blob] })
+        Ok(File { name, media_type, bytes: bytes.len() as u64, chunks })
     }
 
     async fn keep_blob(&self, bytes: Vec<u8>, journal: &Journal) -> Result<Blob, Failure> {
@@ -239,4 +268,14 @@ impl Inner {
         let cid = self.deps.blobs.put(Codec::Raw, Bytes::from(bytes), Some(journal)).await.map_err(disk)?;
         Ok(Blob { cid, bytes: size })
     }
+}
+
+/// Whether something may be missing that is made from the original files. Reading them takes minutes for a long video.
+fn needs_original(manifest: &Manifest) -> bool {
+    let is_incomplete = manifest.renditions.iter().any(|rendition| match rendition.kind {
+        MediaKind::Video => manifest.storyboard.is_none(),
+        MediaKind::Audio => rendition.loudness.is_none(),
+    });
+    let may_have_subtitles = !manifest.subtitles.iter().any(|track| track.format == "vtt");
+    !manifest.original.is_empty() && (is_incomplete || may_have_subtitles)
 }

@@ -437,6 +437,15 @@ fn useless(files: &Fetched) -> Vec<(PathBuf, String)> {
     let mut all = Vec::new();
     for (track, format, file) in &files.texts {
         let is_danmaku = DANMAKU.contains(&track.as_str());
+        let is_subtitles = !is_danmaku && SUBTITLES.contains(&format.as_str());
+        if is_subtitles && file.metadata().is_ok_and(|found| found.len() > texts::BYTES as u64) {
+            let limit = texts::BYTES >> 20;
+            all.push((
+                file.clone(),
+                format!("it is larger than the limit of {limit} MB for subtitles; it is kept, but not shown"),
+            ));
+            continue;
+        }
         let is_readable = if is_danmaku {
             // Other files have the same comments as the binary ones and as those that were converted to subtitles.
             // yt-dlp writes an empty list for videos without comments.
@@ -445,7 +454,7 @@ fn useless(files: &Fetched) -> Vec<(PathBuf, String)> {
                 || track == danmaku::SEGMENTS
                 || read_start(file, DANMAKU_BYTES).is_ok_and(is_list)
         } else {
-            !SUBTITLES.contains(&format.as_str()) || {
+            !is_subtitles || {
                 let bytes = read_text::read_bytes(file, texts::BYTES as u64).unwrap_or_default();
                 texts::read(&bytes, None).is_some() || texts::is_empty(&bytes)
             }

@@ -91,12 +91,16 @@ pub(super) fn downloads(row: &VideoRow, manifest: &Manifest) -> Vec<Download> {
     }
     for number in texts::not_shown(&manifest.subtitles) {
         let track = &manifest.subtitles[number];
+        let detail = match track.file.bytes > texts::BYTES as u64 {
+            true => tr("download-too-large").with("n", texts::BYTES >> 20),
+            false => tr("download-not-shown"),
+        };
         let label =
             tr("download-subtitles").with("language", language(&track.lang)).with("format", &track.format);
         all.push(Download {
             label: label.into(),
             href: format!("/media/{cid}/subtitles/{number}"),
-            detail: tr("download-not-shown").with("size", size(track.file.bytes)).into(),
+            detail: detail.with("size", size(track.file.bytes)).into(),
         });
     }
     if let Some(info) = manifest.last_info() {
