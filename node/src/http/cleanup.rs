@@ -1,8 +1,9 @@
-//! Applies the clean-up rules and notes each deletion in the moderation log. Also deletes files that were made for downloads in
-//! browsers, and copies for groups when archiving reaches the storage limit.
+//! Applies the clean-up rules and notes each deletion in the moderation log. Also deletes files that were made for downloads and
+//! players, and copies for groups when archiving reaches the storage limit.
 
 use std::{sync::Arc, time::Duration};
 
+use horahora_protocol::Cid;
 use horahora_web::{Lang, Text, scope, tr};
 use tokio::time::{sleep, timeout};
 
@@ -52,7 +53,7 @@ pub(super) fn start(state: &Arc<AppState>, tasks: &Tasks) {
         loop {
             // An attempt fails while a copy is still being fetched or its other holder is offline, so it is repeated.
             let _ = timeout(MAKE_WAY_INTERVAL, state.config.space.limit_reached()).await;
-            state.delete_unwanted_downloads();
+            state.delete_unwanted_files();
             if let Err(error) = state.make_way().await {
                 tracing::error!("could not free disk space for a download: {}", error.message);
             }
@@ -68,6 +69,19 @@ impl AppState {
             jobs: self.jobs.clone(),
             people: self.people.clone(),
         }
+    }
+
+    /// Deletes the downloads and conversions of videos that were deleted or taken down, and old downloads.
+    pub(super) fn delete_unwanted_files(&self) {
+        self.delete_unwanted_downloads();
+        self.conversions.delete(|manifest| self.is_removed(manifest));
+    }
+
+    /// Whether the video of a manifest was deleted or taken down.
+    pub(super) fn is_removed(&self, manifest: &Cid) -> bool {
+        let Ok(Some(made)) = self.catalogue.manifest(manifest) else { return false };
+        self.deleted(&made.video).is_ok_and(|deleted| deleted.is_some())
+            || self.catalogue.is_taken_down(&made.video).unwrap_or_default()
     }
 
     /// The videos that these rules would delete now.
@@ -121,8 +135,9 @@ impl AppState {
         if self.config.share.needed_for_downloads() == 0 {
             return Ok(());
         }
-        // Files for downloads can be made again, so they go before any copy.
-        if self.delete_finished_downloads() == 0 && self.mirror.make_way().await? == 0 {
+        // Files for downloads and conversions can be made again, so they go before any copy.
+        let deleted = self.delete_finished_downloads() + self.conversions.delete(|_| true);
+        if deleted == 0 && self.mirror.make_way().await? == 0 {
             return Ok(());
         }
         let measured = async {

@@ -24,6 +24,7 @@ use crate::{
 
 pub(super) mod bytes;
 pub(super) mod car;
+pub(super) mod conversion;
 pub(super) mod danmaku;
 pub(super) mod direct;
 pub(super) mod download;
@@ -132,7 +133,7 @@ impl AppState {
             return Err(ApiError::new(
                 StatusCode::UNPROCESSABLE_ENTITY,
                 "too-large",
-                "This file is too large.",
+                format!("This file is too large to be converted. The limit is {} MB.", LARGEST_READ >> 20),
             ));
         }
         let mut bytes = Vec::new();

@@ -5,7 +5,10 @@ use std::{ops::Deref, sync::Arc};
 use horahora_protocol::NodeKey;
 use tokio_util::sync::CancellationToken;
 
-use self::{auth::Auth, popular::Popular, replies::Replies, withheld::Withheld};
+use self::{
+    auth::Auth, conversions::Conversions, history_imports::HistoryImports, popular::Popular,
+    replies::Replies, withheld::Withheld,
+};
 use crate::{
     archive::{jobs::Jobs, requests::Requests, sharing::Sharing},
     config::Config,
@@ -30,22 +33,29 @@ use crate::{
 };
 
 pub(super) mod auth;
+pub(super) mod conversions;
 pub(super) mod frame;
+mod history_imports;
 pub(super) mod lookup;
 pub(super) mod popular;
 pub(super) mod replies;
 pub(super) mod viewer;
 pub(super) mod withheld;
 
-/// The state of the web interface. Its fields are those of [`Services`].
+/// The state of the web interface. It also has the fields of [`Services`].
 #[derive(Debug)]
-pub struct AppState(Opaque<Services>);
+pub struct AppState {
+    services: Opaque<Services>,
+    pub(crate) conversions: Conversions,
+    pub(crate) history_imports: HistoryImports,
+}
 
 impl AppState {
     /// Puts the parts of a node together.
     #[must_use]
     pub fn new(services: Services) -> Self {
-        Self(Opaque::new(services))
+        let conversions = Conversions::open(services.config.data_dir.join(conversions::FOLDER));
+        Self { services: Opaque::new(services), conversions, history_imports: HistoryImports::default() }
     }
 }
 
@@ -53,7 +63,7 @@ impl Deref for AppState {
     type Target = Services;
 
     fn deref(&self) -> &Services {
-        &self.0
+        &self.services
     }
 }
 

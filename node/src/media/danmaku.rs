@@ -11,10 +11,11 @@ mod niconico;
 mod properties;
 mod protobuf;
 mod search;
+mod thin;
 mod twitch;
 mod youtube;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::search::find;
@@ -26,11 +27,11 @@ pub const SEGMENTS: &str = "danmaku_segments";
 /// Version of this reader. Browsers cache danmaku for a year. The version is part of the URL, so increase it when the
 /// reader finds more comments than before.
 pub const READER: u32 = 4;
-/// Maximum number of comments per video.
+/// Maximum number of comments that are read from one file.
 const MOST: usize = 500_000;
 
 /// Position of a comment on the video.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Place {
     /// Scrolls from right to left.
@@ -42,7 +43,7 @@ pub enum Place {
 }
 
 /// Text size of a comment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Size {
     /// Smaller than normal.
@@ -54,7 +55,7 @@ pub enum Size {
 }
 
 /// A danmaku comment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comment {
     /// Time in the video in milliseconds.
     pub t_ms: u64,
@@ -71,10 +72,10 @@ pub struct Comment {
     /// Time of writing in milliseconds since 1970, if the file has it.
     pub sent_at: Option<u64>,
     /// Niconico's display commands. `None` for other sites.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commands: Option<Vec<String>>,
     /// Whether the owner of the video wrote the comment (Niconico only).
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub owner: bool,
     /// Whether this is an owner's command to Niconico's player, such as `@デフォルト`, and not a comment to display.
     #[serde(skip)]
@@ -82,7 +83,7 @@ pub struct Comment {
 }
 
 /// The style in which the player displays the comments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Form {
     /// Like Niconico: all comments are from there.
@@ -92,7 +93,7 @@ pub enum Form {
 }
 
 /// All danmaku of a video.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Whole {
     /// The style in which to display them.
     pub form: Form,
@@ -100,21 +101,24 @@ pub struct Whole {
     pub comments: Vec<Comment>,
     /// The owner's commands to Niconico's player. They change how comments are displayed and are not displayed
     /// themselves.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub scripts: Vec<Comment>,
     /// Names of files with missing comments because they are too large or have an unknown format.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_shown: Vec<String>,
+    /// Number of comments that are missing because the video has more than a player can handle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<usize>,
 }
 
-/// Merges the comments of several tracks. Later tracks repeat most comments of earlier ones; each comment is kept
-/// once.
+/// Merges the comments of several tracks for a player. Later tracks repeat most comments of earlier ones; each comment is
+/// kept once.
 #[must_use]
 pub fn merge(tracks: Vec<Vec<Comment>>) -> Whole {
     let mut comments: Vec<Comment> = tracks.into_iter().flatten().collect();
     comments.sort_by(|a, b| (a.t_ms, &a.text, &a.user).cmp(&(b.t_ms, &b.text, &b.user)));
     comments.dedup_by(|a, b| (a.t_ms, &a.text, &a.user) == (b.t_ms, &b.text, &b.user));
-    comments.truncate(MOST);
+    let left_out = Some(thin::thin_out(&mut comments)).filter(|count| *count > 0);
     let (scripts, comments): (Vec<_>, Vec<_>) = comments.into_iter().partition(|comment| comment.is_script);
     let niconico = !comments.is_empty() && comments.iter().all(|comment| comment.commands.is_some());
     Whole {
@@ -122,6 +126,7 @@ pub fn merge(tracks: Vec<Vec<Comment>>) -> Whole {
         comments,
         scripts,
         not_shown: Vec::new(),
+        left_out,
     }
 }
 

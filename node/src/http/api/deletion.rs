@@ -56,7 +56,7 @@ impl AppState {
         let versions = named.chain(row.capture.filter(|_| asked.last)).collect();
         let cause = Cause::Admin { versions, wanted: asked.wanted || asked.last };
         let freed = self.jobs.delete(&row.id, cause, &by, &asked.reason).await?;
-        self.delete_unwanted_downloads();
+        self.delete_unwanted_files();
         if let Some(manifest) = &row.manifest {
             self.forget_thumbnails(manifest);
         }

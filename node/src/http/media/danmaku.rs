@@ -1,24 +1,31 @@
 //! Danmaku: comments that players show over the video.
 
+use std::sync::Arc;
+
 use axum::{
-    Json,
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
-    response::IntoResponse,
 };
-use horahora_protocol::manifest::{Manifest, TextTrack};
+use horahora_protocol::{
+    Cid,
+    manifest::{Manifest, TextTrack},
+};
 use serde::Deserialize;
 
 use crate::{
     http::{
         error::ApiError,
-        media::{MediaResult, for_ever},
+        media::{
+            MediaResult, address,
+            conversion::{Conversion, Converted},
+            for_ever,
+        },
         state::{AppState, Shared},
     },
-    media::danmaku::{self, Comment, Whole},
-    net::fetch::Source,
+    media::danmaku::{self, Whole},
 };
 
+const JSON: &str = "application/json";
 /// Maximum size of the danmaku files that are merged. The latest tracks come first.
 const MERGED_BYTES: u64 = 64 << 20;
 
@@ -29,21 +36,26 @@ pub(crate) async fn danmaku(
     Query(DanmakuQuery { form }): Query<DanmakuQuery>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
+    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
     let manifest = state.manifest(&manifest).await?;
     let track: Option<&TextTrack> = manifest.all_danmaku().nth(number).map(|(_, track)| track);
     let Some(file) = track.map(|track| &track.file).filter(|_| form == "plain") else {
         return state.file(track.map(|track| &track.file), source, None, &asked).await;
     };
-    let bytes = state.whole(file, source).await?;
-    let read = tokio::task::spawn_blocking(move || danmaku::read(&bytes)).await.map_err(ApiError::ours)?;
-    let other = || {
-        let message = "This file has an unsupported format. Leave out form=plain to download it.";
-        ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "unknown-form", message)
+    // An unknown format is stored as an empty result, so that it is not searched again.
+    let convert = |contents: Vec<Vec<u8>>| {
+        let Some(mut comments) = danmaku::read(&contents[0]) else { return Ok(Vec::new()) };
+        comments.retain(|comment| !comment.is_script);
+        serde_json::to_vec(&comments).map_err(ApiError::ours)
     };
-    let mut comments = read.ok_or_else(other)?;
-    comments.retain(|comment| !comment.is_script);
-    Ok(Json(comments).into_response())
+    let conversion =
+        Conversion { cid, manifest: &manifest, files: vec![file], options: "plain danmaku".to_owned() };
+    let converted = conversion.run(&state, convert).await?;
+    if converted.is_empty() {
+        let message = "This file has an unsupported format. Leave out form=plain to download it.";
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "unknown-form", message));
+    }
+    Ok(converted.into_response(JSON))
 }
 
 #[derive(Debug, Deserialize)]
@@ -55,39 +67,54 @@ pub(crate) struct DanmakuQuery {
 
 /// `GET /media/{manifest}/danmaku.json`: all tracks merged.
 pub(crate) async fn all_danmaku(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let source = state.source(&manifest)?;
+    let (cid, _) = (address(&manifest)?, state.source(&manifest)?);
     let manifest = state.manifest(&manifest).await?;
-    let (tracks, not_shown) = state.danmaku_tracks(&manifest, source).await?;
-    let merged = tokio::task::spawn_blocking(move || danmaku::merge(tracks)).await.map_err(ApiError::ours)?;
-    Ok(for_ever(Json(Whole { not_shown, ..merged }).into_response()))
+    Ok(for_ever(MergedDanmaku::new(cid, &manifest).json(&state).await?.into_response(JSON)))
 }
 
-impl AppState {
-    /// Reads the danmaku tracks, the latest first. Also returns the names of files that cannot be read.
-    pub(crate) async fn danmaku_tracks(
-        &self,
-        manifest: &Manifest,
-        source: Source,
-    ) -> Result<(Vec<Vec<Comment>>, Vec<String>), ApiError> {
+/// The conversion of all danmaku tracks of a video to one list for players.
+pub(crate) struct MergedDanmaku<'a> {
+    pub(crate) conversion: Conversion<'a>,
+    /// Names of the files that exceed [`MERGED_BYTES`].
+    too_large: Vec<String>,
+}
+
+impl<'a> MergedDanmaku<'a> {
+    pub(crate) fn new(cid: Cid, manifest: &'a Manifest) -> Self {
         let all: Vec<_> = manifest.all_danmaku().map(|(_, track)| track).collect();
-        let (mut left, mut tracks, mut not_shown) = (MERGED_BYTES, Vec::new(), Vec::new());
+        let (mut left, mut files, mut too_large) = (MERGED_BYTES, Vec::new(), Vec::new());
         for TextTrack { lang, format, file } in all.into_iter().rev() {
             // Another track has the same comments.
             if lang == danmaku::SEGMENTS || format == "ass" {
                 continue;
             }
-            let Some(rest) = left.checked_sub(file.bytes) else {
-                not_shown.push(file.name.clone());
-                continue;
-            };
-            left = rest;
-            let bytes = self.whole(file, source).await?;
-            let read = tokio::task::spawn_blocking(move || danmaku::read(&bytes)).await;
-            match read.map_err(ApiError::ours)? {
-                Some(comments) => tracks.push(comments),
-                None => not_shown.push(file.name.clone()),
+            match left.checked_sub(file.bytes) {
+                Some(rest) => {
+                    left = rest;
+                    files.push(file);
+                }
+                None => too_large.push(file.name.clone()),
             }
         }
-        Ok((tracks, not_shown))
+        let names: Vec<_> = files.iter().map(|file| &file.name).collect();
+        let options = format!("merged danmaku of {names:?} without {too_large:?}");
+        Self { conversion: Conversion { cid, manifest, files, options }, too_large }
+    }
+
+    /// Returns a [`Whole`] as JSON.
+    pub(crate) async fn json(self, state: &Arc<AppState>) -> Result<Converted, ApiError> {
+        let names: Vec<_> = self.conversion.files.iter().map(|file| file.name.clone()).collect();
+        let mut not_shown = self.too_large;
+        let convert = move |contents: Vec<Vec<u8>>| {
+            let mut tracks = Vec::new();
+            for (name, bytes) in names.into_iter().zip(contents) {
+                match danmaku::read(&bytes) {
+                    Some(comments) => tracks.push(comments),
+                    None => not_shown.push(name),
+                }
+            }
+            serde_json::to_vec(&Whole { not_shown, ..danmaku::merge(tracks) }).map_err(ApiError::ours)
+        };
+        self.conversion.run(state, convert).await
     }
 }

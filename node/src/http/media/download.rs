@@ -35,8 +35,8 @@ use crate::{
     system::{clock, disk::entries},
 };
 
-/// Folder in the data folder.
-const FOLDER: &str = "downloads";
+/// Folder in the data folder. It also holds other temporary files.
+pub(crate) const FOLDER: &str = "downloads";
 /// Seconds after which a file is old and can be deleted.
 const KEEP: i64 = 6 * 3600;
 /// Extensions that a file can have.
@@ -83,11 +83,7 @@ impl AppState {
     /// Deletes the files of downloads that are old, or whose videos were deleted or taken down.
     pub(crate) fn delete_unwanted_downloads(&self) {
         let now = (clock::now().0 / 1000).cast_signed();
-        let is_removed = |path: &Path| {
-            let manifest = path.file_stem()?.to_str()?.parse().ok()?;
-            let video = self.catalogue.manifest(&manifest).ok()??.video;
-            Some(self.deleted(&video).ok()?.is_some() || self.catalogue.is_taken_down(&video).ok()?)
-        };
+        let is_removed = |path: &Path| Some(self.is_removed(&path.file_stem()?.to_str()?.parse().ok()?));
         self.delete_downloads(|path| {
             path.metadata().is_ok_and(|found| now - found.mtime() > KEEP) || is_removed(path) == Some(true)
         });

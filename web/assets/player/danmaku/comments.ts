@@ -25,6 +25,8 @@ export interface Danmaku {
   scripts?: Comment[];
   /** Names of files whose comments are missing. */
   not_shown?: string[];
+  /** Number of comments that are missing because the video has too many. */
+  left_out?: number;
 }
 
 export interface Settings {

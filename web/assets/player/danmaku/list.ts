@@ -84,13 +84,15 @@ export function startList(player: Player, comments: Comment[]): void {
 }
 
 /** Lists the files whose comments cannot be shown. */
-export function showMissing(files: string[]): void {
-  const section = document.querySelector<HTMLElement>("#danmaku");
-  if (!section || files.length === 0) return;
-  const note = document.createElement("p");
-  note.className = "small dim";
-  note.textContent = word("danmakuNotShown", { files: files.join(", ") });
-  section.querySelector("header")?.after(note);
+export function showMissing(files: string[], leftOut: number): void {
+  const show = (text: string): void => {
+    const note = document.createElement("p");
+    note.className = "small dim";
+    note.textContent = text;
+    document.querySelector("#danmaku header")?.after(note);
+  };
+  if (leftOut > 0) show(word("danmakuLeftOut", { n: grouped(leftOut) }));
+  if (files.length > 0) show(word("danmakuNotShown", { files: files.join(", ") }));
 }
 
 /** `12,345`. The browser's own function takes 20 ms the first time. */

@@ -26,7 +26,7 @@ async function begin(player: Player, archived: string | undefined, said: string 
     comments: [...(there?.comments ?? []), ...(here?.comments ?? [])].sort((a, b) => a.t_ms - b.t_ms),
     scripts: there?.scripts ?? [],
   };
-  showMissing(there?.not_shown ?? []);
+  showMissing(there?.not_shown ?? [], there?.left_out ?? 0);
   const place = player.find("dm-layer");
   const menu = player.find("dm");
   const say = said ? document.querySelector<HTMLFormElement>("#dm-say") : null;

@@ -54,7 +54,7 @@ impl Format {
             }),
             Self::Srt => cues.iter().enumerate().fold(String::new(), |mut text, (number, cue)| {
                 let (start, end) = (clock(cue.start_ms, ','), clock(cue.end_ms, ','));
-                let words = converted(&cue.text, str::to_owned, |style, on| {
+                let words = converted(&cue.text, srt_text, |style, on| {
                     format!("<{}{style}>", if on { "" } else { "/" })
                 });
                 let _ = write!(text, "{}\n{start} --> {end}\n{words}\n\n", number + 1);
@@ -159,6 +159,17 @@ pub(super) fn ass_text(text: &str) -> String {
     text.replace('{', "｛").replace('}', "｝").replace('\\', "＼")
 }
 
+/// Text for SubRip, which has no escapes. Players apply HTML tags and the codes of ASS, and an arrow can begin the next cue.
+fn srt_text(text: &str) -> String {
+    let text = ass_text(text).replace("-->", "--＞");
+    let mut parts = text.split('<');
+    let first = parts.next().unwrap_or_default().to_owned();
+    // No tag begins with a digit, so `<3` can stay.
+    parts.fold(first, |all, part| {
+        all + if part.starts_with(|letter: char| letter.is_ascii_digit()) { "<" } else { "＜" } + part
+    })
+}
+
 /// A time in the form `1:02:03.45`.
 pub(super) fn ass_clock(ms: u64) -> String {
     let seconds = ms / 1_000;
@@ -183,7 +194,7 @@ mod tests {
         let cues = read(VTT);
         assert_eq!(cues.len(), 1, "{cues:?}");
         let written = |name: &str| Format::named(name).unwrap().write(&cues);
-        assert_eq!(written("srt"), "1\n00:00:01,500 --> 01:00:02,000\n<i>One</i> <3 {x}\nTwo\n\n");
+        assert_eq!(written("srt"), "1\n00:00:01,500 --> 01:00:02,000\n<i>One</i> <3 ｛x｝\nTwo\n\n");
         assert!(written("ssa").ends_with(
             "\nDialogue: 0,0:00:01.50,1:00:02.00,Default,,0,0,0,,{\\i1}One{\\i0} <3 ｛x｝\\NTwo\n"
         ));

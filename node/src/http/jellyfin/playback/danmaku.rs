@@ -88,7 +88,8 @@ pub(super) fn cues(comments: &[Comment]) -> Vec<Cue> {
         (!text.is_empty()).then(|| Cue {
             start_ms: comment.t_ms,
             end_ms: comment.t_ms + ROW_MS,
-            text: vtt_text(&text),
+            // Players convert every format to ASS, and some then apply its codes.
+            text: vtt_text(&ass_text(&text)),
         })
     });
     shown.collect()
@@ -358,6 +359,20 @@ mod tests {
         assert_eq!(limited(vec![one.clone(); 3]).count(), 3);
         assert_eq!(limited(vec![one; MOST * 3 / 2]).count(), MOST);
         assert!(block(&comment(0, " \n\u{8}", Place::Scroll), 1920.0).is_none());
+    }
+
+    #[test]
+    fn codes_in_comments_are_text_in_every_format() {
+        use super::super::cues::Format;
+
+        let comments =
+            [comment(0, "<font color=red>a</font> {\\an8} \\N 0:0:1,0 --> 0:0:2,0", Place::Scroll)];
+        for format in [Format::Srt, Format::Vtt, Format::Json] {
+            let text = format.write(&cues(&comments));
+            let has_code =
+                ["<font", "</font", "{\\", "\\N", "1,0 -->"].iter().any(|code| text.contains(code));
+            assert!(!has_code && text.contains("font color=red") && text.contains("an8"), "{text}");
+        }
     }
 
     #[test]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use axum::{
     Json,
     extract::{Path, State},
-    http::{HeaderMap, header},
-    response::{IntoResponse, Response},
+    http::HeaderMap,
+    response::Response,
 };
 
 use super::{
@@ -20,10 +20,14 @@ use crate::{
         api::{comments, types::talk},
         error::ApiError,
         jellyfin::{query::Params, types::TICKS_PER_MS},
-        media::files,
+        media::{
+            conversion::{Conversion, Converted},
+            danmaku::MergedDanmaku,
+            files,
+        },
         state::{AppState, Shared, viewer::Viewer},
     },
-    media::danmaku::{Comment, Place, Size, merge},
+    media::danmaku::{Comment, Place, Size, Whole},
 };
 
 /// The part of the subtitles that an app requests.
@@ -113,42 +117,59 @@ async fn text(
         .rsplit_once('.')
         .and_then(|(_, format)| Format::named(format))
         .ok_or_else(|| ApiError::bad("unknown-form", "Subtitles are available as vtt, srt, ass and js."))?;
-    let written = match track {
+    let converted = match track {
         Text::Subtitles(number) if format == Format::Vtt && part.is_all() => {
             let path = Path((film.cid.to_string(), number));
             return files::subtitles(State(state), path, headers).await;
         }
         Text::Subtitles(number) => {
-            let source = state.source(&film.cid.to_string())?;
-            let bytes = state.whole(&film.manifest.subtitles[number].file, source).await?;
-            format.write(&part.of_cues(cues::read(&String::from_utf8_lossy(&bytes))))
-        }
-        Text::Danmaku => {
-            let comments = part.of_comments(state.all_comments(viewer, &film).await?);
-            let size = pictures(&film.manifest).next().map_or((0, 0), |best| (best.width, best.height));
-            let write = move || match format {
-                Format::Ass => danmaku::ass(&comments, size),
-                _ => format.write(&danmaku::cues(&comments)),
+            let (files, options) =
+                (vec![&film.manifest.subtitles[number].file], format!("subtitles {format:?} {part:?}"));
+            let convert = move |contents: Vec<Vec<u8>>| {
+                Ok(format
+                    .write(&part.of_cues(cues::read(&String::from_utf8_lossy(&contents[0]))))
+                    .into_bytes())
             };
-            tokio::task::spawn_blocking(write).await.map_err(ApiError::ours)?
+            Conversion { cid: film.cid, manifest: &film.manifest, files, options }
+                .run(&state, convert)
+                .await?
         }
+        Text::Danmaku => converted_danmaku(&state, viewer, &film, format, part).await?,
     };
-    Ok(([(header::CONTENT_TYPE, format.media_type())], written).into_response())
+    Ok(converted.into_response(format.media_type()))
 }
 
-impl AppState {
-    /// The danmaku that the web player shows: all archived ones, and those of users. They are ordered by time.
-    async fn all_comments(self: &Arc<Self>, viewer: Viewer, film: &Film) -> Result<Vec<Comment>, ApiError> {
-        let source = self.source(&film.cid.to_string())?;
-        let (tracks, _) = self.danmaku_tracks(&film.manifest, source).await?;
-        let merged = tokio::task::spawn_blocking(move || merge(tracks)).await.map_err(ApiError::ours)?;
-        let mut all = merged.comments;
-        let id = Path(film.row.id.to_string());
-        let Json(said) = comments::danmaku(State(Arc::clone(self)), viewer, id).await?;
-        all.extend(said.comments.into_iter().map(comment));
+/// The danmaku that the web player shows: the archived ones, and those of users.
+async fn converted_danmaku(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    film: &Film,
+    format: Format,
+    part: Part,
+) -> Result<Converted, ApiError> {
+    let id = Path(film.row.id.to_string());
+    let Json(posted) = comments::danmaku(State(Arc::clone(state)), viewer, id).await?;
+    let posted: Vec<_> = posted.comments.into_iter().map(comment).collect();
+    let size = pictures(&film.manifest).next().map_or((0, 0), |best| (best.width, best.height));
+    let merged = MergedDanmaku::new(film.cid, &film.manifest);
+    // The comments of users depend on the viewer, so they are part of the key.
+    let options = format!("danmaku {} {format:?} {part:?} {size:?} {posted:?}", merged.conversion.key());
+    let archived = merged.json(state).await?;
+    let convert = move |_| {
+        let archived = archived.into_bytes().map_err(ApiError::ours)?;
+        let mut all = serde_json::from_slice::<Whole>(&archived).map_err(ApiError::ours)?.comments;
+        all.extend(posted);
         all.sort_by_key(|comment| comment.t_ms);
-        Ok(all)
-    }
+        let comments = part.of_comments(all);
+        let text = match format {
+            Format::Ass => danmaku::ass(&comments, size),
+            _ => format.write(&danmaku::cues(&comments)),
+        };
+        Ok(text.into_bytes())
+    };
+    Conversion { cid: film.cid, manifest: &film.manifest, files: Vec::new(), options }
+        .run(state, convert)
+        .await
 }
 
 /// A comment of a user in the form of the archived ones.
