@@ -3,6 +3,7 @@
 mod app;
 mod claims;
 pub mod exchange;
+mod history;
 mod media;
 mod page;
 pub(crate) mod process;
@@ -12,6 +13,7 @@ mod sides;
 mod sync;
 
 pub use claims::{ClaimsFigures, ClaimsOptions, claims};
+pub use history::{HistoryFigures, HistoryOptions, history};
 pub use media::{MediaFigures, MediaOptions, media};
 pub use page::{PageFigures, PageOptions, page};
 pub use rest::{RestFigures, RestOptions, rest};

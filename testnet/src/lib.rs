@@ -5,6 +5,7 @@ pub mod chaos;
 pub mod cluster;
 mod cpu_time;
 pub mod fixture;
+pub mod histories;
 pub mod hostile;
 pub mod mesh;
 pub mod ports;

@@ -8,8 +8,8 @@ use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use horahora_testnet::{
     bench::{
-        ClaimsOptions, MediaOptions, PageOptions, RestOptions, ServeOptions, SideArguments, SyncOptions,
-        claims, exchange, media, page, rest, serve, side, sync,
+        ClaimsOptions, HistoryOptions, MediaOptions, PageOptions, RestOptions, ServeOptions, SideArguments,
+        SyncOptions, claims, exchange, history, media, page, rest, serve, side, sync,
     },
     chaos, chart,
     fixture::{Fixture, Media},
@@ -109,6 +109,8 @@ enum Bench {
         #[arg(long, default_value_t = 3)]
         rounds: usize,
     },
+    /// Memory of a node that imports large watch histories
+    History(HistoryOptions),
     /// Packaging and encoding of a video, compared with the plain commands
     Media(MediaOptions),
     /// Pages of a large archive, compared with an empty handler
@@ -196,6 +198,10 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
         Bench::Page(options) => {
             let figures = page(&options).await?;
             Told::new("page", options.json, &figures, figures.to_string(), figures.panels())?
+        }
+        Bench::History(options) => {
+            let figures = history(&options).await?;
+            Told::new("history", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Media(options) => {
             let figures = media(&options).await?;
