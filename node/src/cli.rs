@@ -41,6 +41,7 @@ mod run;
 mod safety;
 mod sharing;
 mod show;
+mod site_test;
 mod tools;
 
 /// Interval at which a waiting command polls the node for progress.
@@ -210,7 +211,11 @@ enum Command {
     /// The node then copies its videos back from other members, or downloads them again.
     NewDisk,
     /// Check the node for problems and suggest fixes
-    Doctor,
+    Doctor {
+        /// Test YouTube, Niconico and Bilibili with one video each, without archiving it (works without a running node)
+        #[arg(long)]
+        sites: bool,
+    },
     /// Pause downloads and encoding (videos stay available)
     Pause {
         /// Number of hours [default: until `horahora resume`]
@@ -342,7 +347,8 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Safety(args)) => safety::safety(global, &args).await,
         Some(Command::Sharing(args)) => sharing::sharing(global, &args).await,
         Some(Command::NewDisk) => safety::new_disk(global).await,
-        Some(Command::Doctor) => maintenance::doctor(global).await,
+        Some(Command::Doctor { sites: true }) => site_test::test_sites(global, cli.run).await,
+        Some(Command::Doctor { sites: false }) => maintenance::doctor(global).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
         Some(Command::Words) => maintenance::words(global),

@@ -241,6 +241,7 @@ fn api_routes() -> Router<Arc<AppState>> {
             put(api::sites::keep_cookies).delete(api::sites::forget_cookies),
         )
         .route("/api/v1/sites/{site}/resume", post(api::sites::resume))
+        .route("/api/v1/sites/{site}/test", post(api::sites::test))
         .route("/api/v1/search", get(api::search::list))
         .route("/api/v1/inspect", get(api::inspect::inspect))
         .route("/api/v1/videos", get(api::videos::videos))

@@ -14,7 +14,8 @@ use crate::{
 };
 
 /// Operations that are not tested, each with its reason.
-const LEFT_OUT: [(&str, &str); 4] = [
+const LEFT_OUT: [(&str, &str); 5] = [
+    ("/api/v1/sites/{site}/test", "repeated tests wait for the request limit of the site"),
     ("/api/v1/restart", "the node would begin again in the middle of the test"),
     ("/api/v1/events", "it has no end"),
     ("/api/v1/imports", "a path that was made up may be a large folder of this machine"),

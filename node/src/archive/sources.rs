@@ -16,6 +16,7 @@ use horahora_protocol::{
     missing::{MissingPart, Part},
 };
 use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc::Sender;
 use url::Url;
 
 use crate::{
@@ -39,6 +40,7 @@ mod login;
 mod metadata;
 mod pace;
 mod site;
+mod site_test;
 mod sites;
 mod stored;
 mod ytdlp;
@@ -60,6 +62,7 @@ pub use link_file::{
 };
 pub use metadata::{add_details, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};
+pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
 pub(crate) use sites::of_link;
 pub use stored::{to_path, to_text};
 pub use ytdlp::PartOptions;
@@ -238,6 +241,8 @@ pub struct Ingest {
     plugins: Arc<Path>,
     pace: Arc<Pace>,
     unsupported: Arc<UnsupportedSites>,
+    /// Receives yt-dlp's warnings during the test of a site.
+    warnings: Option<Sender<String>>,
 }
 
 impl Ingest {
@@ -253,7 +258,7 @@ impl Ingest {
         data: &Path,
     ) -> anyhow::Result<Self> {
         let (plugins, pace) = (write_plugins(data)?.into(), Arc::new(Pace::open(store)?));
-        Ok(Self { tools, tuned, meter, plugins, pace, unsupported: Arc::default() })
+        Ok(Self { tools, tuned, meter, plugins, pace, unsupported: Arc::default(), warnings: None })
     }
 
     fn options(&self) -> Arc<SourceOptions> {
@@ -406,8 +411,15 @@ impl Ingest {
     }
 
     fn access(&self) -> ytdlp::SiteAccess<'_> {
-        let Self { plugins, pace, meter, tools, .. } = self;
-        ytdlp::SiteAccess { options: self.options(), plugins, pace, meter, ytdlp: tools.ytdlp() }
+        let Self { plugins, pace, meter, tools, warnings, .. } = self;
+        ytdlp::SiteAccess {
+            options: self.options(),
+            plugins,
+            pace,
+            meter,
+            ytdlp: tools.ytdlp(),
+            warnings: warnings.as_ref(),
+        }
     }
 
     /// Starts to list the videos at `url`.

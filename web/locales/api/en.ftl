@@ -277,6 +277,10 @@ put-sites-site-cookies = Store cookies for a site
 delete-sites-site-cookies = Delete the cookies of a site
 post-sites-site-resume = Resume a site now
     .note = Ends the pause after the site limited requests.
+post-sites-site-test = Test a site
+    .note = Tries one well-known video with this node's settings, without archiving it. The request limit of the site applies, so this can take a minute.
+    .path-site = `youtube.com`, `nicovideo.jp` or `bilibili.com`.
+    .answer-200 = The result, also if the test failed.
 
 ## Comments and votes
 
@@ -1401,6 +1405,19 @@ type-Site = A source site, with its request counts and limits.
     .requests_today = Requests today.
     .site = Host name, with the port unless it is the default port.
 type-SiteList = { same-all-entries }
+type-SiteTest = Result of a site's test, without cookies, passwords, IP addresses and paths.
+    .ok = Whether all steps worked.
+    .settings = Summaries of the settings that applied, in English.
+    .site = Main domain of the site.
+    .steps = The steps, in order.
+    .url = Link of the tested video.
+    .versions = Versions of Horahora and its tools, and the type of system.
+    .warnings = Warnings of yt-dlp.
+type-SiteTestStep = One step of a site's test.
+    .code = Failure code, or null.
+    .message = The findings or the reason for the failure, in English.
+    .state = `ok`, `failed`, or `skipped` after a failure.
+    .step = `details`, `formats` or `media`.
 type-Spare = { same-spare-copies }
     .bytes = { same-size-bytes }
     .copies = Number of copies.

@@ -271,6 +271,10 @@ put-sites-site-cookies = サイトの Cookie を保存
 delete-sites-site-cookies = サイトの Cookie を削除
 post-sites-site-resume = サイトからの取得を今すぐ再開
     .note = サイトのアクセス制限による一時停止を終了します。
+post-sites-site-test = サイトをテストする
+    .note = このノードの設定で有名な動画を 1 本試します。アーカイブはしません。サイトのリクエスト制限が適用されるため、1 分ほどかかることがあります。
+    .path-site = `youtube.com`、`nicovideo.jp`、`bilibili.com` のいずれか。
+    .answer-200 = 結果。テストが失敗した場合も返します。
 
 ## コメントと評価
 
@@ -1377,6 +1381,19 @@ type-Site = 取得元サイトと、そのアクセス回数と上限。
     .requests_today = 今日のアクセス回数。
     .site = ホスト名。既定のポート以外ではポートも付きます。
 type-SiteList = { same-all-entries }
+type-SiteTest = サイトのテスト結果。Cookie、パスワード、IP アドレス、パスは含みません。
+    .ok = すべてのステップが成功したかどうか。
+    .settings = 適用された設定の概要（英語）。
+    .site = サイトのメインドメイン。
+    .steps = 実行順のステップ。
+    .url = テストした動画のリンク。
+    .versions = Horahora とツールのバージョン、およびシステムの種類。
+    .warnings = yt-dlp の警告。
+type-SiteTestStep = サイトのテストの 1 ステップ。
+    .code = 失敗のコード、または null。
+    .message = 確認できた内容、または失敗の理由（英語）。
+    .state = `ok`、`failed`、または失敗後の `skipped`。
+    .step = `details`、`formats`、`media` のいずれか。
 type-Spare = { same-spare-copies }
     .bytes = { same-size-bytes }
     .copies = コピーの数。

@@ -271,6 +271,10 @@ put-sites-site-cookies = 保存网站的 Cookie
 delete-sites-site-cookies = 删除网站的 Cookie
 post-sites-site-resume = 立即恢复访问网站
     .note = 结束因网站限流而开始的暂停。
+post-sites-site-test = 测试网站
+    .note = 使用本节点的设置试取一个知名视频，不会存档。网站的请求限制同样适用，因此可能需要一分钟。
+    .path-site = `youtube.com`、`nicovideo.jp` 或 `bilibili.com`。
+    .answer-200 = 测试结果，测试失败时也会返回。
 
 ## 评论与点赞
 
@@ -1377,6 +1381,19 @@ type-Site = 来源网站及其请求次数和限制。
     .requests_today = 今天的请求次数。
     .site = 主机名；不是默认端口时带端口号。
 type-SiteList = { same-all-entries }
+type-SiteTest = 网站的测试结果，不含 Cookie、密码、IP 地址和路径。
+    .ok = 是否所有步骤都成功。
+    .settings = 所用设置的摘要（英文）。
+    .site = 网站的主域名。
+    .steps = 按顺序排列的步骤。
+    .url = 所测视频的链接。
+    .versions = Horahora 及其工具的版本，以及系统类型。
+    .warnings = yt-dlp 的警告。
+type-SiteTestStep = 网站测试的一个步骤。
+    .code = 失败代码，或 null。
+    .message = 测试所得或失败原因（英文）。
+    .state = `ok`、`failed`，或失败之后的 `skipped`。
+    .step = `details`、`formats` 或 `media`。
 type-Spare = { same-spare-copies }
     .bytes = { same-size-bytes }
     .copies = 副本数量。

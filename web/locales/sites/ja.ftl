@@ -1,2 +1,3 @@
 reason-cookies-rotated = サイト側で無効にされました。ブラウザーのプライベートウィンドウから新しくエクスポートし、そのウィンドウを閉じてください
 reason-login-rotated = ログインが必要ですが、{ $file } の Cookie はサイト側で無効にされました。ブラウザーのプライベートウィンドウから新しくエクスポートし、そのウィンドウを閉じてください。
+reason-site-no-test = テストできるのは youtube.com、nicovideo.jp、bilibili.com だけです。

@@ -104,6 +104,11 @@ impl CookieFile {
         Ok(cookies)
     }
 
+    /// The values of the cookies, so that they can be removed from messages.
+    pub(super) fn values(&self) -> Vec<String> {
+        read(&self.path).map(|jar| jar.values().map(str::to_owned).collect()).unwrap_or_default()
+    }
+
     fn rotation(&self, jar: &Jar) -> Rotation {
         Rotation::new(self.marker.clone(), jar)
     }

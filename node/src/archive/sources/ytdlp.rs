@@ -3,6 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_protocol::VideoId;
+use tokio::sync::mpsc::Sender;
 
 use super::{Kind, LinkInfo, pace::Pace};
 use crate::{
@@ -43,6 +44,8 @@ pub(super) struct SiteAccess<'a> {
     pub meter: &'a DataUsage,
     /// yt-dlp, already loaded.
     pub ytdlp: &'a LoadedYtDlp,
+    /// Receives yt-dlp's warnings about a download.
+    pub warnings: Option<&'a Sender<String>>,
 }
 
 /// Returns yt-dlp's information about these links, in the same order, without contacting any site.

@@ -9,9 +9,12 @@ use bytes::Bytes;
 use serde_json::Value;
 
 use crate::{
-    archive::sources::{COOKIES_BYTES, SiteView},
+    archive::sources::{self, COOKIES_BYTES, SiteView},
     http::{
-        api::types::{Items, requests::Site},
+        api::types::{
+            Items,
+            requests::{Site, SiteTest, SiteTestStep},
+        },
         error::ApiError,
         state::{AppState, Shared},
     },
@@ -47,6 +50,27 @@ pub(crate) async fn forget_cookies(
 pub(crate) async fn resume(State(state): Shared, Path(site): Path<String>) -> Result<StatusCode, ApiError> {
     state.resume(&site);
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// `POST /api/v1/sites/{site}/test`: tries a well-known video without archiving it.
+pub(crate) async fn test(State(state): Shared, Path(site): Path<String>) -> Result<Json<SiteTest>, ApiError> {
+    let test = sources::SiteTest::run(state.requests.ingest(), &site).await;
+    let no_test =
+        || ApiError::bad("bad-site", "Only youtube.com, nicovideo.jp and bilibili.com can be tested.");
+    Ok(Json(test.ok_or_else(no_test)?.into()))
+}
+
+impl From<sources::SiteTest> for SiteTest {
+    fn from(test: sources::SiteTest) -> Self {
+        let sources::SiteTest { site, url, ok, steps, warnings, settings, versions } = test;
+        let step = |sources::SiteTestStep { step, state, code, message }| SiteTestStep {
+            step,
+            state,
+            code,
+            message,
+        };
+        Self { site, url, ok, steps: steps.into_iter().map(step).collect(), warnings, settings, versions }
+    }
 }
 
 impl From<SiteView> for Site {

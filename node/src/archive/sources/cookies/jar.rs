@@ -89,6 +89,10 @@ impl Jar {
         self.cookies.iter().map(|cookie| cookie.domain.trim_start_matches('.'))
     }
 
+    pub(super) fn values(&self) -> impl Iterator<Item = &str> {
+        self.cookies.iter().map(|cookie| cookie.value.as_str())
+    }
+
     /// Time when the last cookie expires, in seconds since 1970. `u64::MAX` if there is a session cookie.
     pub(super) fn last_expiry(&self) -> Option<u64> {
         let end = |cookie: &Cookie| if cookie.expires == 0 { u64::MAX } else { cookie.expires };

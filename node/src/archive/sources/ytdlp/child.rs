@@ -13,6 +13,7 @@ use serde_json::Value;
 use tokio::{
     io::AsyncWriteExt,
     net::unix::{OwnedReadHalf, OwnedWriteHalf},
+    sync::mpsc::Sender,
     time::timeout,
 };
 
@@ -154,6 +155,8 @@ pub(super) struct Child {
     folders: Folders,
     /// Temporary cookie file, which is deleted with this value.
     cookies: Option<Cookies>,
+    /// Receives yt-dlp's warnings.
+    pub warnings: Option<Sender<String>>,
 }
 
 impl Child {
@@ -198,6 +201,7 @@ impl Child {
             began: clock::steady(),
             folders,
             cookies,
+            warnings: None,
         })
     }
 
@@ -220,7 +224,7 @@ impl Child {
     }
 
     async fn next_with<E>(&mut self, read: fn(&str) -> Option<E>) -> Result<Option<E>, Failure> {
-        let Self { lines, complaints, complained, ended, began, cookies, .. } = self;
+        let Self { lines, complaints, complained, ended, began, cookies, warnings, .. } = self;
         let left = TIMEOUT_MS.saturating_sub(clock::steady().ms_since(*began));
         let work = async {
             loop {
@@ -240,6 +244,8 @@ impl Child {
                     (Some(RunEvent::Warning { message }), _) => {
                         cookies.iter().for_each(|cookies| cookies.note_warning(&message));
                         tracing::debug!("yt-dlp warns: {}", secrets::hide(&message));
+                        // The first warnings are enough if the channel is full.
+                        let _ = warnings.as_ref().map(|warnings| warnings.try_send(message));
                     }
                     (None, Some(event)) => return Some(event),
                     // Extractors may print other text.

@@ -49,6 +49,7 @@ impl Download<'_> {
         let (Self { url, dir, .. }, args) = (*self, fetch_args(self));
         let order = Order { mode: "fetch", skip: 0, most: MAX_VIDEOS, dir, args: &args, urls: &[url] };
         let mut child = Child::start(access.ytdlp, tools, &access.options, access.plugins, order).await?;
+        child.warnings = access.warnings.cloned();
         let (mut files, mut videos, mut counted) = (BTreeMap::new(), Vec::new(), None);
         while let Some(event) = child.next().await? {
             match event {

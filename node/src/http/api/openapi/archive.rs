@@ -10,7 +10,7 @@ use crate::http::api::types::{
     groups::{Has, HolderState},
     imports::ImportPreview,
     measures::Freed,
-    requests::{Inspected, Request, RequestedVideo, Site},
+    requests::{Inspected, Request, RequestedVideo, Site, SiteTest},
     talk,
     videos::{Creator, Embedded, Found, Imported, Video, VideoInFull},
 };
@@ -119,6 +119,7 @@ pub(super) fn approvals() -> Vec<Op> {
             .fails(400, "bad-site, bad-cookies"),
         delete("/api/v1/sites/{site}/cookies").takes_nothing().done().fails(400, "bad-site"),
         post("/api/v1/sites/{site}/resume").takes_nothing().done(),
+        post("/api/v1/sites/{site}/test").takes_nothing().gives::<SiteTest>(200).fails(400, "bad-site"),
     ]
 }
 

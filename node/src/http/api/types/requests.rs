@@ -1,5 +1,7 @@
 //! Response bodies for requests, jobs and source sites. The descriptions of types and fields are in `web/locales/api`.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use utoipa::{
     PartialSchema, ToSchema,
@@ -187,6 +189,26 @@ pub(crate) struct Site {
     pub(crate) code: Option<Code>,
     pub(crate) reason: Option<String>,
     pub(crate) cookies: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SiteTest {
+    pub(crate) site: String,
+    pub(crate) url: String,
+    pub(crate) ok: bool,
+    pub(crate) steps: Vec<SiteTestStep>,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) settings: BTreeMap<String, String>,
+    pub(crate) versions: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SiteTestStep {
+    pub(crate) step: String,
+    pub(crate) state: String,
+    #[schema(value_type = Option<String>)]
+    pub(crate) code: Option<Code>,
+    pub(crate) message: String,
 }
 
 /// A job, with the details that this node and its groups have.
