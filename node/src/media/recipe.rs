@@ -1,5 +1,7 @@
 //! The ffmpeg arguments for each rendition. Manifests contain them as the recipe.
 
+use horahora_protocol::manifest::{MediaKind, Recipe};
+
 use super::{
     ladder::{Encoded, Encoder, How, Rung, SEGMENT, SLOWER},
     probe::Light,
@@ -37,6 +39,10 @@ impl Rung {
     }
 }
 
+/// Makes x264 produce the same bytes with every instruction set. x264 still detects the processor and uses its fastest code.
+const ANY_PROCESSOR: &str = "cpu-independent=1:";
+/// Stands in place of [`ANY_PROCESSOR`] in the recipes of earlier releases.
+const ONLY_AVX2: &str = "asm=AVX2:";
 /// Chosen to match x264's `veryfast` preset, see ADR 0022.
 const AV1_PRESET: u32 = 9;
 const AV1_CRF: u32 = 42;
@@ -61,9 +67,34 @@ pub fn is_framed(args: &[String]) -> bool {
     args.iter().any(|arg| arg.contains(",pad="))
 }
 
+/// Whether two recipes give renditions of the same kind and quality.
+#[must_use]
+pub fn is_equivalent(one: &Recipe, other: &Recipe) -> bool {
+    let current = |arg: &String| arg.replace(ONLY_AVX2, ANY_PROCESSOR);
+    one.tool == other.tool && one.args.iter().map(current).eq(other.args.iter().map(current))
+}
+
+/// The arguments for a small H.264 rendition of the first stream. The node tests ffmpeg with them.
+#[must_use]
+pub fn sample_args() -> Vec<String> {
+    let settings = Encoded {
+        encoder: Encoder::H264,
+        width: 256,
+        height: 144,
+        frame_rate: Some((25, 1)),
+        max_kbps: 1_000,
+        cuts: None,
+        slower: false,
+        deinterlace: false,
+        light: Light::Standard,
+        framed: false,
+    };
+    let (kind, how) = (MediaKind::Video, How::Encoded(settings));
+    Rung { id: String::new(), kind, stream: 0, how, lang: None, name: None }.output_args()
+}
+
 impl Encoded {
-    /// Uses one thread, a fixed instruction set and a bit-exact scaler, so that all x86-64 machines produce the same
-    /// bytes.
+    /// Uses one thread and a bit-exact scaler, so that all x86-64 machines produce the same bytes.
     fn args(&self) -> String {
         // A variable frame rate is kept.
         let rate = match self.frame_rate {
@@ -129,7 +160,7 @@ impl Encoded {
         let keys = self.keys();
         let kbps = self.max_kbps;
         format!(
-            "-c:v libx264 -preset veryfast -threads 1 -x264-params asm=AVX2:scenecut=0:keyint={gop} -crf 23 \
+            "-c:v libx264 -preset veryfast -threads 1 -x264-params {ANY_PROCESSOR}scenecut=0:keyint={gop} -crf 23 \
              -maxrate {kbps}k -bufsize {}k -force_key_frames {keys} -flags +bitexact+cgop",
             kbps * 2
         )
@@ -156,5 +187,24 @@ impl Light {
             "zscale=tin={from}:min=bt2020nc:pin=bt2020:rin=limited:t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,\
              tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=limited,"
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recipes_of_earlier_releases_are_equivalent() {
+        let recipe = |from: &str, to: &str| Recipe {
+            tool: "ffmpeg 9".to_owned(),
+            args: sample_args().iter().map(|arg| arg.replace(from, to)).collect(),
+        };
+        let current = Recipe { tool: "ffmpeg 9".to_owned(), args: sample_args() };
+        let released = recipe("cpu-independent=1", "asm=AVX2");
+        assert!(released.args.contains(&"asm=AVX2:scenecut=0:keyint=300".to_owned()), "{released:?}");
+        assert!(is_equivalent(&released, &current));
+        assert!(!is_equivalent(&recipe("keyint=300", "keyint=100"), &current));
+        assert!(!is_equivalent(&Recipe { tool: "ffmpeg 8".to_owned(), ..released }, &current));
     }
 }

@@ -6,7 +6,7 @@ use horahora_protocol::{Cid, manifest::Manifest};
 
 use super::{EXTRAS, Inner, Jobs, disk, publish::later_job, source_media::SourceMedia};
 use crate::{
-    media::{encode::recipe, ladder::Rung, texts},
+    media::{encode::recipe, ladder::Rung, recipe::is_equivalent, texts},
     storage::{
         db::{Batch, StoreError},
         tables::{CAPTURES, Failure, JobKey, JobRow, VideoRow},
@@ -71,7 +71,7 @@ impl Inner {
 fn stale(manifest: &Manifest, sources: &SourceMedia, tools: &Toolset) -> Vec<String> {
     let is_made = |id: &str, args: &[String]| {
         let wanted = recipe(tools, args);
-        manifest.renditions.iter().any(|made| made.id == id && made.recipe == wanted)
+        manifest.renditions.iter().any(|made| made.id == id && is_equivalent(&made.recipe, &wanted))
     };
     // A graphics card and x264 produce equivalent results, so both count as up to date.
     let in_hardware = |rung: &Rung| tools.hardware.and_then(|hardware| rung.in_hardware(hardware));
