@@ -5,6 +5,8 @@ pub mod clock;
 pub mod damaged_json;
 pub mod disk;
 pub mod events;
+pub mod file_name;
+pub mod file_system;
 pub mod identity;
 pub mod links;
 pub mod logs;

@@ -21,7 +21,7 @@ use crate::{
     http::check_names::title_of,
     net::Multiaddr,
     replication::{backup, peer_backup},
-    system::{disk::size, identity},
+    system::{disk::size, file_system, identity},
 };
 
 /// Prints the result of the health checks. The exit code is a failure if one of them needs immediate attention.
@@ -160,7 +160,7 @@ pub(super) async fn save(
         }
     }
     part.as_file().sync_all()?;
-    part.persist_noclobber(file)?;
+    file_system::persist_new(part, file).with_context(|| format!("could not write {}", file.display()))?;
     Ok(bytes)
 }
 

@@ -31,6 +31,7 @@ use crate::{
 mod clauses;
 mod counts;
 mod directory;
+mod files;
 mod index;
 mod names;
 mod order;
@@ -46,8 +47,9 @@ use query::Part;
 
 /// Changes within this time are written together.
 const BATCH_DELAY: Duration = Duration::from_millis(300);
-/// Delay before a failed write is retried.
+/// First delay before a failed write is retried. It doubles each time, up to the maximum.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
 /// Maximum number of documents per write. Between two writes, searches can already find the first ones.
 const BATCH: usize = 5_000;
 /// Version of the index format. Each version has its own folder and is built from the database.
@@ -241,6 +243,8 @@ pub struct Search {
     /// Number of indexed documents.
     count: Arc<AtomicU64>,
     directory: Arc<directory::Kept>,
+    /// The error of the latest write, if it failed.
+    failure: Arc<Mutex<Option<String>>>,
     live: Events,
 }
 
@@ -263,14 +267,17 @@ impl Search {
         let count = Arc::new(AtomicU64::new(fingerprints.len() as u64));
         store.changed_videos().follow();
         let (fingerprints, directory) = (Arc::new(Mutex::new(fingerprints)), Arc::default());
-        Ok(Self { store, catalogue, index, fingerprints, count, directory, live })
+        Ok(Self { store, catalogue, index, fingerprints, count, directory, failure: Arc::default(), live })
     }
 
     /// Starts updating the index. Changes from before the start are included.
     pub fn start(&self, tasks: &Tasks) {
         let search = self.clone();
         tasks.keep("search", async move {
-            if let Err(error) = search.clone().run_blocking(|search| search.catch_up()).await {
+            // After this failure, videos may be missing from the index until the next start.
+            let at_start = search.clone().run_blocking(Self::catch_up).await.err();
+            search.report(at_start.as_ref());
+            if let Some(error) = &at_start {
                 tracing::error!("could not update the search index: {error}");
             }
             // Counting takes long in a large archive, so do it before the first app needs the result.
@@ -279,18 +286,30 @@ impl Search {
             {
                 tracing::warn!("could not count the creators and tags: {error}");
             }
+            let mut delay = RETRY_DELAY;
             loop {
                 search.store.changed_videos().some().await;
                 tokio::time::sleep(BATCH_DELAY).await;
                 let changed = search.store.changed_videos().take();
                 let keys = changed.clone();
-                if let Err(error) = search.clone().run_blocking(move |search| search.follow(&keys)).await {
+                let failure = search.clone().run_blocking(move |search| search.follow(&keys)).await.err();
+                search.report(failure.as_ref().or(at_start.as_ref()));
+                if let Some(error) = failure {
                     tracing::error!("could not write to the search index: {error}");
                     search.store.changed_videos().put_back(changed);
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    tokio::time::sleep(delay).await;
+                    delay = (delay * 2).min(MAX_RETRY_DELAY);
+                } else {
+                    delay = RETRY_DELAY;
                 }
             }
         });
+    }
+
+    /// The reason why the index is not up to date, if it could not be written.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Searches for videos.
@@ -338,6 +357,10 @@ impl Search {
         } else {
             self.index.visible(sees)?
         })
+    }
+
+    fn report(&self, failure: Option<&SearchError>) {
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure.map(ToString::to_string);
     }
 
     /// Runs work that waits for the disk on a separate thread.

@@ -20,7 +20,7 @@ use crate::{
         db::{Batch, Store, StoreError},
         tables::{UPLOADS, UploadRow, UploadStand},
     },
-    system::{clock, disk::Disk, events::Events, opaque::Opaque, tasks::Tasks},
+    system::{clock, disk::Disk, events::Events, file_system, opaque::Opaque, tasks::Tasks},
 };
 
 mod details;
@@ -166,7 +166,7 @@ impl Uploads {
             let only = if taken == Uploaders::Trusted { "trusted users" } else { "admins" };
             return Err(UploadError::Closed(only));
         }
-        let name = clean(name);
+        let name = clean(name, file_system::max_name_bytes(&self.0.dir));
         if !is_media(&name) {
             return Err(if is_beside_media(&name) { UploadError::Beside } else { UploadError::Kind });
         }

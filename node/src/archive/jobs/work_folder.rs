@@ -19,7 +19,7 @@ use crate::{
         db::{Batch, StoreError, if_readable},
         tables::{CAPTURES, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, SEGMENTS, State},
     },
-    system::tasks::Tasks,
+    system::{file_name, tasks::Tasks},
 };
 
 /// File that marks the download as complete. It lists the downloaded files.
@@ -69,10 +69,11 @@ impl Inner {
         let _one = self.restoring.lock().await;
         let mut paths = Vec::new();
         for file in files {
-            let path = dir.join(&file.name);
+            let name = file_name::portable(&file.name);
+            let path = dir.join(&*name);
             let whole = |path: &Path| fs::metadata(path).is_ok_and(|found| found.len() == file.bytes);
             if !whole(&path) {
-                let temporary = dir.join(format!("{}.part-restored", file.name));
+                let temporary = dir.join(format!("{name}.part-restored"));
                 let mut out = tokio::fs::File::create(&temporary).await.map_err(disk)?;
                 for chunk in &file.chunks {
                     let bytes = self.deps.blobs.read_verified(chunk.cid).await.map_err(disk)?;

@@ -4,32 +4,34 @@
 use std::collections::BTreeMap;
 
 use horahora_protocol::VideoId;
-use unicode_normalization::UnicodeNormalization;
 
-use crate::archive::sources::system_folder;
+use crate::{
+    archive::sources::system_folder,
+    system::file_name::{self, clean},
+};
 
-/// Maximum length of a file name in bytes on common file systems.
-const NAME_BYTES: usize = 255;
 /// Bytes reserved for the suffix, such as `.danmaku_segments.2026-01-31.json`.
 const ENDING_BYTES: usize = 60;
 /// Longer video IDs are replaced by a hash.
 const ID_BYTES: usize = 64;
 /// Length of this hash.
 const SHORT_ID: usize = 12;
-/// Device names that Windows reserves, with any extension. `com` and `lpt` with a digit are reserved as well.
-const DEVICES: [&str; 6] = ["con", "prn", "aux", "nul", "conin$", "conout$"];
 
 /// The names in use. No two videos get the same name, or names that differ only by case.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Names {
     /// Copy or folder by name in lower case.
     used: BTreeMap<String, String>,
+    /// Maximum length of a name without its suffix, in bytes.
+    max_bytes: usize,
 }
 
 impl Names {
-    /// Creates the list for a folder that already contains files with these names.
-    pub(super) fn new(own: &[&str]) -> Self {
-        Self { used: own.iter().map(|name| (name.to_lowercase(), String::new())).collect() }
+    /// Creates the list for a folder that already contains files with these names. Its file system allows names of `max_bytes`.
+    pub(super) fn new(own: &[&str], max_bytes: usize) -> Self {
+        let used = own.iter().map(|name| (name.to_lowercase(), String::new())).collect();
+        // Few suffixes need all reserved bytes, so very short names keep half of their length for the title.
+        Self { used, max_bytes: max_bytes - ENDING_BYTES.min(max_bytes / 2) }
     }
 
     /// Adds the name of an exported copy. Returns false if [`Names::choose`] would never give that name.
@@ -52,10 +54,10 @@ impl Names {
         copy: &str,
     ) -> String {
         let folder = self.folder(creator.unwrap_or_default());
-        let id = id_in_name(video);
+        let id = id_in_name(video, ID_BYTES.min(self.max_bytes / 2));
         for number in 1_u32.. {
             let end = if number == 1 { format!(" [{id}]") } else { format!(" ({number}) [{id}]") };
-            let title = clean(title, NAME_BYTES - ENDING_BYTES - end.len());
+            let title = clean(title, self.max_bytes.saturating_sub(end.len()));
             let name = format!("{folder}/{}", format!("{title}{end}").trim_start());
             let user = self.used.entry(name.to_lowercase()).or_insert_with(|| copy.to_owned());
             if user == copy {
@@ -67,7 +69,7 @@ impl Names {
 
     /// Returns the folder of a creator. Many file systems ignore case, so names that differ only by case share a folder.
     fn folder(&mut self, creator: &str) -> String {
-        let cleaned = clean(creator, NAME_BYTES - ENDING_BYTES);
+        let cleaned = clean(creator, self.max_bytes);
         let trimmed = cleaned.trim_end_matches(['.', ' ']);
         let mut folder = if trimmed.is_empty() { "Unknown creator" } else { trimmed }.to_owned();
         // Imports and NAS devices would take it for a folder of the system.
@@ -89,49 +91,18 @@ impl Names {
 }
 
 /// The video ID as it appears in file names.
-fn id_in_name(video: &VideoId) -> String {
+fn id_in_name(video: &VideoId, max_bytes: usize) -> String {
     let id = video.site_id();
     // The IDs of uploads and of plain file URLs are hashes, which are useless to people.
     let is_readable = !matches!(video.site(), "upload" | "generic") && !id.contains(['[', ']']);
-    if is_readable && id.len() <= ID_BYTES && id.nfc().filter_map(allowed).eq(id.chars()) {
+    if is_readable && id.len() <= max_bytes && file_name::is_allowed(id) {
         return id.to_owned();
     }
     blake3::hash(video.as_str().as_bytes()).to_hex()[..SHORT_ID].to_owned()
 }
 
 fn is_clean(name: &str) -> bool {
-    !name.is_empty() && clean(name, NAME_BYTES) == name
-}
-
-/// Cleans a text for use in a path, up to a maximum number of bytes.
-pub(super) fn clean(text: &str, most: usize) -> String {
-    let mut name: String = text.nfc().filter_map(allowed).collect();
-    // A leading dot would hide the file. Programs take a leading hyphen for an option.
-    name = name.trim_start_matches(['.', ' ']).to_owned();
-    let device = name.split('.').next().unwrap_or_default().trim_end().to_lowercase();
-    let is_digit = |rest: &str| rest.chars().count() == 1 && rest.chars().all(char::is_numeric);
-    let numbered = |kind| device.strip_prefix(kind).is_some_and(is_digit);
-    if name.starts_with('-') || DEVICES.contains(&&*device) || numbered("com") || numbered("lpt") {
-        name.insert(0, '_');
-    }
-    name.truncate(name.floor_char_boundary(most));
-    name.truncate(name.trim_end_matches(' ').len());
-    name
-}
-
-/// Replaces a character that is not allowed in names. For those that Windows forbids, yt-dlp uses the same full-width ones.
-fn allowed(letter: char) -> Option<char> {
-    match letter {
-        '/' => Some('⧸'),
-        '\\' => Some('⧹'),
-        '"' | '*' | ':' | '<' | '>' | '?' | '|' => char::from_u32(u32::from(letter) + 0xfee0),
-        '\n' | '\r' | '\t' => Some(' '),
-        // Characters that change the direction of text can disguise a file extension.
-        '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => None,
-        '\u{feff}' | '\u{fffe}' | '\u{ffff}' => None,
-        _ if letter.is_control() => None,
-        _ => Some(letter),
-    }
+    !name.is_empty() && clean(name, file_name::MAX_BYTES) == name
 }
 
 #[cfg(test)]
@@ -139,7 +110,7 @@ mod tests {
     use super::*;
 
     fn name(creator: &str, title: &str, id: &str) -> String {
-        Names::new(&["archive.txt"]).choose(Some(creator), title, &id.parse().unwrap(), id)
+        Names::new(&["archive.txt"], 255).choose(Some(creator), title, &id.parse().unwrap(), id)
     }
 
     #[test]
@@ -174,7 +145,7 @@ mod tests {
             let long = letter.repeat(400);
             let path = name(&long, &long, &format!("a:{}", "x".repeat(60)));
             for part in path.split('/') {
-                assert!(part.len() <= NAME_BYTES - ENDING_BYTES && part.len() > 180, "{part}");
+                assert!(part.len() <= 255 - ENDING_BYTES && part.len() > 180, "{part}");
             }
             assert!(path.ends_with("x]"), "{path}");
         }
@@ -183,8 +154,20 @@ mod tests {
     }
 
     #[test]
+    fn names_fit_a_file_system_with_a_lower_limit() {
+        let (long, id) = ("漢".repeat(80), format!("a:{}", "x".repeat(60)));
+        for max_bytes in [175, 143, 100] {
+            let path = Names::new(&[], max_bytes).choose(Some(&long), &long, &id.parse().unwrap(), &id);
+            for part in path.split('/') {
+                let name = format!("{part}.danmaku_segments.2026-01-31.json");
+                assert!(name.len() <= max_bytes && part.starts_with("漢漢"), "{name}");
+            }
+        }
+    }
+
+    #[test]
     fn names_are_unique() {
-        let mut names = Names::default();
+        let mut names = Names::new(&[], 255);
         let mut choose = |creator: &str, title: &str, id: &str| {
             names.choose(Some(creator), title, &id.parse().unwrap(), id)
         };
@@ -197,7 +180,7 @@ mod tests {
 
     #[test]
     fn unsafe_names_in_a_record_are_ignored() {
-        let mut names = Names::default();
+        let mut names = Names::new(&[], 255);
         for wrong in ["../x [1]", "a/../x", "a/b/c", "/etc/passwd", "x [1]", "a./b", "a/b\0", "a/", "/b"] {
             assert!(!names.note(wrong, "a:1"), "{wrong}");
         }

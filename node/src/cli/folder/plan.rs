@@ -8,10 +8,11 @@ use horahora_protocol::{
     manifest::{File, Manifest, TextTrack},
 };
 
-use super::{names::clean, nfo::nfo, transfer::Remote};
+use super::{nfo::nfo, transfer::Remote};
 use crate::{
     archive::sources::is_media,
     media::{join, texts},
+    system::file_name::clean,
 };
 
 /// Extensions of images that media centres show.

@@ -26,7 +26,7 @@ use crate::{
     },
     media::join,
     storage::tables::{Code, Failure},
-    system::tools::Toolset,
+    system::{file_system, tools::Toolset},
 };
 
 /// The work folder. The next run reuses the files of an interrupted one.
@@ -79,7 +79,9 @@ impl<'a> Folder<'a> {
         let cannot = || format!("could not write to {}", dir.display());
         fs::create_dir_all(dir.join(WORK)).with_context(cannot)?;
         let mut record = Record::open(dir).with_context(cannot)?;
-        let (mut names, mut further) = (Names::new(&[ARCHIVE, RECORD, FURTHER]), Names::default());
+        let max_bytes = file_system::max_name_bytes(&dir.join(WORK));
+        let (mut names, mut further) =
+            (Names::new(&[ARCHIVE, RECORD, FURTHER], max_bytes), Names::new(&[], max_bytes));
         // Names from the record are checked, because the file may have been edited: nothing outside the folder is touched.
         record.exported.retain(|copy, row| match further_name(&row.name) {
             Some(name) => further.note(name, copy),
@@ -273,7 +275,7 @@ impl<'a> Folder<'a> {
             }
         }
         // Files get their names only after their data is on the disk.
-        rustix::fs::syncfs(File::open(self.dir.join(WORK))?).map_err(io::Error::from)?;
+        file_system::sync(&self.dir.join(WORK))?;
         if let Some(folder) = row.path(&self.dir, "").parent() {
             fs::create_dir_all(folder)?;
         }

@@ -17,10 +17,14 @@ use crate::{
     net::fetch::{Fetch, Source},
     server::{FileAnswer, Sendable, is_in_memory},
     storage::blobs::{BlobError, Blobs, Found},
+    system::file_name,
 };
 
 /// Media type of data without a known one.
 pub(super) const ANY_DATA: HeaderValue = HeaderValue::from_static("application/octet-stream");
+
+/// Maximum length of the name of a download. Browsers add a suffix while they download, and a number if the name is in use.
+const DOWNLOAD_NAME_BYTES: usize = 200;
 
 /// Data to send.
 #[derive(Debug)]
@@ -66,9 +70,8 @@ pub(super) async fn answer(
 
 /// The value of `Content-Disposition` for a download (RFC 6266). The second name has all characters; old programs read the first.
 pub(crate) fn attachment(name: &str) -> String {
-    let name: String =
-        name.chars().map(|c| if matches!(c, '/' | '\\') || c.is_control() { '_' } else { c }).collect();
-    let plain = |c: char| if (' '..='~').contains(&c) && c != '"' { c } else { '_' };
+    let name = file_name::clean_with_extension(name, DOWNLOAD_NAME_BYTES);
+    let plain = |c: char| if c.is_ascii() { c } else { '_' };
     let simple: String = name.chars().map(plain).collect();
     let whole = if simple == name {
         String::new()
@@ -174,5 +177,22 @@ impl Reading {
             None => self.blobs.find(cid)?,
         };
         self.blobs.read_found(self.open.insert(found), range).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn downloads_have_names_like_exported_files() {
+        assert_eq!(attachment("CON.mp4"), "attachment; filename=\"_CON.mp4\"");
+        assert_eq!(attachment("-i.mp4"), "attachment; filename=\"_-i.mp4\"");
+        assert_eq!(
+            attachment(".a\".mp4"),
+            "attachment; filename=\"a_.mp4\"; filename*=UTF-8''a%EF%BC%82%2Emp4"
+        );
+        let long = attachment(&format!("{}.mp4", "a".repeat(600)));
+        assert_eq!(long, format!("attachment; filename=\"{}.mp4\"", "a".repeat(DOWNLOAD_NAME_BYTES - 4)));
     }
 }

@@ -24,7 +24,7 @@ use crate::{
         error::ApiError,
         media::{
             address,
-            bytes::{Content, answer},
+            bytes::{Content, answer, attachment},
         },
         state::{AppState, Shared},
     },
@@ -182,7 +182,7 @@ impl Walk {
 pub(crate) fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
     let told = [
         (header::CONTENT_TYPE, format!("{}; version=1; order=dfs; dups=n", car::MEDIA_TYPE)),
-        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\"")),
+        (header::CONTENT_DISPOSITION, attachment(name)),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
     ];
     (told, Body::from_stream(pieces)).into_response()

@@ -8,6 +8,8 @@ use std::{
 
 use horahora_protocol::Cid;
 
+use crate::system::file_system;
+
 /// Marker file: the folders exist and all blobs are in the right one.
 const MARK: &str = "layout";
 const VERSION: &str = "2\n";
@@ -64,7 +66,7 @@ pub(super) fn arrange(dir: &Path) -> io::Result<()> {
             let _ = fs::remove_dir(above);
         }
     }
-    rustix::fs::syncfs(fs::File::open(dir)?)?;
+    file_system::sync(dir)?;
     fs::write(dir.join(MARK), VERSION)
 }
 

@@ -1,13 +1,15 @@
 //! Starts writing data to disk early, so that the final sync of a large file is short.
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
+
+use crate::system::file_system::sync;
 
 /// Number of written bytes after which a sync starts in the background.
 const PORTION: u64 = 128 << 20;
@@ -47,10 +49,6 @@ impl WriteOut {
         let synced = sync(dir);
         failed.take().map_or(synced, Err)
     }
-}
-
-fn sync(dir: &Path) -> io::Result<()> {
-    Ok(rustix::fs::syncfs(fs::File::open(dir)?)?)
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 //! The search index on disk, which uses tantivy. Only this file, `schema`, `clauses`,
-//! `counts`, `directory` and `order` depend on tantivy.
+//! `counts`, `directory`, `files` and `order` depend on tantivy.
 
 use std::{
     collections::BTreeMap,
@@ -23,6 +23,7 @@ use super::{
     Document, Found, Page, Query, Sort,
     clauses::{exact, in_field, maker_term},
     counts::{Counted, Counts},
+    files::IndexFiles,
     query::{In, Part},
     schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
 };
@@ -57,7 +58,7 @@ impl SearchIndex {
     pub(super) fn open(dir: &Path) -> Result<Self, TantivyError> {
         std::fs::create_dir_all(dir)?;
         let (schema, fields) = schema();
-        let index = Index::open_or_create(tantivy::directory::MmapDirectory::open(dir)?, schema)?;
+        let index = Index::open_or_create(IndexFiles::open(dir)?, schema)?;
         let writer = index.writer_with_num_threads(1, ARENA_BYTES)?;
         let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
         let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(writer)));

@@ -6,7 +6,10 @@ use imagesize::ImageType;
 use serde_json::json;
 
 use super::UploadError;
-use crate::storage::tables::{UploadRow, Words};
+use crate::{
+    storage::tables::{UploadRow, Words},
+    system::file_name,
+};
 
 /// Maximum size of a thumbnail in bytes.
 pub const PICTURE_BYTES: usize = 8 << 20;
@@ -17,7 +20,7 @@ const TITLE: usize = 200;
 pub(super) const DESCRIPTION: usize = 10_000;
 const TAGS: usize = 50;
 const TAG: usize = 60;
-const NAME_BYTES: usize = 160;
+const NAME_BYTES: usize = 168;
 pub(super) const THUMBNAIL: &str = "thumbnail";
 
 /// The details in the format of yt-dlp's `info.json`.
@@ -60,17 +63,10 @@ pub(super) fn title_of(name: &str) -> String {
     if stem.trim().is_empty() { name.to_owned() } else { stem.trim().to_owned() }
 }
 
-/// Converts a name into a file name that is valid on all disks and contains no path.
-pub(super) fn clean(name: &str) -> String {
+/// Converts a name into a file name without a path, for a disk that allows names of `max_bytes`.
+pub(super) fn clean(name: &str, max_bytes: usize) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
-    let plain =
-        |letter: char| if letter.is_alphanumeric() || " .-_()[]".contains(letter) { letter } else { '_' };
-    let name: String = last.chars().map(plain).collect();
-    let name = name.trim_start_matches(['.', '-', ' ']).trim_end();
-    // The extension shows the file type.
-    let (stem, ending) = name.rsplit_once('.').unwrap_or((name, ""));
-    let ending = &ending[..ending.floor_char_boundary(8)];
-    format!("{}.{ending}", &stem[..stem.floor_char_boundary(NAME_BYTES)])
+    file_name::clean_with_extension(last, NAME_BYTES.min(max_bytes))
 }
 
 /// The file extension of a thumbnail, if it has a supported format and size. Only ffmpeg, which runs in a sandbox, reads the
@@ -103,16 +99,20 @@ mod tests {
         for (said, name) in [
             ("holiday.mp4", "holiday.mp4"),
             ("C:\\films\\夏祭り 2024.MOV", "夏祭り 2024.MOV"),
-            ("../../etc/passwd", "passwd."),
-            ("-i.mkv", "i.mkv"),
+            ("../../etc/passwd", "passwd"),
+            ("-i.mkv", "_-i.mkv"),
             (".hidden.webm", "hidden.webm"),
-            ("a\nb\u{202e}<x>.mp4", "a_b__x_.mp4"),
-            ("", "."),
+            ("a\nb\u{202e}<x>.mp4", "a b＜x＞.mp4"),
+            ("", "_"),
         ] {
-            assert_eq!(clean(said), name, "{said}");
+            assert_eq!(clean(said, 255), name, "{said}");
         }
-        assert!(clean(&format!("{}.mp4", "あ".repeat(300))).len() <= NAME_BYTES + 4);
-        assert!(is_media(&clean("x.MP4")) && !is_media(&clean("x.html")) && !is_media(&clean("mp4")));
+        assert!(clean(&format!("{}.mp4", "あ".repeat(300)), 143).len() <= 143);
+        assert!(
+            is_media(&clean("x.MP4", 255))
+                && !is_media(&clean("x.html", 255))
+                && !is_media(&clean("mp4", 255))
+        );
     }
 
     #[test]

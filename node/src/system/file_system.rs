@@ -1,0 +1,88 @@
+//! File operations that differ between file systems, such as exFAT, mergerfs and encrypted folders.
+
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind},
+    os::unix::fs::MetadataExt as _,
+    path::Path,
+};
+
+use rustix::fs::StatVfsMountFlags;
+use tempfile::NamedTempFile;
+
+use super::file_name;
+
+/// Type of the file systems that run as a program, see statfs(2).
+const FUSE: rustix::fs::FsWord = 0x6573_5546;
+
+/// Waits until all data of the file system with `dir` is on the disk.
+///
+/// # Errors
+/// If the disk fails.
+pub fn sync(dir: &Path) -> io::Result<()> {
+    let folder = File::open(dir)?;
+    rustix::fs::syncfs(&folder)?;
+    // With FUSE, the data has now only reached a program, which wrote it to the cache of another file system or device.
+    if rustix::fs::fstatfs(&folder)?.f_type == FUSE {
+        rustix::fs::sync();
+    }
+    Ok(())
+}
+
+/// Gives a temporary file its final name, unless a file has that name.
+///
+/// # Errors
+/// If the name is in use or the disk fails.
+pub fn persist_new(file: NamedTempFile, path: &Path) -> io::Result<()> {
+    match file.persist_noclobber(path) {
+        Ok(_) => Ok(()),
+        // Doing both in one step needs hard links or RENAME_NOREPLACE. File systems without them return various errors.
+        Err(failed) => match path.symlink_metadata() {
+            Ok(_) => Err(ErrorKind::AlreadyExists.into()),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(failed.file.persist(path).map(drop)?),
+            Err(error) => Err(error),
+        },
+    }
+}
+
+/// Maximum length of a file name in `dir`, in bytes. Names are tried, because EncFS reports a higher limit than it has.
+#[must_use]
+pub fn max_name_bytes(dir: &Path) -> usize {
+    const SHORTEST: usize = 12;
+    let fits = |bytes: usize| tempfile::Builder::new().prefix("").rand_bytes(bytes).tempfile_in(dir).is_ok();
+    // If a short name fails too, the length is not the cause.
+    if fits(file_name::MAX_BYTES) || !fits(SHORTEST) {
+        return file_name::MAX_BYTES;
+    }
+    let lengths: Vec<usize> = (SHORTEST + 1..file_name::MAX_BYTES).collect();
+    SHORTEST + lengths.partition_point(|bytes| fits(*bytes))
+}
+
+/// Whether `path` is on a file system that is mounted with `noexec`.
+#[must_use]
+pub fn is_noexec(path: &Path) -> bool {
+    rustix::fs::statvfs(path).is_ok_and(|found| found.f_flag.contains(StatVfsMountFlags::NOEXEC))
+}
+
+/// Whether all users of this computer can read a file. File systems such as exFAT give all files the same permissions.
+#[must_use]
+pub fn is_readable_by_all(file: &Path) -> bool {
+    let allows = |path: &Path, bit: u32| fs::metadata(path).is_ok_and(|found| found.mode() & bit != 0);
+    allows(file, 0o004) && file.ancestors().skip(1).all(|folder| allows(folder, 0o001))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_existing_file_is_not_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, new) = (dir.path().join("backup"), || NamedTempFile::new_in(dir.path()).unwrap());
+        persist_new(new(), &path).unwrap();
+        fs::write(&path, "first").unwrap();
+        assert_eq!(persist_new(new(), &path).unwrap_err().kind(), ErrorKind::AlreadyExists);
+        assert_eq!(fs::read_to_string(&path).unwrap(), "first");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
+    }
+}
