@@ -24,6 +24,7 @@ use crate::{
         announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
         in_progress::CapturesInProgress,
     },
+    media::recipe::sample_args,
     net::{
         self, BlobProvider, FeedSync, Limits, Net, NetOptions, Peers, SyncDeps,
         bandwidth::{DataUsage, QuietHours},
@@ -108,7 +109,7 @@ pub async fn run(
     let (net, incoming) = Net::open(&key, net_options(&config, &rest), &store, provider, &tasks)?;
     let fetch = Fetch::new(blobs.clone(), net.clone(), catalogue.clone(), tasks.clone());
 
-    let tools = Tools::open(config.tools_dir.clone(), config.updates, config.hardware, &tasks);
+    let tools = Tools::open(config.tools_dir.clone(), config.updates, config.hardware, sample_args(), &tasks);
     let sync_deps = SyncDeps {
         key: Arc::clone(&key),
         name: config.name.clone(),

@@ -44,13 +44,22 @@ impl AlteredTools {
         fs::remove_file(self.0.path().join(PAUSED)).unwrap();
     }
 
+    /// Replaces Deno by a shell script.
+    pub(crate) async fn replace_deno(&self, script: &str) {
+        let venv = tools().await.unwrap().bin.parent().unwrap().file_name().unwrap().to_owned();
+        let deno = self.0.path().join(venv).join("bin/deno");
+        fs::remove_file(&deno).unwrap();
+        fs::write(&deno, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(&deno, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
     /// Options for a node that uses these tools.
     pub(crate) fn options(&self) -> [&str; 2] {
         ["--tools-dir", self.0.path().to_str().unwrap()]
     }
 
     /// Replaces ffmpeg by a shell script. `$real` is the real program, `$dir` this folder.
-    async fn with(script: &str) -> Self {
+    pub(crate) async fn with(script: &str) -> Self {
         let found = tools().await.unwrap();
         let venv = found.bin.parent().unwrap();
         // The folder is on the same disk as the tools, so that the program with its 170 MB is linked and not copied.

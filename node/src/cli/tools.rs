@@ -8,6 +8,7 @@ use tokio::{signal, sync::watch};
 use super::{Global, print};
 use crate::{
     config::{Config, RunOptions},
+    media::recipe,
     system::{
         tasks::Tasks,
         tools::{self, NAMES, ToolStatus, Tools, hardware::Choice},
@@ -18,7 +19,7 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
     // Load the settings, so that `tools_dir` from config.toml applies.
     let config = Config::load(&global.data_dir(), RunOptions { tools_dir, ..RunOptions::default() })?;
     let tasks = Tasks::default();
-    let opened = Tools::open(config.tools_dir.clone(), false, Choice::Never, &tasks);
+    let opened = Tools::open(config.tools_dir.clone(), false, Choice::Never, recipe::sample_args(), &tasks);
     let outcome = tokio::select! {
         biased;
         toolset = opened.ready() => Ok(toolset),
@@ -49,13 +50,12 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
 }
 
 /// Shows progress until the installation fails, and returns the reason. Unlike a node, the command does not retry.
-async fn follow(mut status: watch::Receiver<Vec<ToolStatus>>) -> String {
+pub(super) async fn follow(mut status: watch::Receiver<Vec<ToolStatus>>) -> String {
     let mut shown = String::new();
     loop {
         let now = status.borrow_and_update().clone();
-        if let Some(failed) = now.iter().find(|tool| tool.state == "waiting") {
-            let reason = failed.message.rsplit_once(tools::RETRY_IN);
-            return reason.map_or_else(|| failed.message.clone(), |(reason, _)| reason.to_owned());
+        if let Some(reason) = now.iter().find_map(ToolStatus::problem) {
+            return reason.to_owned();
         }
         for tool in now.iter().filter(|tool| tool.state == "running") {
             // Print one line per step, not one per megabyte.

@@ -4,7 +4,7 @@ use horahora_web::tr;
 
 /// Key of the title of each check, and its fixed name. Metrics and the list of known problems use the name, so it stays
 /// the same when the title changes.
-const NAMES: [(&str, &str); 16] = [
+const NAMES: [(&str, &str); 18] = [
     ("health-backup", "Backup"),
     ("health-bucket", "Bucket"),
     ("health-bytes", "What is on it"),
@@ -18,8 +18,10 @@ const NAMES: [(&str, &str); 16] = [
     ("health-month", "The line"),
     ("health-net", "Other nodes"),
     ("health-notices", "Messages"),
+    ("health-permissions", "Permissions"),
     ("health-reach", "From outside"),
     ("health-requests", "Requests"),
+    ("health-search", "Search"),
     ("health-tools", "Tools"),
 ];
 

@@ -16,20 +16,29 @@ use tokio::sync::{mpsc, watch};
 use super::{process::Folders, tasks::Tasks};
 use hardware::{Choice, Hardware};
 use keeper::Keeper;
+use self_test::SelfTest;
 use ytdlp::LoadedYtDlp;
 
+mod fault;
+mod folder;
 pub mod hardware;
 mod install;
 mod keeper;
 mod rollback;
+mod self_test;
 mod update;
 mod versions;
 pub mod ytdlp;
 
+pub use fault::ToolFault;
+pub use self_test::TestResult;
+
 /// Names of the tools, in the order of installation.
 pub const NAMES: [&str; 3] = ["yt-dlp", "ffmpeg", "ffprobe"];
 /// Separates the error and the seconds until the next attempt in the message of a waiting tool.
-pub const RETRY_IN: &str = ". Retrying in ";
+const RETRY_IN: &str = ". Retrying in ";
+/// Follows the error in the message of a failed tool.
+const NO_RETRY: &str = ". Fix the cause, then restart the node.";
 
 /// Paths and versions of the tools.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,7 +89,7 @@ enum Doubt {
 pub struct ToolStatus {
     /// Name.
     pub name: &'static str,
-    /// `queued`, `running`, `done` or `waiting` (for the next attempt).
+    /// `queued`, `running`, `done`, `waiting` (for the next attempt) or `failed` (no attempt until the node restarts).
     pub state: &'static str,
     /// 0 to 1, if known.
     pub progress: Option<f64>,
@@ -95,22 +104,29 @@ pub struct Tools {
     status: watch::Receiver<Vec<ToolStatus>>,
     ready: watch::Receiver<Option<Arc<Toolset>>>,
     doubts: mpsc::Sender<Doubt>,
+    self_test: SelfTest,
     ytdlp: LoadedYtDlp,
 }
 
 impl Tools {
     /// Finds the tools in `dir`, installs missing ones, and maintains them in the background. With `updates`, it checks for a
-    /// newer yt-dlp once a day. `hardware` selects the hardware encoder.
+    /// newer yt-dlp once a day. `hardware` selects the hardware encoder. [`Self::test`] encodes with `encoder_args`.
     #[must_use]
-    pub fn open(dir: PathBuf, updates: bool, hardware: Choice, tasks: &Tasks) -> Self {
-        let queued = |name| ToolStatus { name, state: "queued", progress: None, message: String::new() };
-        let (report, status) = watch::channel(NAMES.map(queued).to_vec());
+    pub fn open(
+        dir: PathBuf,
+        updates: bool,
+        hardware: Choice,
+        encoder_args: Vec<String>,
+        tasks: &Tasks,
+    ) -> Self {
+        let (report, status) = watch::channel(NAMES.map(ToolStatus::queued).to_vec());
         let (give, ready) = watch::channel(None);
         let (doubts, reports) = mpsc::channel(1);
         let shared = dir.as_path().into();
-        let keeper = Keeper { dir, updates, hardware, report, give, reports };
+        let self_test = SelfTest::new(encoder_args);
+        let keeper = Keeper { dir, updates, hardware, report, give, reports, self_test: self_test.clone() };
         tasks.spawn("tools", keeper.keep());
-        Self { dir: shared, status, ready, doubts, ytdlp: LoadedYtDlp::new(tasks) }
+        Self { dir: shared, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(tasks) }
     }
 
     /// The handle that runs yt-dlp.
@@ -123,6 +139,20 @@ impl Tools {
     pub fn broken(&self) {
         // If the channel is full, a check is due anyway.
         let _ = self.doubts.try_send(Doubt::Broken);
+    }
+
+    /// Encodes a frame and runs a script in Deno, if the tools are installed. Damaged tools are then repaired.
+    pub async fn test(&self) {
+        let Some(toolset) = self.now() else { return };
+        if let Err(ToolFault::Broken { .. }) = self.self_test.run(&toolset).await {
+            self.broken();
+        }
+    }
+
+    /// The result of the latest test.
+    #[must_use]
+    pub fn latest_test(&self) -> Option<TestResult> {
+        self.self_test.latest()
     }
 
     /// Reports that yt-dlp does not support a site. An update may help.
@@ -178,23 +208,45 @@ pub fn note(dir: &Path, using: &Toolset) -> Option<String> {
 }
 
 impl ToolStatus {
+    /// The reason why the last installation failed, without the next step.
+    #[must_use]
+    pub fn problem(&self) -> Option<&str> {
+        match self.state {
+            "waiting" => self.message.rsplit_once(RETRY_IN).map(|(reason, _)| reason),
+            "failed" => self.message.strip_suffix(NO_RETRY),
+            _ => None,
+        }
+    }
+
+    /// Whether the node has stopped trying to install the tool.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        self.state == "failed"
+    }
+
+    fn queued(name: &'static str) -> Self {
+        Self { name, state: "queued", progress: None, message: String::new() }
+    }
+
     fn finish(&mut self) {
         (self.state, self.progress, self.message) = ("done", Some(1.0), String::new());
     }
 
-    fn wait(&mut self, error: &anyhow::Error, pause: Duration) {
-        if self.state != "done" {
-            let seconds = pause.as_secs();
-            (self.state, self.progress) = ("waiting", None);
-            let whole = format!("{error:#}");
-            // The last line of a Python error has the reason. The log has all lines.
-            let said = match whole.trim_end().rsplit_once('\n') {
-                Some((_, last)) => format!("{error}: {last}"),
-                None => whole,
-            };
-            // Every page shows this message.
-            self.message = format!("{}{RETRY_IN}{seconds} s.", Folders::default().hide(&said));
-        }
+    /// Shows an error, and the pause before the next attempt if there is one.
+    fn fail(&mut self, error: &anyhow::Error, pause: Option<Duration>) {
+        let whole = format!("{error:#}");
+        // The last line of a Python error has the reason. The log has all lines.
+        let reason = match whole.trim_end().rsplit_once('\n') {
+            Some((_, last)) => format!("{error}: {last}"),
+            None => whole,
+        };
+        // Every page shows this message.
+        let reason = Folders::default().hide(reason.trim_end_matches('.'));
+        self.progress = None;
+        (self.state, self.message) = match pause {
+            Some(pause) => ("waiting", format!("{reason}{RETRY_IN}{} s.", pause.as_secs())),
+            None => ("failed", format!("{reason}{NO_RETRY}")),
+        };
     }
 }
 

@@ -22,6 +22,16 @@ impl Mounted {
         Ok(dir)
     }
 
+    /// Mounts a file system with a program of its own. `mount` receives the mount point.
+    ///
+    /// # Errors
+    /// When the mount point cannot be created.
+    pub async fn by(mount: impl AsyncFnOnce(&Path)) -> Result<Self> {
+        let dir = Self(TempDir::with_prefix("horahora-disk-")?);
+        mount(dir.path()).await;
+        Ok(dir)
+    }
+
     /// Mounts the file system again.
     ///
     /// # Errors

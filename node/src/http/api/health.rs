@@ -43,6 +43,8 @@ use crate::{
     system::{clock, disk::size},
 };
 
+mod machine;
+
 /// Age at which the latest backup counts as outdated.
 const OLD_MS: u64 = 30 * clock::DAY_MS;
 /// Clock difference that counts as a problem, because leases and dates become wrong. The times of other nodes are up to half a
@@ -53,6 +55,7 @@ const SCARCE: u64 = 10_000_000_000;
 
 /// `GET /api/v1/health`
 pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> {
+    state.tools.test().await;
     let (now, findings) = state.examine().await?;
     Ok(Json(Health {
         findings: findings.into_iter().map(Into::into).collect(),
@@ -206,7 +209,7 @@ impl AppState {
         let mut findings = vec![
             self.look_at_disk(),
             self.look_at_bytes()?,
-            self.look_at_tools(),
+            machine::tools(&self.tools),
             self.look_at_peers(),
             self.look_at_clock(),
             copies(summary),
@@ -218,6 +221,8 @@ impl AppState {
                 .map(|loss| finding("bad", "health-lost", loss, Some(tr("health-lost-do")))),
         );
         findings.extend(self.look_at_key());
+        findings.extend(machine::search(&self.search));
+        findings.extend(machine::permissions(&self.config.data_dir));
         findings.extend(self.look_at_month());
         findings.extend(self.look_at_cookies());
         let told = !self.config.tuned.now().notify.is_empty();
@@ -252,23 +257,6 @@ impl AppState {
                 None => finding("ok", "health-disk", said, None),
             },
         }
-    }
-
-    fn look_at_tools(&self) -> Finding {
-        let status = self.tools.status().borrow().clone();
-        if let Some(waits) = status.iter().find(|tool| tool.state == "waiting") {
-            let said =
-                tr("health-tools-waits").with("name", waits.name).with("why", translated(&waits.message));
-            return finding("bad", "health-tools", said, Some(tr("health-tools-do")));
-        }
-        let Some(tools) = self.tools.now() else {
-            return finding("warn", "health-tools", tr("health-tools-coming"), None);
-        };
-        let all: Vec<_> = tools.versions.iter().map(|(name, version)| format!("{name} {version}")).collect();
-        // Reasons why a newer yt-dlp is not used.
-        let notes = status.iter().map(|tool| translated(&tool.message)).filter(|note| !note.is_empty());
-        let all: Vec<_> = std::iter::once(all.join(", ")).chain(notes).collect();
-        finding("ok", "health-tools", tr("health-tools-said").with("tools", all.join(". ")), None)
     }
 
     fn look_at_peers(&self) -> Finding {

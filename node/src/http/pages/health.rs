@@ -15,6 +15,7 @@ use crate::{
 
 /// `GET /settings/health`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    state.tools.test().await;
     let (now, findings) = state.examine().await?;
     let mut samples = state.history.all()?;
     samples.push(now);

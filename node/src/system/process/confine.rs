@@ -137,7 +137,8 @@ impl Confinement {
 
     pub(super) fn command(&self, program: &Path) -> tokio::process::Command {
         let mut command = tokio::process::Command::new(OWN);
-        command.arg0("horahora");
+        // A preloaded library may need files that the sandbox blocks.
+        command.arg0("horahora").env_remove("LD_PRELOAD");
         command.arg("confine").arg("--memory").arg(self.memory.to_string());
         command.arg("--parent").arg(self.parent.to_string());
         command.arg("--output").arg(self.output.to_string());

@@ -13,9 +13,14 @@ use super::{
     versions::{CURRENT, folder_of, is_newer, numbers, over, write_name},
     ytdlp,
 };
-use crate::system::{clock, process::Invocation};
+use crate::system::{
+    clock,
+    process::{Invocation, ProcessError},
+};
 
-const CHECK: &str = include_str!("check.py");
+pub(super) const CHECK: &str = include_str!("check.py");
+/// `check.py` exits with this status or a higher one if only Deno failed.
+const DENO_FAILED: i32 = 100;
 /// A dependency that each yt-dlp needs in an exact version. All other dependencies are in the environment.
 const SOLVER: &str = "yt-dlp-ejs";
 /// Prints the version of the yt-dlp in a folder, and the version of [`SOLVER`] that it needs.
@@ -106,7 +111,7 @@ async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset) -> Result<
 }
 
 /// Tests a version of yt-dlp.
-pub(super) async fn check(tools: &Toolset) -> Result<()> {
+pub(super) async fn check(tools: &Toolset) -> Result<(), ProcessError> {
     let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
     let folder = std::env::temp_dir().join(format!("horahora-check-{name}"));
     fs::create_dir_all(&folder)?;
@@ -114,11 +119,20 @@ pub(super) async fn check(tools: &Toolset) -> Result<()> {
     let checked = async {
         let script = Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK, ytdlp::DRIVER]);
         let script = script.args([plugins?]).dir(&folder).env("HORAHORA_YTDLP", tools.overlay());
-        Ok(script.output(STEP, OUTPUT).await?)
+        script.output(STEP, OUTPUT).await
     };
     let checked = checked.await;
     let _ = fs::remove_dir_all(&folder);
-    checked.map(|_: Vec<u8>| ())
+    match checked {
+        // Deno is not part of yt-dlp, and only YouTube needs it. Its failure must not block the fixes for other sites.
+        Err(ProcessError::Failed { status, tail })
+            if status.code().is_some_and(|code| code >= DENO_FAILED) =>
+        {
+            tracing::warn!("yt-dlp passed its test, but Deno does not run: {tail}");
+            Ok(())
+        }
+        checked => checked.map(drop),
+    }
 }
 
 /// Records that an environment is in use, for other nodes that share the folder.

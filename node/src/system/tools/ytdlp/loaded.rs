@@ -160,6 +160,8 @@ impl Process {
         let mut running = Invocation::new(&tools.python)
             .args(["-I", "-X", "utf8", "-c", DRIVER, "serve"])
             .env("PATH", path.unwrap_or_default())
+            // The node installs a fixed version of Deno.
+            .env("DENO_NO_UPDATE_CHECK", "1")
             .env("HORAHORA_YTDLP", tools.overlay())
             .connected(theirs.into())
             .start()?;
