@@ -109,7 +109,8 @@ pub async fn run(
     let (net, incoming) = Net::open(&key, net_options(&config, &rest), &store, provider, &tasks)?;
     let fetch = Fetch::new(blobs.clone(), net.clone(), catalogue.clone(), tasks.clone());
 
-    let tools = Tools::open(config.tools_dir.clone(), config.updates, config.hardware, sample_args(), &tasks);
+    let tools = Tools::open(config.tools_dir.clone(), config.updates, config.hardware, &tasks)
+        .testing_encoder(sample_args());
     let sync_deps = SyncDeps {
         key: Arc::clone(&key),
         name: config.name.clone(),

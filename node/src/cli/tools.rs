@@ -8,7 +8,6 @@ use tokio::{signal, sync::watch};
 use super::{Global, print};
 use crate::{
     config::{Config, RunOptions},
-    media::recipe,
     system::{
         tasks::Tasks,
         tools::{self, NAMES, ToolStatus, Tools, hardware::Choice},
@@ -19,7 +18,7 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
     // Load the settings, so that `tools_dir` from config.toml applies.
     let config = Config::load(&global.data_dir(), RunOptions { tools_dir, ..RunOptions::default() })?;
     let tasks = Tasks::default();
-    let opened = Tools::open(config.tools_dir.clone(), false, Choice::Never, recipe::sample_args(), &tasks);
+    let opened = Tools::open(config.tools_dir.clone(), false, Choice::Never, &tasks);
     let outcome = tokio::select! {
         biased;
         toolset = opened.ready() => Ok(toolset),

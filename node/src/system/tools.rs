@@ -110,23 +110,24 @@ pub struct Tools {
 
 impl Tools {
     /// Finds the tools in `dir`, installs missing ones, and maintains them in the background. With `updates`, it checks for a
-    /// newer yt-dlp once a day. `hardware` selects the hardware encoder. [`Self::test`] encodes with `encoder_args`.
+    /// newer yt-dlp once a day. `hardware` selects the hardware encoder.
     #[must_use]
-    pub fn open(
-        dir: PathBuf,
-        updates: bool,
-        hardware: Choice,
-        encoder_args: Vec<String>,
-        tasks: &Tasks,
-    ) -> Self {
+    pub fn open(dir: PathBuf, updates: bool, hardware: Choice, tasks: &Tasks) -> Self {
         let (report, status) = watch::channel(NAMES.map(ToolStatus::queued).to_vec());
         let (give, ready) = watch::channel(None);
         let (doubts, reports) = mpsc::channel(1);
         let shared = dir.as_path().into();
-        let self_test = SelfTest::new(encoder_args);
+        let self_test = SelfTest::default();
         let keeper = Keeper { dir, updates, hardware, report, give, reports, self_test: self_test.clone() };
         tasks.spawn("tools", keeper.keep());
         Self { dir: shared, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(tasks) }
+    }
+
+    /// Returns the same tools, whose tests also encode a frame with these arguments of ffmpeg.
+    #[must_use]
+    pub fn testing_encoder(self, args: Vec<String>) -> Self {
+        self.self_test.set_encoder_args(args);
+        self
     }
 
     /// The handle that runs yt-dlp.

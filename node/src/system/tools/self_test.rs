@@ -4,7 +4,7 @@
 //! does not have.
 
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -26,25 +26,21 @@ const TIME_LIMIT: Duration = Duration::from_secs(60);
 pub type TestResult = Result<(), ToolFault>;
 
 /// The test and its latest result. Cheap to clone.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct SelfTest(Arc<Inner>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Inner {
-    encoder_args: Vec<String>,
+    encoder_args: OnceLock<Vec<String>>,
     latest: Mutex<Option<TestResult>>,
     /// Many requests must not start many programs at once.
     running: tokio::sync::Mutex<()>,
 }
 
 impl SelfTest {
-    /// Creates a test that encodes with these arguments of ffmpeg.
-    pub(super) fn new(encoder_args: Vec<String>) -> Self {
-        Self(Arc::new(Inner {
-            encoder_args,
-            latest: Mutex::default(),
-            running: tokio::sync::Mutex::default(),
-        }))
+    /// Makes the test encode with these arguments of ffmpeg. They come from a higher layer, and are set once.
+    pub(super) fn set_encoder_args(&self, args: Vec<String>) {
+        self.0.encoder_args.get_or_init(|| args);
     }
 
     /// Runs the test. Logs a fault that is new.
@@ -70,12 +66,17 @@ impl SelfTest {
             return Err(ToolFault::NoExec);
         }
         let sandbox = || Confinement::reading(&[&tools.bin], FFMPEG_MEMORY);
-        let ffmpeg = Invocation::new(&tools.ffmpeg)
-            .args(["-nostdin", "-v", "error", "-f", "lavfi", "-i", FRAMES])
-            .args(&self.0.encoder_args)
-            .args(["pipe:1"]);
-        if output("ffmpeg", ffmpeg.confined(sandbox())).await?.len() < MIN_OUTPUT_BYTES {
-            return Err(ToolFault::Broken { tool: "ffmpeg", why: "the test frame is missing".to_owned() });
+        if let Some(args) = self.0.encoder_args.get() {
+            let ffmpeg = Invocation::new(&tools.ffmpeg)
+                .args(["-nostdin", "-v", "error", "-f", "lavfi", "-i", FRAMES])
+                .args(args)
+                .args(["pipe:1"]);
+            if output("ffmpeg", ffmpeg.confined(sandbox())).await?.len() < MIN_OUTPUT_BYTES {
+                return Err(ToolFault::Broken {
+                    tool: "ffmpeg",
+                    why: "the test frame is missing".to_owned(),
+                });
+            }
         }
         output("ffprobe", Invocation::new(&tools.ffprobe).args(["-version"]).confined(sandbox())).await?;
         output("Deno", Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK])).await.map(drop)
