@@ -209,6 +209,21 @@ async fn everything_works_on_mergerfs_without_its_page_cache() {
 }
 
 #[tokio::test]
+async fn everything_works_on_mergerfs_with_folders_on_different_disks() {
+    let (_dir, [one, two]) = folders(["one", "two"]);
+    let (fixture, branches) = (fixture().await.unwrap(), format!("{}:{}", one.display(), two.display()));
+    let mount = async |policy: &str| {
+        let options = format!("cache.files=off,category.create={policy},minfreespace=1M");
+        Mounted::new(&["-t", "mergerfs", "-o", &options, &branches]).await.unwrap()
+    };
+    let spread = mount("rand").await;
+    node_in(&fixture, &spread.path().join("data"), &[]).await.stop().await.unwrap();
+    drop(spread);
+    // With this policy, mergerfs refuses to rename a file into a folder of another disk.
+    use_for_everything(&fixture, mount("epmfs").await.path()).await;
+}
+
+#[tokio::test]
 async fn everything_works_on_exfat_and_open_secrets_are_reported() {
     let (fixture, image) = (fixture().await.unwrap(), tempfile::NamedTempFile::new().unwrap());
     image.as_file().set_len(16 << 30).unwrap();

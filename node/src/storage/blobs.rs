@@ -37,6 +37,7 @@ use write_out::WriteOut;
 use crate::system::{
     clock,
     disk::{self, Disk, DiskSpace},
+    file_system,
 };
 
 /// File extension of a damaged blob that was set aside.
@@ -365,7 +366,7 @@ impl Blobs {
     /// Writes a temporary file and renames it to the blob's path.
     fn place(&self, cid: &Cid, write: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
         let (path, temporary) = (self.path(cid), self.temporary());
-        let written = write(&temporary).and_then(|()| fs::rename(&temporary, &path));
+        let written = write(&temporary).and_then(|()| file_system::move_file(&temporary, &path));
         self.open_files.forget(cid);
         // A damaged copy that was set aside is no longer needed. Usually there is none.
         let _ = fs::remove_file(if written.is_err() { temporary } else { path.with_extension(ASIDE) });

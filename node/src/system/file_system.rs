@@ -29,6 +29,24 @@ pub fn sync(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Moves a file to another folder. It appears there complete or not at all.
+///
+/// # Errors
+/// If the disk fails.
+pub fn move_file(from: &Path, to: &Path) -> io::Result<()> {
+    match (fs::rename(from, to), to.parent()) {
+        // mergerfs can store the two folders on different disks.
+        (Err(error), Some(folder)) if error.kind() == ErrorKind::CrossesDevices => {
+            let copy = NamedTempFile::new_in(folder)?;
+            fs::copy(from, copy.path())?;
+            copy.as_file().sync_all()?;
+            copy.persist(to)?;
+            fs::remove_file(from)
+        }
+        (renamed, _) => renamed,
+    }
+}
+
 /// Gives a temporary file its final name, unless a file has that name.
 ///
 /// # Errors

@@ -12,7 +12,10 @@ use std::{
 use horahora_protocol::Cid;
 
 use super::{GarbageCollector, GarbageError};
-use crate::{storage::blobs::journal, system::clock};
+use crate::{
+    storage::blobs::journal,
+    system::{clock, file_system},
+};
 
 /// File extension of a journal whose job is over.
 const ENDED: &str = "left";
@@ -26,7 +29,7 @@ impl GarbageCollector {
         let name = folder.file_name().and_then(OsStr::to_str).unwrap_or_default();
         let ended = self.work.join(format!("{name}-{}.{ENDED}", clock::now().0));
         // Renamed instead of copied, because the disk may be full.
-        match fs::rename(folder.join(journal::NAME), ended) {
+        match file_system::move_file(&folder.join(journal::NAME), &ended) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }

@@ -283,7 +283,7 @@ impl<'a> Folder<'a> {
             HIDE.iter().try_for_each(|name| fs::write(self.dir.join(FURTHER).join(name), ""))?;
         }
         for Made { ending, at } in made {
-            fs::rename(at, row.path(&self.dir, ending))?;
+            file_system::move_file(at, &row.path(&self.dir, ending))?;
         }
         for ending in before.files.keys().filter(|ending| !row.files.contains_key(*ending)) {
             // Files that the user changed are kept.

@@ -32,7 +32,7 @@ use crate::{
     media::one_file::{Contents, write},
     net::fetch::Source,
     storage::tables::Code,
-    system::{clock, disk::entries},
+    system::{clock, disk::entries, file_system},
 };
 
 /// Folder in the data folder. It also holds other temporary files.
@@ -150,7 +150,7 @@ impl AppState {
         }
         let into = write(&tools, &contents, work.path()).await.map_err(|error| failed(&error))?;
         let place = folder.join(cid.to_string()).with_extension(into.extension().unwrap_or_default());
-        fs::rename(&into, &place).map_err(ApiError::ours)?;
+        file_system::move_file(&into, &place).map_err(ApiError::ours)?;
         Ok(place)
     }
 

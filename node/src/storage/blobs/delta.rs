@@ -102,8 +102,13 @@ impl Blobs {
             }
         };
         self.remove_folder(&folder(&path))?;
-        fs::rename(&temporary, folder(&path))?;
-        Ok(Some(blob.len() as u64 - patch))
+        match fs::rename(&temporary, folder(&path)) {
+            // mergerfs can store the two folders on different disks, and hard links cannot be moved between them.
+            Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
+                Ok(fs::remove_dir_all(&temporary).map(|()| None)?)
+            }
+            renamed => Ok(renamed.map(|()| Some(blob.len() as u64 - patch))?),
+        }
     }
 
     /// Removes the complete file of a blob that also has a patch.
@@ -119,6 +124,10 @@ impl Blobs {
         let temporary = self.temporary();
         match fs::rename(folder, &temporary) {
             Ok(()) => fs::remove_dir_all(temporary),
+            Err(error) if error.kind() == io::ErrorKind::CrossesDevices && folder.exists() => {
+                fs::remove_dir_all(folder)
+            }
+            Err(error) if error.kind() == io::ErrorKind::CrossesDevices => Ok(()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
         }
