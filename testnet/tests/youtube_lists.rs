@@ -240,7 +240,7 @@ async fn a_followed_source_that_stops_working_raises_a_warning_until_it_works_ag
     let warns = async || {
         let health = node.own("/api/v1/health").await.unwrap();
         let findings = health["findings"].as_array().unwrap();
-        findings.iter().any(|finding| finding["title"] == "Requests" && finding["state"] == "warn")
+        findings.iter().any(|finding| finding["title"] == "Followed sources" && finding["state"] == "warn")
     };
     assert!(warns().await);
     fixture.set_error("moved_1", None);

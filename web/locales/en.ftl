@@ -1830,6 +1830,9 @@ health-notices-do = Check the notification addresses in the settings. The node r
 health-cookies = Cookies
 health-cookies-said = { $sites }
 health-cookies-do = Add new cookies on the Sites page.
+health-followed = Followed sources
+health-followed-said = New videos cannot be found in these sources: { $sources }.
+health-followed-do = The Archive page shows the cause for each one. If a source has moved, archive its new link and remove the old request.
 health-requests = Requests
 health-requests-said =
     { $n ->

@@ -4,7 +4,7 @@ use horahora_web::tr;
 
 /// Key of the title of each check, and its fixed name. Metrics and the list of known problems use the name, so it stays
 /// the same when the title changes.
-const NAMES: [(&str, &str); 18] = [
+const NAMES: [(&str, &str); 19] = [
     ("health-backup", "Backup"),
     ("health-bucket", "Bucket"),
     ("health-bytes", "What is on it"),
@@ -13,6 +13,7 @@ const NAMES: [(&str, &str); 18] = [
     ("health-copies", "Copies"),
     ("health-database", "Database"),
     ("health-disk", "Disk"),
+    ("health-followed", "Followed sources"),
     ("health-key", "Key"),
     ("health-lost", "Lost videos"),
     ("health-month", "The line"),

@@ -26,7 +26,7 @@ use crate::{
         auth::audit::ActionText,
         check_names::name_of,
         error::ApiError,
-        format::{date, translated},
+        format::{date, host, translated},
         state::{AppState, Shared},
     },
     net::PORT,
@@ -228,6 +228,7 @@ impl AppState {
         let told = !self.config.tuned.now().notify.is_empty();
         findings.extend(self.notify.trouble().filter(|_| told).map(unsent_notifications));
         findings.extend(self.look_at_requests()?);
+        findings.extend(self.look_at_followed()?);
         findings.extend(self.blobs.bucket().map(bucket));
         findings.extend(damaged(&self.store.damaged()));
         Ok(findings)
@@ -325,6 +326,15 @@ impl AppState {
         let waiting = latest.iter().filter(|request| request.state == Stand::NeedsOperator).count();
         let said = || tr("health-requests-said").with("n", waiting);
         Ok((waiting > 0).then(|| finding("warn", "health-requests", said(), Some(tr("health-requests-do")))))
+    }
+
+    /// Checks for followed sources that have stopped working. The link of a source can be secret, so only its host is named.
+    fn look_at_followed(&self) -> Result<Option<Finding>, ApiError> {
+        let failing = self.requests.failing_sources()?.into_iter().take(ROWS);
+        let names: Vec<_> = failing.map(|row| row.title.unwrap_or_else(|| host(&row.url))).collect();
+        let said = tr("health-followed-said").with("sources", names.join(", "));
+        Ok((!names.is_empty())
+            .then(|| finding("warn", "health-followed", said, Some(tr("health-followed-do")))))
     }
 
     /// Compares the clock with the median of other nodes.
