@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::json;
 use tokio::signal;
 
-use super::{Global, client::Client, print};
+use super::{Global, client::Client, print, tools::follow};
 use crate::{
     archive::sources::{Ingest, SiteTest, TESTED_SITES},
     config::{Config, RunOptions},
@@ -19,7 +19,7 @@ use crate::{
     storage::db::Store,
     system::{
         tasks::Tasks,
-        tools::{self, Tools, hardware::Choice},
+        tools::{Tools, hardware::Choice},
     },
 };
 
@@ -55,15 +55,11 @@ pub(super) async fn test_sites(global: &Global, options: RunOptions) -> Result<E
 /// Uses the settings and cookies of the data folder. The database is a temporary one, so a node can start meanwhile.
 async fn without_node(global: &Global, options: RunOptions, tasks: &Tasks) -> Result<Vec<SiteTest>> {
     let config = Config::load(&global.data_dir(), options)?;
-    let no_tools =
-        || format!("the tools in {} do not work yet; run `horahora tools` first", config.tools_dir.display());
-    tools::find(&config.tools_dir).with_context(no_tools)?;
     let tools = Tools::open(config.tools_dir.clone(), false, Choice::Never, tasks);
-    let mut status = tools.status();
     tokio::select! {
         biased;
         _ = tools.ready() => {}
-        _ = status.wait_for(|all| all.iter().any(|tool| tool.state == "waiting")) => bail!(no_tools()),
+        reason = follow(tools.status()) => bail!("{}: {reason}", config.tools_dir.display()),
     }
     let dir =
         tempfile::TempDir::with_prefix("horahora-doctor-").context("could not create a temporary folder")?;
