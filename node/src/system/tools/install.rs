@@ -57,7 +57,7 @@ pub(super) async fn ensure(dir: &Path, report: &Report) -> Result<Toolset> {
     }
     let venv = venv(dir);
     if venv.exists() {
-        fs::remove_dir_all(&venv).context("could not delete an unfinished installation")?;
+        discard(dir, &venv).context("could not delete an unfinished installation")?;
     }
     folder::check_space(dir)?;
     report.send_modify(|all| all.iter_mut().for_each(|tool| *tool = ToolStatus::queued(tool.name)));
@@ -121,6 +121,12 @@ pub(super) fn forget(dir: &Path) {
 fn venv(dir: &Path) -> PathBuf {
     let pins = PINS.concat().join("\n");
     dir.join(format!("venv-{}", &blake3::hash(pins.as_bytes()).to_hex()[..12]))
+}
+
+/// Deletes an environment. FUSE and NFS keep the files of running programs until they end, so its folder first gets another name.
+fn discard(dir: &Path, venv: &Path) -> std::io::Result<()> {
+    let trash = tempfile::TempDir::with_prefix_in(".deleted-", dir)?;
+    fs::rename(venv, trash.path().join("venv"))
 }
 
 fn marker(venv: &Path) -> PathBuf {

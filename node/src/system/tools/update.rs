@@ -150,7 +150,8 @@ fn clean(dir: &Path, using: &Toolset) {
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         let path = entry.path();
         let name = entry.file_name().to_string_lossy().into_owned();
-        let ours = ["yt-dlp-2", ".yt-dlp-new-", "venv-"].iter().any(|start| name.starts_with(start));
+        let ours =
+            ["yt-dlp-2", ".yt-dlp-new-", ".deleted-", "venv-"].iter().any(|start| name.starts_with(start));
         // An environment without this file belongs to an older version of Horahora, which may still be running.
         let sign = if name.starts_with("venv-") { path.join(LAST_USE) } else { path.clone() };
         let age = touched(&sign).ok().and_then(|at| at.elapsed().ok());
