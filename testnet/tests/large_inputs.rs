@@ -150,8 +150,10 @@ async fn video_with(node: &Node, files: &[(&str, &str)]) -> (Value, String) {
 async fn large_subtitles_are_converted_once_or_named_as_too_large() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let cue = format!("1\n00:00:00,500 --> 00:00:01,200\n{}\n\n", "word ".repeat(200));
-    let (large, huge) = (cue.repeat(4_500), cue.repeat(33_000));
+    let cue = |number: usize| {
+        format!("{number}\n00:00:00,500 --> 00:00:01,200\nLine {number}{}\n\n", " word".repeat(200))
+    };
+    let [large, huge] = [4_500, 33_000].map(|count| (1..=count).map(cue).collect::<String>());
     let (video, messages) = video_with(&node, &[("en.srt", &large), ("ja.srt", &huge)]).await;
     assert!(messages.contains("ja.srt (it is larger than the limit of 32 MB"), "{messages}");
     assert_eq!(
