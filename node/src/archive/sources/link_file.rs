@@ -109,7 +109,7 @@ fn read_watched(text: &mut TextStream<'_>, file: &mut LinkFile) -> Result<(), Fi
     }
     if notes.advertisements > 0 {
         file.notes
-            .push(format!("Advertisements in the history that are not requested: {}.", notes.advertisements));
+            .push(format!("advertisements in the history that are not requested: {}", notes.advertisements));
     }
     Ok(())
 }
