@@ -146,7 +146,7 @@ async fn backslashes_and_line_breaks_stay_in_the_tags_of_a_download() {
     let dir = tempfile::tempdir().unwrap();
     make(&dir.path().join("a.mp4"), "").await;
     let (title, creator, description) =
-        ("/(^o^)\\", "a=b;#c\\\\", "one\\\n[CHAPTER]\nSTART=1\r[STREAM]\r\nC:\\");
+        ("/(^o^)\\", "a=b;#c\\\\", "one\\\n[CHAPTER]\nSTART=1\n[STREAM]\nC:\\");
     let chapters = ["first\\", "\\", "third"];
     let mark = |(at, title): (f64, &str)| json!({ "start_time": at, "title": title });
     let marks: Value = [0.0, 0.5, 1.0].into_iter().zip(chapters).map(mark).collect();

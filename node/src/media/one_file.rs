@@ -236,12 +236,12 @@ mod tests {
             Chapter { at_ms: 1500, title: "#2; a=b".to_owned() },
         ];
         let contents = Contents {
-            tags: vec![("title", "x\\y\n[CHAPTER]".to_owned())],
+            tags: vec![("title", "x\\y\r\n[CHAPTER]".to_owned())],
             chapters: &chapters,
             duration_ms: 9000,
             ..Contents::default()
         };
-        let expected = ";FFMETADATA1\ntitle=x\\\\y\\\n[CHAPTER]\n\
+        let expected = ";FFMETADATA1\ntitle=x\\\\y\\\r\\\n[CHAPTER]\n\
             [CHAPTER]\nTIMEBASE=1/1000\nSTART=0\nEND=1500\ntitle=[CHAPTER]\\\nSTART\\=1\n\
             [CHAPTER]\nTIMEBASE=1/1000\nSTART=1500\nEND=9000\ntitle=\\#2\\; a\\=b\n";
         assert_eq!(metadata(&contents), expected);
