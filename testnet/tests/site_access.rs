@@ -144,8 +144,7 @@ async fn only_a_token_provider_reaches_its_configured_server() {
         plugins.path().display()
     );
     let node = Node::start(&["--proxy", &fixture.proxy(), &args]).await.unwrap();
-    let found = node.say(&["inspect", &watch_url("ordinary___")]).await.unwrap();
-    assert_eq!(found["id"], "youtube:ordinary___");
+    assert_eq!(node.archive(&watch_url("ordinary___")).await.unwrap()[0]["state"], "done");
     let link = node.post("/api/v1/requests", &json!({ "url": format!("{server}/linked") })).await.unwrap();
     assert_eq!(link.json::<Value>().await.unwrap()["code"], "private-address");
     let mut paths = paths.lock().unwrap().clone();
@@ -157,10 +156,11 @@ async fn only_a_token_provider_reaches_its_configured_server() {
 #[tokio::test]
 async fn doctor_tests_the_sites_through_the_running_node_and_archives_nothing() {
     let fixture = fixture().await.unwrap();
-    fixture.youtube().set(json!({ "videos": { TESTED_VIDEO: { "padding": 2_000_000, "codecs": ["avc"] } } }));
+    fixture.youtube().set(
+        json!({ "videos": { TESTED_VIDEO: { "padding": 2_000_000, "codecs": ["avc"], "muxed": false } } }),
+    );
     let unlimited = "[sites.\"bilibili.com\"]\nrequests_per_minute = 0\n[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0";
     let node = Node::at_youtube_with(&fixture, unlimited, &[]).await.unwrap();
-    node.say(&["inspect", &watch_url(TESTED_VIDEO)]).await.unwrap();
     let report = node.say(&["doctor", "--sites"]).await.unwrap();
     assert_eq!((&report["ok"], &report["node_running"]), (&json!(true), &json!(true)), "{report}");
     assert_eq!(report["sites"].as_array().unwrap().iter().map(steps).collect::<Vec<_>>(), ["ok ok ok"; 3]);

@@ -7,12 +7,13 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use horahora_protocol::{VideoId, missing::Part};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::timeout};
 
 use super::{
     DownloadOutcome, Downloaded, Fetched, Ingest, PartOptions, Quality, cookies, site, ytdlp::Download,
@@ -36,6 +37,8 @@ pub const TESTED_SITES: [(&str, &str); 3] = [
 ];
 /// Bytes of an HLS stream after which its download stops. They cover the first segments and the request for their key.
 const STREAM_BYTES: u64 = 5_000_000;
+/// Time to wait for the tools. A node checks them after its start.
+const TOOLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of warnings in a result. More would not fit into a bug report.
 const MAX_WARNINGS: usize = 20;
 
@@ -106,7 +109,7 @@ impl SiteTest {
 
 /// Runs the steps until one fails, and adds the findings of each to `passed`.
 async fn try_video(ingest: &Ingest, url: &str, passed: &mut Vec<String>) -> Result<(), Failure> {
-    if ingest.tools.now().is_none() {
+    if timeout(TOOLS_TIMEOUT, ingest.tools.ready()).await.is_err() {
         let why = "yt-dlp is not installed yet. `horahora status` shows the progress of the installation.";
         return Err(Failure::new(Code::ToolBroken, why));
     }
