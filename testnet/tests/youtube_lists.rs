@@ -221,7 +221,8 @@ async fn a_new_video_for_members_is_archived_when_it_becomes_public() {
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____", "members____"] } }));
     until_request(&node, &id, "the new video fails", |now| now["counts"]["failed"] == 2).await;
     fixture.youtube().set(json!({ "videos": { "members____": { "needs": null } } }));
-    until_request(&node, &id, "the new video is archived", |now| now["counts"]["done"] == 1).await;
+    let archived = async || Ok(node.own(&video_path("youtube:members____")).await?["manifest"].is_string());
+    node.until("the new video is archived", archived).await.unwrap();
     assert_eq!(fixture.youtube().count("watch", "removed____"), 1, "old videos are not retried so soon");
 }
 
@@ -271,11 +272,12 @@ async fn an_episode_keeps_its_identity_when_its_url_and_title_change() {
     let (node, _dir) = node_with(&fixture, 1).await;
     let feed = format!("{}/paid/bees/feed.xml?auth=SUBSCRIBER", fixture.site());
     let id = request(&node, &feed, json!({ "media": true })).await;
-    let videos = node.settled(&id, &["done"]).await.unwrap()["videos"].clone();
+    let archived = until_request(&node, &id, "the episode is archived", |now| now["state"] == "done").await;
+    let videos = archived["videos"].clone();
     let path = video_path(videos[0].as_str().unwrap());
     let episode = node.own(&path).await.unwrap();
     assert!(episode["description"].as_str().is_some_and(|text| text.starts_with("About bees")), "{episode}");
-    assert_eq!((&episode["title"], &episode["creator"]["name"]), (&json!("Episode of bees"), &json!("bees")));
+    assert_eq!((&episode["title"], &episode["creator"]), (&json!("Episode of bees"), &json!("bees")));
 
     fixture.remake("bees");
     let moved = async || Ok(node.own(&path).await?["url"].as_str().unwrap().ends_with("/moved.mp4"));
