@@ -108,7 +108,8 @@ impl Inner {
         let tools = self.deps.tools.ready().await;
         report(0.0, "reads the original");
         let files = self.restore_originals(dir, &manifest.original).await?;
-        let sources = SourceMedia::of_files(&tools, &files, self.deps.av1).await?;
+        let info = self.read_json(manifest.info.as_ref()).await;
+        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.av1).await?;
         report(0.1, "makes the preview pictures");
         let mut made =
             Extras { storyboard: self.storyboard(&tools, &sources, journal).await?, ..Extras::default() };

@@ -51,7 +51,8 @@ impl Inner {
         self.deps.live.progress(&job.key.text(), 0.0, "reads the original");
         let manifest = self.last_manifest(&self.capture_row(&capture)?).await?;
         let files = self.restore_originals(&dir, &manifest.original).await?;
-        let sources = SourceMedia::of_files(&tools, &files, self.deps.av1).await?;
+        let info = self.read_json(manifest.info.as_ref()).await;
+        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.av1).await?;
         let names = stale(&manifest, &sources, &tools);
         tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
         let _changing = self.deps.store.changing();

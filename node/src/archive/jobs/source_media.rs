@@ -136,9 +136,14 @@ impl Probed {
 }
 
 impl SourceMedia {
-    /// Probes the files and plans the renditions.
-    pub(super) async fn of_files(tools: &Toolset, files: &[PathBuf], av1: bool) -> Result<Self, Failure> {
-        Ok(Probed::of_files(tools, files, || ()).await?.plan(av1))
+    /// Probes the files and plans the renditions. `info` is their info.json.
+    pub(super) async fn of_files(
+        tools: &Toolset,
+        files: &[PathBuf],
+        info: &Value,
+        av1: bool,
+    ) -> Result<Self, Failure> {
+        Ok(Probed::of_files(tools, files, || ()).await?.with_info(info).plan(av1))
     }
 
     /// Times of the video frames.

@@ -376,11 +376,12 @@ def download(ydl, parts):
         download_parts(ydl, parts)
         return []
     ydl.record = DownloadRecord(FOLDER, parts)
-    try:
-        return download_parts(ydl, parts)
-    except Replaced:
-        ydl.record.start_again()
-        return download_parts(ydl, parts)
+    for _ in range(2):
+        try:
+            return download_parts(ydl, parts)
+        except Replaced:
+            ydl.record.start_again()
+    raise TransportError('The site replaced the file during its download.')
 
 
 def download_parts(ydl: Paced, parts: list[dict]) -> list[list[str]]:

@@ -11,9 +11,6 @@ MEDIA_FILE = re.compile(r'(?:part\d+-)?media\.')
 class Replaced(Exception):
     """The site has replaced a file of which a part is already downloaded."""
 
-    def __init__(self) -> None:
-        super().__init__('The site replaced the file during its download.')
-
 
 class DownloadRecord:
     """The identity of the formats and files in a download's folder, across runs."""
