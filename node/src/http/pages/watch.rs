@@ -121,10 +121,7 @@ impl AppState {
         let is_away = row.manifest.is_some() && manifest.is_none();
         let (reason, doing, progress) = self.progress(row, elsewhere.as_ref(), is_away.then_some(&maker))?;
         let words_only = manifest.is_some_and(|manifest| manifest.renditions.is_empty());
-        let reason = match self.deleted(&row.id)? {
-            Some(_) => Some(tr("deleted-here").into()),
-            None => reason,
-        };
+        let reason = self.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
         let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
         let related = self.related(row, self.viewer(headers)).await?;
         let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
