@@ -222,8 +222,15 @@ async fn assert_only_parts_are_missing(setup: &Setup, video: &Value, expected: &
     assert_eq!(missing_parts(video), expected, "{video}");
     assert_eq!(setup.site().await["closed_until"], Value::Null, "{video}");
     let page = setup.watch_page(video["id"].as_str().unwrap().trim_start_matches("youtube:")).await;
+    let jobs = setup.node.own("/api/v1/jobs").await.unwrap();
+    let retries: Vec<_> = items(&jobs["items"]).iter().filter(|job| job["video"] == video["id"]).collect();
+    let [retry] = retries[..] else { panic!("exactly one retry is listed: {jobs}") };
+    assert!(retry["state"] == "waiting" && retry["reason"].is_string(), "{retry}");
     for missing in items(&video["missing_parts"]) {
-        assert!(missing["retry_at"].is_u64(), "{missing}");
+        assert!(
+            missing["retry_at"].is_u64() && missing["retry_at"] == retry["not_before"],
+            "{missing} {retry}"
+        );
         let reason = missing["reason"].as_str().unwrap();
         assert!(!reason.is_empty() && page.contains(reason), "{missing} is not on the page: {page}");
     }

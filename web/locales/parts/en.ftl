@@ -30,3 +30,4 @@ doing-downloads-the-captions = downloading automatic captions
 doing-downloads-the-danmaku = downloading danmaku
 doing-downloads-the-comments = downloading pages of comments
 doing-downloads-the-chat = downloading pages of the chat replay
+reason-parts-missing = Parts of the video are still missing.

@@ -30,3 +30,4 @@ doing-downloads-the-captions = 自動生成の字幕をダウンロード中
 doing-downloads-the-danmaku = 流れるコメントをダウンロード中
 doing-downloads-the-comments = コメントのページをダウンロード中
 doing-downloads-the-chat = チャットのリプレイのページをダウンロード中
+reason-parts-missing = 動画の一部のデータがまだ保存されていません。

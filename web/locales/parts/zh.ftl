@@ -30,3 +30,4 @@ doing-downloads-the-captions = 正在下载自动生成的字幕
 doing-downloads-the-danmaku = 正在下载弹幕
 doing-downloads-the-comments = 正在逐页下载评论
 doing-downloads-the-chat = 正在逐页下载聊天回放
+reason-parts-missing = 视频的部分内容尚未保存。

@@ -13,7 +13,7 @@ use crate::{
     ledger::missing_parts,
     storage::{
         db::{Batch, StoreError, Table},
-        tables::{Failure, JOBS, JobKey, JobRow, VideoRow},
+        tables::{Failure, JOBS, JobKey, JobRow, OPEN_JOBS, State, VideoRow, open_job_key},
     },
     system::clock,
 };
@@ -69,16 +69,24 @@ impl PartRetries<'_> {
         let _changing = self.0.store.changing();
         let key = JobKey::Look { video: video.id.clone() };
         let known: Option<JobRow> = self.0.store.get(&JOBS, key.text().as_bytes()).map_err(disk)?;
-        if known.is_some_and(|known| !known.state.ended() && known.created != current.created) {
+        if known.as_ref().is_some_and(|known| !known.state.ended() && known.created != current.created) {
             return Ok(());
         }
         // A job with the same creation time would count as the current one.
         let created = now.max(current.created.plus_ms(1));
-        let job =
+        let mut job =
             JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), created);
+        if at > now {
+            (job.state, job.not_before) = (State::Waiting, at);
+            job.reason = Some("Parts of the video are still missing.".to_owned());
+        }
         let mut batch = Batch::default();
+        if let Some(replaced) = known {
+            // Its place in the queue depends on its creation time, so the new job does not overwrite it.
+            batch.remove(&OPEN_JOBS, &open_job_key(&replaced));
+        }
         batch.put(&PART_RETRIES, video.id.as_str().as_bytes(), &job.created);
-        JobRow { not_before: at, ..job }.put(&mut batch);
+        job.put(&mut batch);
         self.0.store.write(batch).map_err(disk)
     }
 
