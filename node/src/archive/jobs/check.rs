@@ -145,7 +145,7 @@ impl Inner {
     }
 
     /// Reads a list until a page has known videos, or to its end if new videos are last. Returns `None` if the list has
-    /// become so much shorter that new videos may be among the skipped ones.
+    /// become shorter, so that new videos may be among the skipped ones.
     async fn find_new_after(
         &self,
         url: &str,

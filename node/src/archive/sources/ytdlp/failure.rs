@@ -44,7 +44,7 @@ impl ReportedFailure {
         } else if let Some(problem) = cookies() {
             problem
         } else if is_robot {
-            format!("{} Adding an account's cookies on the Sites page often helps.", meaning(code))
+            [meaning(code), "Adding an account's cookies on the Sites page often helps."].join(" ")
         } else {
             meaning(code).to_owned()
         };
