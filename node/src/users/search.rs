@@ -31,6 +31,7 @@ use crate::{
 mod clauses;
 mod counts;
 mod directory;
+mod earlier_titles;
 mod files;
 mod index;
 mod names;
@@ -210,6 +211,9 @@ pub struct Found {
 struct Document {
     id: VideoId,
     title: String,
+    /// Left out if empty, so that the fingerprints in existing indexes stay valid.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    earlier_titles: BTreeSet<String>,
     creator: String,
     creator_id: Option<String>,
     tags: Vec<String>,
@@ -438,6 +442,7 @@ impl Search {
         let groups = self.catalogue.groups_of_video(&row)?;
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
+            earlier_titles: earlier_titles::of(&self.store, &row)?,
             id: row.id,
             title: row.title,
             creator: row.creator.unwrap_or_default(),

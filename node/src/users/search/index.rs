@@ -291,6 +291,7 @@ mod tests {
         Document {
             id: id.parse().unwrap(),
             title: title.to_owned(),
+            earlier_titles: std::collections::BTreeSet::new(),
             creator: if id.ends_with('1') { "teapotpourri" } else { "豆腐工場P" }.to_owned(),
             creator_id: Some("12".to_owned()),
             tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),

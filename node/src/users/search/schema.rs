@@ -101,7 +101,9 @@ impl Fields {
         doc.add_u64(self.fingerprint, from.fingerprint());
         doc.add_text(self.id, from.id.as_str());
         doc.add_text(self.name, sort_name(&from.title));
-        doc.add_pre_tokenized_text(self.title, tokens(&from.title));
+        for title in std::iter::once(&from.title).chain(&from.earlier_titles) {
+            doc.add_pre_tokenized_text(self.title, tokens(title));
+        }
         doc.add_pre_tokenized_text(self.creator, tokens(&from.creator));
         for tag in &from.tags {
             doc.add_pre_tokenized_text(self.tags, tokens(tag));
