@@ -9,7 +9,17 @@ use std::{
 use super::*;
 
 /// Prefixes of keys that are made at run time, such as `failure-gone`.
-const FAMILIES: [&str; 7] = ["doing-", "error-", "failure-", "kind-", "rank-name-", "reason-", "setting-"];
+const FAMILIES: [&str; 9] = [
+    "missing-because-",
+    "missing-part-",
+    "doing-",
+    "error-",
+    "failure-",
+    "kind-",
+    "rank-name-",
+    "reason-",
+    "setting-",
+];
 
 /// The parts of a text that must be the same in all languages: its variables and its HTML elements.
 #[derive(Debug, Default, PartialEq)]
