@@ -22,6 +22,7 @@ impl StateView {
             "paused" => ("", "pause", tr("state-paused")),
             "needs-operator" => ("warn", "warn", tr("state-needs-operator")),
             "done" => ("ok", "okc", tr("state-done")),
+            "incomplete" => ("warn", "warn", tr("state-incomplete")),
             "failed" => ("bad", "warn", tr("state-failed")),
             "gone" => ("bad", "gone", tr("state-gone")),
             "refused" => ("bad", "x", tr("state-refused")),

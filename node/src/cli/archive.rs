@@ -132,8 +132,23 @@ async fn wait(global: &Global, client: &Client, path: &str) -> Result<(Value, Ve
     let is_list = request["count"].as_u64().unwrap_or(0) > 1;
     let has_gaps = is_list && count("failed") + count("waiting") > 0;
     let videos = if has_gaps { client.all(&format!("{path}/videos")).await? } else { Vec::new() };
+    if request["count"] == 1 && request["state"] == "done" && !global.json {
+        print_missing_parts(client, path).await?;
+    }
     let lines = not_archived(&request, &videos);
     Ok((request, lines))
+}
+
+/// Names the parts that the video of a request lacks. They do not change the exit status, because the node retries them.
+async fn print_missing_parts(client: &Client, request_path: &str) -> Result<()> {
+    for video in client.all(&format!("{request_path}/videos")).await? {
+        let Ok(id) = text(&video["id"]).parse::<horahora_protocol::VideoId>() else { continue };
+        let details = client.get(&format!("/api/v1/videos/{}", id.in_path())).await?;
+        for part in details["missing_parts"].as_array().into_iter().flatten() {
+            print(format_args!("still missing: {}", text(&part["reason"]).replace(char::is_control, " ")));
+        }
+    }
+    Ok(())
 }
 
 /// One line with the reason for each video and entry of a list that is not archived.

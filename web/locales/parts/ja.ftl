@@ -31,3 +31,5 @@ doing-downloads-the-danmaku = 流れるコメントをダウンロード中
 doing-downloads-the-comments = コメントのページをダウンロード中
 doing-downloads-the-chat = チャットのリプレイのページをダウンロード中
 reason-parts-missing = 動画の一部のデータがまだ保存されていません。
+state-incomplete = 一部未保存
+watch-lost-again = 動画をもう一度ダウンロードしています。

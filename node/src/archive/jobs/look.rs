@@ -25,8 +25,8 @@ use crate::{
         blobs::journal::Journal,
         db::{Batch, StoreError},
         tables::{
-            CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, Reaction, VIDEOS, VideoRow,
-            due_key, due_of,
+            CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, OPEN_JOBS, Reaction, VIDEOS,
+            VideoRow, due_key, due_of, open_job_key,
         },
     },
     system::{clock, tasks::Tasks},
@@ -158,6 +158,7 @@ impl Inner {
             plan_look(&mut batch, capture, fetched, clock::now());
         } else if !PartRetries(&self.deps).is_retry(&video.id, job).map_err(disk)? {
             // A full check was requested while the retry ran.
+            batch.remove(&OPEN_JOBS, &open_job_key(job));
             JobRow::queued(
                 job.key.clone(),
                 job.video.clone(),

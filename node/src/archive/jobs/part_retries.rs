@@ -5,6 +5,7 @@
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
     entry::Body,
+    group::GroupId,
     missing::{MAX_PARTS, MissingPart, MissingParts},
 };
 
@@ -58,6 +59,12 @@ impl PartRetries<'_> {
             missing_parts::apply(&me, &entry, batch);
         });
         publish.await.map(|_| ()).map_err(disk)
+    }
+
+    /// Repeats the latest entry about a capture in groups that get the capture now.
+    pub(super) async fn share(&self, capture: &Cid, groups: &[GroupId]) -> Result<(), Failure> {
+        let Some(entry) = self.entry(capture)? else { return Ok(()) };
+        self.0.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(disk)
     }
 
     /// Creates the job for the next attempt, if one is due. `current` is the job that made the last one.

@@ -220,6 +220,7 @@ impl Inner {
                 written = self.show(&mut video, (capture, last), &told, batch);
                 batch.put(&VIDEOS, video.id.as_str().as_bytes(), &video);
             };
+            PartRetries(&self.deps).share(&capture, &new).await?;
             self.deps.feeds.publish(&new, Body::Capture(body), write).await.map_err(disk)?;
             written.map_err(disk)?;
             shared = true;

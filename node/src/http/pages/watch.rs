@@ -9,7 +9,7 @@ use horahora_protocol::{
     NodeId,
     manifest::{self, Manifest, MediaKind, Storyboard, TextTrack},
 };
-use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, StateView, Talk, Track, WatchPage, tr};
+use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
 
 use files::{complete, downloads, missing, original};
 
@@ -125,18 +125,19 @@ impl AppState {
         let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
         let related = self.related(row, self.viewer(headers)).await?;
         let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
-        let own = library::own(&row.id);
+        let (own, missing_parts) = (library::own(&row.id), missing_parts::note(self, row)?);
         Ok(WatchPage {
             safety: None,
             risk: None,
             is_lost: false,
-            missing_parts: missing_parts::note(self, row)?,
+
             audience: super::sharing::audience(self, self.viewer(headers), row).await?,
             frame: self.frame(headers),
             id: row.id.to_string(),
             href: watch_path(row),
             title: row.title.clone(),
-            state: StateView::of(row.state.name()),
+            state: missing_parts::state_of(row, missing_parts.as_ref()),
+            missing_parts,
             details: reason_details(row.code, row.reason.as_ref())
                 .filter(|_| reason == reason_text(row.code, row.reason.as_ref())),
             reason,

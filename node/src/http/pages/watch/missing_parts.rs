@@ -1,6 +1,6 @@
 //! The note on the watch page about parts that the archive lacks.
 
-use horahora_web::{MissingPartsNote, tr};
+use horahora_web::{MissingPartsNote, StateView, tr};
 
 use crate::{
     http::{
@@ -8,7 +8,10 @@ use crate::{
         format::until,
         state::AppState,
     },
-    storage::{db::StoreError, tables::VideoRow},
+    storage::{
+        db::StoreError,
+        tables::{State, VideoRow},
+    },
     system::clock,
 };
 
@@ -29,4 +32,13 @@ pub(super) fn note(state: &AppState, video: &VideoRow) -> Result<Option<MissingP
     let details =
         parts.iter().map(|part| part.details.clone()).filter(|details| !details.is_empty()).collect();
     Ok(Some(MissingPartsNote { reasons: parts.iter().map(reason).collect(), next: next.into(), details }))
+}
+
+/// The state of a video, which is not complete while parts are missing.
+pub(super) fn state_of(video: &VideoRow, missing: Option<&MissingPartsNote>) -> StateView {
+    StateView::of(if video.state == State::Done && missing.is_some() {
+        "incomplete"
+    } else {
+        video.state.name()
+    })
 }

@@ -1,6 +1,6 @@
 //! The safety of a video on its watch page.
 
-use horahora_web::{StateView, WatchPage};
+use horahora_web::{StateView, WatchPage, tr};
 
 use crate::{
     archive::safety::SafetyState,
@@ -29,6 +29,8 @@ pub(super) async fn add(
         page.safety = viewer.is_insider().then(|| StateView::of(safety.name()));
     } else if video.state.ended() {
         page.state = lost_state(&assessment);
+    } else if viewer.is_insider() {
+        page.reason.get_or_insert_with(|| format!("{copies} {}", tr("watch-lost-again")));
     }
     // A node outside the group may still provide the video.
     page.is_lost = !assessment.has_any_copy() && page.holders.iter().all(|holder| holder.part);
