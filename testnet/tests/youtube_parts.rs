@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use horahora_testnet::fixture::youtube::watch_url;
 use serde_json::{Value, json};
 
 use crate::youtube::setup::{Setup, items, missing_parts, rendition, subtitles};
@@ -213,6 +214,42 @@ async fn a_throttled_or_empty_response_erases_nothing() {
     // Once the new title is in the index, a match for the old one cannot come from an outdated entry.
     wait_until_found(&setup, "teapot").await;
     wait_until_found(&setup, "kettle").await;
+}
+
+#[tokio::test]
+async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_arrive() {
+    let (mut setup, id) = (Setup::start().await, "sabr_______");
+    setup.set(id, json!({ "heights": [360], "subtitles": ["ja"], "status": { "timedtext": 429 } }));
+    let expected = ["formats: forbidden", "subtitles ja: rate_limited"];
+    let output = setup.node.cli(&["archive", &watch_url(id), "--wait"]).await.unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && printed.matches("still missing: ").count() == 2, "{output:?}");
+    assert_eq!(missing_parts(&setup.when_idle(id).await), expected);
+    assert!(setup.watch_page(id).await.contains("Parts missing"));
+
+    setup.node.say(&["group", "create", "Friends", "--private", "--copies", "0"]).await.unwrap();
+    setup.node.say(&["group", "bring"]).await.unwrap();
+    setup.node.stop().await.unwrap();
+    setup.node.say(&["rebuild"]).await.unwrap();
+    setup.node.restart().await.unwrap();
+    assert_eq!(missing_parts(&setup.video(id).await), expected, "after a rebuild");
+
+    // The member joins after the restart, which changes the first node's address.
+    setup.node.address().await.unwrap();
+    let (member, path) = (setup.another_node().await, format!("/api/v1/videos/youtube%3A{id}"));
+    let invitation = setup.node.say(&["group", "invite"]).await.unwrap();
+    member.say(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    let has_parts = async |count: usize| -> anyhow::Result<bool> {
+        Ok(member.own(&path).await?["missing_parts"].as_array().is_some_and(|parts| parts.len() == count))
+    };
+    setup.until("the member shows the missing parts", async || has_parts(2).await).await;
+    let video = member.own(&path).await.unwrap();
+    assert_eq!(missing_parts(&video), expected);
+    assert!(items(&video["missing_parts"]).iter().all(|part| part["retry_at"].is_null()), "{video}");
+
+    setup.set(id, json!({ "sabr": false, "status": {} }));
+    assert_eq!(setup.recheck(id).await["missing_parts"], json!([]));
+    setup.until("the member shows no missing parts", async || has_parts(0).await).await;
 }
 
 /// The video plays, the site is not paused, and both the API and the watch page explain the missing parts.

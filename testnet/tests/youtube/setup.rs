@@ -31,6 +31,11 @@ impl Setup {
         Setup { node, fixture }
     }
 
+    /// Starts a second node at the same site.
+    pub(crate) async fn another_node(&self) -> Node {
+        Node::at_youtube(&self.fixture).await.unwrap()
+    }
+
     pub(crate) fn youtube(&self) -> &YouTube {
         self.fixture.youtube()
     }
