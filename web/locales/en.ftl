@@ -2589,3 +2589,97 @@ setting-choice-publish-everything = All videos, including uploads
 did-visibility = changed who sees { $what }
 did-sharing = kept or withdrew the public videos of this node
 did-safety = acted on videos that are not safe
+
+## Missing parts of a video
+
+missing-title = This video plays, but parts of it are not archived yet.
+missing-details = Details
+missing-reason = { $part }: { $cause }
+missing-part-formats = Best quality
+missing-part-thumbnail = Thumbnail
+missing-part-subtitles = Subtitles
+missing-part-captions = Automatic captions
+missing-part-danmaku = Danmaku
+missing-part-comments = Comments
+missing-part-chat = Chat replay
+missing-withheld = the site withheld its better formats.
+missing-because-pending = the download follows the video.
+missing-because-rate_limited = the site is limiting requests.
+missing-because-budget = the node has reached its request limit for the site.
+missing-because-transient = the site or the network failed.
+missing-because-forbidden = the site denied access.
+missing-because-login = the site requires an account with access. An admin can add an account's cookies on the Sites page.
+missing-because-gone = no longer on the original site.
+missing-because-disk_full = the node's disk is full.
+missing-other-cause = the download failed.
+missing-next-now = The node downloads them as soon as no new video waits for the site.
+missing-next-at = The next attempt is { $when }.
+missing-next-check = The node that archived the video tries again with its next check for changes.
+missing-next-gone = They can be added only if the video returns to its site.
+doing-downloads-the-thumbnail = downloading the thumbnail
+doing-downloads-the-subtitles = downloading subtitles
+doing-downloads-the-captions = downloading automatic captions
+doing-downloads-the-danmaku = downloading danmaku
+doing-downloads-the-comments = downloading pages of comments
+doing-downloads-the-chat = downloading pages of the chat replay
+reason-parts-missing = Parts of the video are still missing.
+watch-lost-again = The video is being downloaded again.
+
+## Large files
+
+download-too-large = { $size }, too large for the player (limit: { $n } MB)
+js-danmaku-left-out = This video has more danmaku than the player can show. Left out at equal distances: { $n }. The files under Details contain all of them.
+reason-invalid-manifest = Could not save the video's list of files: { $why }. Please report this bug and include the node's log.
+reason-large-subtitles = it is larger than the limit of { $n } MB for subtitles; it is kept, but not shown
+history-limit = Takeout's watch-history.html, ZIP and tgz files also work. Maximum size: 256 MB, also when unpacked.
+history-too-large = The file is too large. The limit is { $n } MB. If it is an archive, unpack it and import only the history file.
+history-unpacks-too-large = The content of the file is too large when unpacked. The limit is { $n } MB. Import only the history file, or export a shorter period.
+history-too-many-files = The archive has too many files. The limit is { $n }. Unpack it and import only the history file.
+history-too-many-videos = The file has too many videos. The limit is { $n }. Export a shorter period.
+history-damaged = The file is damaged, incomplete or encrypted. Download or export it again.
+history-partly-damaged = A part of the file is damaged or missing, so only its readable entries were used. Export it again to import the rest.
+history-unknown-dates = Entries with an unreadable date: { $n }. Their dates are estimated. For exact dates, export the history as JSON.
+history-advertisements = Advertisements that were left out: { $n }.
+history-interrupted = The upload was interrupted. Send it again.
+history-malformed = The request is not a complete form with a file. Send the file as the field “history” of a multipart form.
+history-upload-timed-out = The upload took longer than { $n } minutes. Compress the file as ZIP, or use a faster connection.
+history-timed-out = Reading the file took longer than { $n } minutes. Export a shorter period.
+history-busy = The node is importing other watch histories. Try again in a few minutes.
+history-no-python = This file needs tools that the node is still installing. Try again in a few minutes.
+history-no-space = The node does not have enough disk space for this file. Ask its admin to free some.
+
+## Health checks of the computer
+
+health-tools-tested = { $tools }. The node encoded a test frame and ran a script in Deno.
+health-tools-fault = The tools do not work: { $why }.
+health-tools-repair = The node reinstalls damaged tools automatically. If the problem stays, check the limits of the service and read the log.
+health-tools-restart = Fix the cause, then restart the node.
+health-search = Search
+health-search-failed = The search index could not be updated, so searches miss videos ({ $why }).
+health-search-do = Check the disk. Then stop the node, delete the folder “search” in the data folder, and start the node.
+health-permissions = Permissions
+health-permissions-open = All users of this computer can read the secret file { $name } in the data folder.
+health-permissions-do = Run “chmod 700” on the data folder. On exFAT and NTFS, mount the disk with umask=077 and the uid of the node’s user.
+
+# Faults of the tools
+
+reason-tools-no-retry = Fix the cause, then restart the node.
+reason-tools-noexec = the tools folder is on a disk that does not allow programs (noexec); choose a folder on another disk with --tools-dir
+reason-tools-read-only = the tools folder is read-only or belongs to another user; choose another folder with --tools-dir
+reason-tools-file-system = the file system of the tools folder cannot store the tools; choose a folder on another disk with --tools-dir
+reason-tools-pip = could not install pip: { $why }
+reason-tools-pip-missing = Python cannot install packages because pip is missing; on Debian, run `apt install python3-venv`
+reason-tools-filtered = { $name } was killed by the system call filter of the service (SIGSYS); add SystemCallErrorNumber=EPERM to the systemd unit
+reason-tools-processor = { $name } needs an instruction that this processor lacks (SIGILL); in a virtual machine, choose the processor type `host`
+reason-tools-overloaded = { $name } did not finish its test; the computer may be overloaded or short of memory
+reason-tools-broken = { $name } failed its test: { $why }
+reason-tools-no-frame = the test frame is missing
+
+## Cookies and the test of the sites
+
+reason-cookies-rotated = were withdrawn by the site; export new ones from a private browser window, then close that window
+reason-login-rotated = The site requires a login, but it has withdrawn the cookies in { $file }. Export new ones from a private browser window, then close that window.
+reason-site-no-test = Only youtube.com, nicovideo.jp and bilibili.com can be tested.
+reason-site-test-enough = The test has enough data.
+reason-site-test-list = The site returned a list instead of the video.
+reason-site-test-empty = The site sent an empty media file.

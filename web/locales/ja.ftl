@@ -2310,3 +2310,97 @@ setting-choice-publish-everything = アップロードを含むすべての動�
 did-visibility = { $what }の公開範囲を変更した
 did-sharing = このノードの一般公開を見直した
 did-safety = 安全でない動画に対処した
+
+## Missing parts of a video
+
+missing-title = この動画は再生できますが、まだアーカイブされていない部分があります。
+missing-details = 詳細
+missing-reason = { $part }: { $cause }
+missing-part-formats = 最高画質
+missing-part-thumbnail = サムネイル
+missing-part-subtitles = 字幕
+missing-part-captions = 自動生成の字幕
+missing-part-danmaku = 流れるコメント
+missing-part-comments = コメント
+missing-part-chat = チャットのリプレイ
+missing-withheld = サイトがより高い画質の形式を提供しませんでした。
+missing-because-pending = 動画の後でダウンロードします。
+missing-because-rate_limited = サイトがリクエストを制限しています。
+missing-because-budget = ノードがこのサイトのリクエストの上限に達しました。
+missing-because-transient = サイトまたはネットワークでエラーが発生しました。
+missing-because-forbidden = サイトがアクセスを拒否しました。
+missing-because-login = 権限のあるアカウントが必要です。管理者は「サイト」ページでアカウントの Cookie を追加できます。
+missing-because-gone = 元サイトから削除されました。
+missing-because-disk_full = ノードのディスクがいっぱいです。
+missing-other-cause = ダウンロードに失敗しました。
+missing-next-now = このサイトの新しい動画が終わり次第、ダウンロードします。
+missing-next-at = 次の試行: { $when }。
+missing-next-check = アーカイブしたノードが、次の更新の確認で再試行します。
+missing-next-gone = 動画が元サイトに戻った場合にのみ追加できます。
+doing-downloads-the-thumbnail = サムネイルをダウンロード中
+doing-downloads-the-subtitles = 字幕をダウンロード中
+doing-downloads-the-captions = 自動生成の字幕をダウンロード中
+doing-downloads-the-danmaku = 流れるコメントをダウンロード中
+doing-downloads-the-comments = コメントのページをダウンロード中
+doing-downloads-the-chat = チャットのリプレイのページをダウンロード中
+reason-parts-missing = 動画の一部のデータがまだ保存されていません。
+watch-lost-again = 動画をもう一度ダウンロードしています。
+
+## Large files
+
+download-too-large = { $size }、大きすぎるためプレーヤーでは表示できません（上限 { $n } MB）
+js-danmaku-left-out = コメントが多すぎるため、{ $n } 件を均等に間引いて表示しています。すべてのコメントは「詳細」のファイルに含まれています。
+reason-invalid-manifest = 動画のファイル一覧を保存できませんでした: { $why }。ノードのログを添えて開発者に知らせてください。
+reason-large-subtitles = 字幕の上限 { $n } MB を超えています。保存されますが、表示されません
+history-limit = Takeout の watch-history.html、ZIP、tgz ファイルも使えます。サイズの上限は展開後も含めて 256 MB です。
+history-too-large = ファイルが大きすぎます。上限は { $n } MB です。圧縮ファイルの場合は、展開して履歴のファイルだけをインポートしてください。
+history-unpacks-too-large = 展開後のサイズが大きすぎます。上限は { $n } MB です。履歴のファイルだけをインポートするか、期間を短くしてエクスポートしてください。
+history-too-many-files = 圧縮ファイル内のファイルが多すぎます。上限は { $n } 個です。展開して履歴のファイルだけをインポートしてください。
+history-too-many-videos = ファイル内の動画が多すぎます。上限は { $n } 件です。期間を短くしてエクスポートしてください。
+history-damaged = ファイルが破損しているか、不完全か、暗号化されています。もう一度ダウンロードまたはエクスポートしてください。
+history-partly-damaged = ファイルの一部が破損または欠落しているため、読み取れた項目だけを使いました。残りをインポートするには、もう一度エクスポートしてください。
+history-unknown-dates = 日付を読み取れなかった項目が { $n } 件あり、日付は推定です。正確な日付が必要な場合は、JSON 形式でエクスポートしてください。
+history-advertisements = 広告 { $n } 件を除外しました。
+history-interrupted = アップロードが中断されました。もう一度送信してください。
+history-malformed = リクエストがファイルを含む完全なフォームではありません。マルチパートフォームの「history」フィールドでファイルを送信してください。
+history-upload-timed-out = アップロードが { $n } 分以内に終わりませんでした。ZIP で圧縮するか、より速い回線を使ってください。
+history-timed-out = ファイルの読み込みが { $n } 分以内に終わりませんでした。期間を短くしてエクスポートしてください。
+history-busy = ほかの視聴履歴をインポート中です。数分後にもう一度お試しください。
+history-no-python = このファイルに必要なツールをインストール中です。数分後にもう一度お試しください。
+history-no-space = ノードのディスクの空き容量が足りません。管理者に連絡してください。
+
+## Health checks of the computer
+
+health-tools-tested = { $tools }。テスト用フレームのエンコードと Deno でのスクリプト実行に成功しました。
+health-tools-fault = ツールが動作しません: { $why }。
+health-tools-repair = 破損したツールは自動で再インストールされます。解消しない場合は、サービスの制限とログを確認してください。
+health-tools-restart = 原因を解消してから、ノードを再起動してください。
+health-search = 検索
+health-search-failed = 検索インデックスを更新できないため、検索で見つからない動画があります ({ $why })。
+health-search-do = ディスクを確認してください。その後ノードを停止し、データフォルダー内の「search」フォルダーを削除してから起動してください。
+health-permissions = アクセス権
+health-permissions-open = データフォルダー内の秘密ファイル { $name } を、このコンピューターの全ユーザーが読み取れます。
+health-permissions-do = データフォルダーに「chmod 700」を実行してください。exFAT や NTFS では、umask=077 とノードの実行ユーザーの uid を指定してマウントしてください。
+
+# Faults of the tools
+
+reason-tools-no-retry = 原因を解消してから、ノードを再起動してください。
+reason-tools-noexec = ツールのフォルダーがあるディスクではプログラムを実行できません (noexec)。--tools-dir で別のディスクのフォルダーを指定してください
+reason-tools-read-only = ツールのフォルダーが読み取り専用か、別のユーザーのものです。--tools-dir で別のフォルダーを指定してください
+reason-tools-file-system = ツールのフォルダーのファイルシステムにはツールを保存できません。--tools-dir で別のディスクのフォルダーを指定してください
+reason-tools-pip = pip をインストールできません: { $why }
+reason-tools-pip-missing = pip がないため、Python のパッケージをインストールできません。Debian の場合は `apt install python3-venv` を実行してください
+reason-tools-filtered = { $name } がサービスのシステムコールフィルターによって強制終了されました (SIGSYS)。systemd のユニットに SystemCallErrorNumber=EPERM を追加してください
+reason-tools-processor = { $name } に必要な命令がこの CPU にありません (SIGILL)。仮想マシンでは CPU の種類に `host` を選んでください
+reason-tools-overloaded = { $name } のテストが完了しませんでした。負荷が高いか、メモリが不足している可能性があります
+reason-tools-broken = { $name } のテストに失敗しました: { $why }
+reason-tools-no-frame = テスト用フレームが出力されませんでした
+
+## Cookies and the test of the sites
+
+reason-cookies-rotated = サイト側で無効にされました。ブラウザーのプライベートウィンドウから新しくエクスポートし、そのウィンドウを閉じてください
+reason-login-rotated = ログインが必要ですが、{ $file } の Cookie はサイト側で無効にされました。ブラウザーのプライベートウィンドウから新しくエクスポートし、そのウィンドウを閉じてください。
+reason-site-no-test = テストできるのは youtube.com、nicovideo.jp、bilibili.com だけです。
+reason-site-test-enough = テストに十分なデータを受信しました。
+reason-site-test-list = サイトが動画ではなくリストを返しました。
+reason-site-test-empty = サイトから空のメディアファイルが送られました。

@@ -2310,3 +2310,97 @@ setting-choice-publish-everything = 所有视频，包括上传的视频
 did-visibility = 更改了{ $what }的可见范围
 did-sharing = 处理了本节点的公开视频
 did-safety = 处理了不安全的视频
+
+## Missing parts of a video
+
+missing-title = 此视频可以播放，但部分内容尚未存档。
+missing-details = 详情
+missing-reason = { $part }：{ $cause }
+missing-part-formats = 最高画质
+missing-part-thumbnail = 封面
+missing-part-subtitles = 字幕
+missing-part-captions = 自动生成的字幕
+missing-part-danmaku = 弹幕
+missing-part-comments = 评论
+missing-part-chat = 聊天回放
+missing-withheld = 网站未提供更高画质的格式。
+missing-because-pending = 将在视频之后下载。
+missing-because-rate_limited = 网站正在限制请求。
+missing-because-budget = 节点已达到对该网站的请求上限。
+missing-because-transient = 网站或网络出错。
+missing-because-forbidden = 网站拒绝了访问。
+missing-because-login = 网站要求使用有权限的账号。管理员可以在“网站”页面添加账号的 Cookie。
+missing-because-gone = 源站已不再提供。
+missing-because-disk_full = 节点的磁盘已满。
+missing-other-cause = 下载失败。
+missing-next-now = 该网站的新视频下载完成后，节点会立即下载这些内容。
+missing-next-at = 下次尝试：{ $when }。
+missing-next-check = 存档此视频的节点会在下次检查更新时重试。
+missing-next-gone = 只有视频在源站恢复后才能补全。
+doing-downloads-the-thumbnail = 正在下载封面
+doing-downloads-the-subtitles = 正在下载字幕
+doing-downloads-the-captions = 正在下载自动生成的字幕
+doing-downloads-the-danmaku = 正在下载弹幕
+doing-downloads-the-comments = 正在逐页下载评论
+doing-downloads-the-chat = 正在逐页下载聊天回放
+reason-parts-missing = 视频的部分内容尚未保存。
+watch-lost-again = 正在重新下载此视频。
+
+## Large files
+
+download-too-large = { $size }，文件过大，播放器无法显示（上限 { $n } MB）
+js-danmaku-left-out = 弹幕过多，已均匀省略 { $n } 条。“详情”中的文件包含全部弹幕。
+reason-invalid-manifest = 无法保存视频的文件列表：{ $why }。请附上节点日志反馈此问题。
+reason-large-subtitles = 超过了字幕的 { $n } MB 上限；文件会保留，但不会显示
+history-limit = 也支持 Takeout 的 watch-history.html、ZIP 和 tgz 文件。大小上限为 256 MB，解压后同样适用。
+history-too-large = 文件过大，上限为 { $n } MB。如果是压缩包，请解压后只导入历史记录文件。
+history-unpacks-too-large = 文件解压后过大，上限为 { $n } MB。请只导入历史记录文件，或导出更短的时间段。
+history-too-many-files = 压缩包中的文件过多，上限为 { $n } 个。请解压后只导入历史记录文件。
+history-too-many-videos = 文件中的视频过多，上限为 { $n } 个。请导出更短的时间段。
+history-damaged = 文件已损坏、不完整或已加密。请重新下载或导出。
+history-partly-damaged = 文件有部分损坏或缺失，只使用了可读取的记录。要导入其余记录，请重新导出。
+history-unknown-dates = 有 { $n } 条记录的日期无法识别，已使用估计的日期。如需准确日期，请以 JSON 格式导出。
+history-advertisements = 已略过 { $n } 条广告。
+history-interrupted = 上传已中断，请重新发送。
+history-malformed = 请求不是包含文件的完整表单。请通过 multipart 表单的“history”字段发送文件。
+history-upload-timed-out = 上传超过了 { $n } 分钟。请将文件压缩为 ZIP，或使用更快的网络。
+history-timed-out = 读取文件超过了 { $n } 分钟。请导出更短的时间段。
+history-busy = 节点正在导入其他观看历史，请几分钟后再试。
+history-no-python = 节点仍在安装读取此文件所需的工具，请几分钟后再试。
+history-no-space = 节点的磁盘空间不足，无法处理此文件。请联系站长释放空间。
+
+## Health checks of the computer
+
+health-tools-tested = { $tools }。节点已成功编码测试帧，并在 Deno 中运行了脚本。
+health-tools-fault = 工具无法运行：{ $why }。
+health-tools-repair = 节点会自动重新安装损坏的工具。如果问题仍然存在，请检查服务的限制并查看日志。
+health-tools-restart = 请排除原因后重启节点。
+health-search = 搜索
+health-search-failed = 无法更新搜索索引，部分视频搜索不到（{ $why }）。
+health-search-do = 请检查磁盘，然后停止节点，删除数据文件夹中的“search”文件夹，再启动节点。
+health-permissions = 文件权限
+health-permissions-open = 这台电脑的所有用户都能读取数据文件夹中的机密文件 { $name }。
+health-permissions-do = 请对数据文件夹执行“chmod 700”。如果是 exFAT 或 NTFS，请用 umask=077 和运行节点的用户的 uid 挂载磁盘。
+
+# Faults of the tools
+
+reason-tools-no-retry = 请排除原因后重启节点。
+reason-tools-noexec = 工具文件夹所在的磁盘不允许运行程序（noexec），请用 --tools-dir 指定其他磁盘上的文件夹
+reason-tools-read-only = 工具文件夹是只读的或属于其他用户，请用 --tools-dir 指定其他文件夹
+reason-tools-file-system = 工具文件夹所在的文件系统无法存放工具，请用 --tools-dir 指定其他磁盘上的文件夹
+reason-tools-pip = 无法安装 pip：{ $why }
+reason-tools-pip-missing = 缺少 pip，Python 无法安装软件包。在 Debian 上请运行 `apt install python3-venv`
+reason-tools-filtered = { $name } 被服务的系统调用过滤器终止（SIGSYS），请在 systemd 单元中添加 SystemCallErrorNumber=EPERM
+reason-tools-processor = 此处理器缺少 { $name } 所需的指令（SIGILL）。在虚拟机中，请将处理器类型设为 `host`
+reason-tools-overloaded = { $name } 未能完成测试，电脑可能负载过高或内存不足
+reason-tools-broken = { $name } 未通过测试：{ $why }
+reason-tools-no-frame = 没有生成测试帧
+
+## Cookies and the test of the sites
+
+reason-cookies-rotated = 已被网站作废，请在浏览器的无痕窗口中重新导出，然后关闭该窗口
+reason-login-rotated = 网站要求登录，但 { $file } 中的 Cookie 已被网站作废。请在浏览器的无痕窗口中重新导出，然后关闭该窗口。
+reason-site-no-test = 只能测试 youtube.com、nicovideo.jp 和 bilibili.com。
+reason-site-test-enough = 测试已收到足够的数据。
+reason-site-test-list = 网站返回的是列表而不是视频。
+reason-site-test-empty = 网站发来了空的媒体文件。

@@ -81,27 +81,9 @@ impl Lang {
 
     fn source(self) -> &'static str {
         match self {
-            Lang::En => concat!(
-                include_str!("../locales/en.ftl"),
-                include_str!("../locales/limits/en.ftl"),
-                include_str!("../locales/machine/en.ftl"),
-                include_str!("../locales/parts/en.ftl"),
-                include_str!("../locales/sites/en.ftl")
-            ),
-            Lang::Ja => concat!(
-                include_str!("../locales/ja.ftl"),
-                include_str!("../locales/limits/ja.ftl"),
-                include_str!("../locales/machine/ja.ftl"),
-                include_str!("../locales/parts/ja.ftl"),
-                include_str!("../locales/sites/ja.ftl")
-            ),
-            Lang::Zh => concat!(
-                include_str!("../locales/zh.ftl"),
-                include_str!("../locales/limits/zh.ftl"),
-                include_str!("../locales/machine/zh.ftl"),
-                include_str!("../locales/parts/zh.ftl"),
-                include_str!("../locales/sites/zh.ftl")
-            ),
+            Lang::En => include_str!("../locales/en.ftl"),
+            Lang::Ja => include_str!("../locales/ja.ftl"),
+            Lang::Zh => include_str!("../locales/zh.ftl"),
         }
     }
 

@@ -84,7 +84,7 @@ fn read(path: &Path) -> String {
 }
 
 /// The folders of the locale files below `locales`: the web interface, and the API reference.
-const FOLDERS: [&str; 6] = ["", "api/", "limits/", "machine/", "parts/", "sites/"];
+const FOLDERS: [&str; 2] = ["", "api/"];
 
 /// The texts of a locale file by key, without HTML elements. A text with several forms has one line for each. An attribute has
 /// the key `message.attribute`.

@@ -277,7 +277,9 @@ fn copies_video(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
 }
 
 /// Whether browsers play the audio in sync without re-encoding.
-pub(super) fn copies_audio(audio: &AudioStream) -> bool {
+/// Whether browsers can play an audio stream as it is.
+#[must_use]
+pub fn copies_audio(audio: &AudioStream) -> bool {
     let known = match audio.codec.as_str() {
         "aac" => audio.profile == "LC" && matches!(audio.channels, 1 | 2 | SURROUND | 8),
         "opus" | "flac" => matches!(audio.channels, 1 | 2 | SURROUND),

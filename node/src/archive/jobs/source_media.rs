@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::{
     media::{
         encode::Job,
-        ladder::{How, Plan, Rung, plan},
+        ladder::{How, Plan, Rung, copies_audio, plan},
         pictures::Frame,
         probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe, with_gaps},
     },
@@ -71,7 +71,7 @@ impl Probed {
                 probed.video = Some((file.clone(), found.clone()));
             }
             if probed.audio.is_none() && !found.audio.is_empty() {
-                probed.audio = Some((file.clone(), with_gaps(tools, file, found).await));
+                probed.audio = Some((file.clone(), with_gaps(tools, file, found, copies_audio).await));
             }
         }
         Ok(probed)

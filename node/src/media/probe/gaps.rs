@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use super::{HEADER_ALONE, Probe, TIMEOUT, ask, has_streams_in_header, index};
+use super::{AudioStream, HEADER_ALONE, Probe, TIMEOUT, ask, has_streams_in_header, index};
 use crate::{
-    media::{CONTAINERS, confinement, guarded, ladder::copies_audio, remember::remembered},
+    media::{CONTAINERS, confinement, guarded, remember::remembered},
     system::{process::Invocation, tools::Toolset},
 };
 
@@ -15,8 +15,13 @@ const MAX_DRIFT_S: f64 = 0.1;
 const LIST_BYTES: usize = 320 << 20;
 
 /// Sets `has_gaps` for the audio streams that could otherwise be copied.
-pub async fn with_gaps(tools: &Toolset, file: &Path, mut probe: Probe) -> Probe {
-    for audio in probe.audio.iter_mut().filter(|audio| copies_audio(audio)) {
+pub async fn with_gaps(
+    tools: &Toolset,
+    file: &Path,
+    mut probe: Probe,
+    is_copied: fn(&AudioStream) -> bool,
+) -> Probe {
+    for audio in probe.audio.iter_mut().filter(|audio| is_copied(audio)) {
         // Decoding is slow, so it only confirms a suspicion. Irregular steps may also be jitter or packets of several lengths.
         let is_suspect = steps(tools, file, audio.index).await.is_some_and(is_irregular);
         audio.has_gaps = is_suspect && drift(tools, file, audio.index).await.is_none_or(|s| s > MAX_DRIFT_S);

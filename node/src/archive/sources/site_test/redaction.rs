@@ -157,7 +157,7 @@ mod tests {
             ("socks5://ada:pw@10.0.0.1:1080 failed", "socks5://[address]:1080 failed"),
             ("with url: /videoplayback?sig=x (Caused", "with url: [path] (Caused"),
             ("r1.example/play?sig=x", "r1.example/play[path]"),
-            ("open '/home/ada' or file=/home/ada/x.txt", "open '[path]' or file=[path]"),
+            ("open '/users/ada' or file=/users/ada/x.txt", "open '[path]' or file=[path]"),
         ] {
             assert_eq!(Redaction::default().apply(text), shown);
         }
