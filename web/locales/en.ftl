@@ -2623,6 +2623,7 @@ doing-downloads-the-danmaku = downloading danmaku
 doing-downloads-the-comments = downloading pages of comments
 doing-downloads-the-chat = downloading pages of the chat replay
 reason-parts-missing = Parts of the video are still missing.
+state-parts-missing = Parts missing
 watch-lost-again = The video is being downloaded again.
 
 ## Large files

@@ -2344,6 +2344,7 @@ doing-downloads-the-danmaku = 流れるコメントをダウンロード中
 doing-downloads-the-comments = コメントのページをダウンロード中
 doing-downloads-the-chat = チャットのリプレイのページをダウンロード中
 reason-parts-missing = 動画の一部のデータがまだ保存されていません。
+state-parts-missing = 一部未保存
 watch-lost-again = 動画をもう一度ダウンロードしています。
 
 ## Large files

@@ -2344,6 +2344,7 @@ doing-downloads-the-danmaku = 正在下载弹幕
 doing-downloads-the-comments = 正在逐页下载评论
 doing-downloads-the-chat = 正在逐页下载聊天回放
 reason-parts-missing = 视频的部分内容尚未保存。
+state-parts-missing = 部分缺失
 watch-lost-again = 正在重新下载此视频。
 
 ## Large files

@@ -22,7 +22,7 @@ impl StateView {
             "paused" => ("", "pause", tr("state-paused")),
             "needs-operator" => ("warn", "warn", tr("state-needs-operator")),
             "done" => ("ok", "okc", tr("state-done")),
-            "incomplete" => ("warn", "warn", tr("state-incomplete")),
+            "parts-missing" => ("warn", "warn", tr("state-parts-missing")),
             "failed" => ("bad", "warn", tr("state-failed")),
             "gone" => ("bad", "gone", tr("state-gone")),
             "refused" => ("bad", "x", tr("state-refused")),

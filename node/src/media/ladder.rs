@@ -277,7 +277,6 @@ fn copies_video(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
 }
 
 /// Whether browsers play the audio in sync without re-encoding.
-/// Whether browsers can play an audio stream as it is.
 #[must_use]
 pub fn copies_audio(audio: &AudioStream) -> bool {
     let known = match audio.codec.as_str() {

@@ -60,7 +60,6 @@ impl Cookies {
     }
 
     /// Records it if a warning of yt-dlp means that the site has withdrawn these cookies.
-
     pub(super) fn note_warning(&self, warning: &str) {
         self.rotation.note_warning(warning);
     }

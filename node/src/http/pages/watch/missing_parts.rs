@@ -37,7 +37,7 @@ pub(super) fn note(state: &AppState, video: &VideoRow) -> Result<Option<MissingP
 /// The state of a video, which is not complete while parts are missing.
 pub(super) fn state_of(video: &VideoRow, missing: Option<&MissingPartsNote>) -> StateView {
     StateView::of(if video.state == State::Done && missing.is_some() {
-        "incomplete"
+        "parts-missing"
     } else {
         video.state.name()
     })
