@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs everything that the tests need, and runs them.
-#   testnet/test.sh         all tests, about 20 minutes on 2 cores
+#   testnet/test.sh         all tests
 #   testnet/test.sh --long  the long tests, about 2.5 hours: repeated crashes, ten times as many cases for the property tests,
 #                           thousands of simulated nodes, twenty real ones on a failing network, and large folders and lists
 # Needs Rust, Node.js 20 and Python 3.11. On Debian the script installs the other packages (as root or with sudo).
