@@ -47,7 +47,7 @@ pub const RESTORED: Table<bool> = Table::named("meta");
 pub const RESTORED_KEY: &[u8] = b"restored";
 
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
-const SCHEMA: u64 = 5;
+const SCHEMA: u64 = 6;
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
@@ -444,7 +444,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (5, 68), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (6, 72), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

@@ -57,7 +57,10 @@ impl Download<'_> {
                     access.pace.ask(&access.options, &url).await?;
                     child.allow_request().await?;
                 }
-                Event::Names { names } => known(&video_ids(&names, url))?,
+                Event::Names { names } => {
+                    known(&video_ids(&names, url))?;
+                    child.allow_request().await?;
+                }
                 Event::Progress(progress) => {
                     let now = sum(&mut files, progress);
                     // Data from an earlier run was already counted.

@@ -93,7 +93,6 @@ pub(crate) struct VideoMore {
     pub(crate) missing_parts: Vec<MissingPart>,
 }
 
-/// A part that the site offers, but that the archive lacks.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct MissingPart {
     pub(crate) part: String,

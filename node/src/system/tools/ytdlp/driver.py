@@ -28,7 +28,8 @@ Lines:
 {"t": "ask", url}
 
 `names` is [[site, id], ...]: the current and earlier names of the video in yt-dlp. File names are relative to FOLDER. Before each
-request to a site, the driver sends "ask" and waits for a line on standard input. Media files need no permission. The exit status does
+request to a site, the driver sends "ask" and waits for a line on standard input. It also waits after "names", because the
+node may have the video already. Media files need no permission. The exit status does
 not show success: only "done" (fetch) or at least one "item" (list) does. If `fetch` finds several videos, it reports them as items
 and fails with "parts". The environment variable HORAHORA_YTDLP is the folder of another yt-dlp than Python's own. With
 HORAHORA_INSIDE, sites can lead to this computer and its network.
@@ -143,8 +144,11 @@ class Paced(yt_dlp.YoutubeDL):
             self.missing[part] = {'part': part, 'kind': kind, 'details': details_of(details)}
 
     def leave(self, url):
+        self.wait_for_node(t='ask', url=url)
+
+    def wait_for_node(self, **event: object) -> None:
         with self.asking:
-            say(t='ask', url=url)
+            say(**event)
             if not sys.stdin.readline():
                 os._exit(1)
 
@@ -347,7 +351,7 @@ def fetch(ydl, url):
     parts = parts_of(info) if info else None
     if not parts:
         return fail('unsupported', 'There is no video at this URL.')
-    say(t='names', names=names_of(ydl, info))
+    ydl.wait_for_node(t='names', names=names_of(ydl, info))
     if refused := refusal(ydl, info, parts):
         ydl.announced_start = moment(info.get('release_timestamp')) or ydl.announced_start
         return fail(*refused, at=ydl.announced_start if refused[0] == 'not_yet' else None)
