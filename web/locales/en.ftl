@@ -2593,7 +2593,6 @@ did-safety = acted on videos that are not safe
 ## Missing parts of a video
 
 missing-title = This video plays, but parts of it are not archived yet.
-missing-details = Details
 missing-reason = { $part }: { $cause }
 missing-part-formats = Best quality
 missing-part-thumbnail = Thumbnail

@@ -2314,7 +2314,6 @@ did-safety = 安全でない動画に対処した
 ## Missing parts of a video
 
 missing-title = この動画は再生できますが、まだアーカイブされていない部分があります。
-missing-details = 詳細
 missing-reason = { $part }: { $cause }
 missing-part-formats = 最高画質
 missing-part-thumbnail = サムネイル

@@ -2314,7 +2314,6 @@ did-safety = 处理了不安全的视频
 ## Missing parts of a video
 
 missing-title = 此视频可以播放，但部分内容尚未存档。
-missing-details = 详情
 missing-reason = { $part }：{ $cause }
 missing-part-formats = 最高画质
 missing-part-thumbnail = 封面

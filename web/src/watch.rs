@@ -220,7 +220,7 @@ pub struct MissingPartsNote {
     /// The time of the next attempt, as a sentence.
     pub next: String,
     /// Messages of the tools and the site.
-    pub details: Vec<String>,
+    pub details: Option<String>,
 }
 
 impl WatchPage {

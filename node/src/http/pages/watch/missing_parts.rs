@@ -29,8 +29,9 @@ pub(super) fn note(state: &AppState, video: &VideoRow) -> Result<Option<MissingP
         None if video.gone.is_some() => tr("missing-next-gone"),
         None => tr("missing-next-check"),
     };
-    let details =
-        parts.iter().map(|part| part.details.clone()).filter(|details| !details.is_empty()).collect();
+    let details: Vec<_> =
+        parts.iter().map(|part| part.details.as_str()).filter(|text| !text.is_empty()).collect();
+    let details = (!details.is_empty()).then(|| details.join(" · "));
     Ok(Some(MissingPartsNote { reasons: parts.iter().map(reason).collect(), next: next.into(), details }))
 }
 
