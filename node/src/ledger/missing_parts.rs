@@ -2,7 +2,7 @@
 
 use horahora_protocol::{
     Cid, NodeId,
-    missing::{MissingPart, MissingParts},
+    missing::{MissingPart, MissingParts, Part},
 };
 
 use crate::storage::{
@@ -34,6 +34,20 @@ pub fn forget(capture: &[u8], maker: &NodeId, batch: &mut Batch) {
 /// When the database fails.
 pub fn of_capture(store: &Store, capture: &Cid, maker: &NodeId) -> Result<Option<MissingParts>, StoreError> {
     store.get(&MISSING_PARTS, &key(capture, maker))
+}
+
+/// Whether the site withheld better formats from a capture, as it will be once the batch is written.
+///
+/// # Errors
+/// When the database fails.
+pub fn lacks_formats(
+    store: &Store,
+    batch: &Batch,
+    capture: &Cid,
+    maker: &NodeId,
+) -> Result<bool, StoreError> {
+    let entry = store.get_after(batch, &MISSING_PARTS, &key(capture, maker))?;
+    Ok(entry.is_some_and(|entry| entry.parts.iter().any(|part| part.part == Part::Formats)))
 }
 
 /// The parts that the shown capture of a video lacks. `me` is this node.

@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use horahora_protocol::{Cid, NodeId, group::GroupId, limits};
 
 use super::{Catalogue, creators::describe};
-use crate::storage::{
-    db::{Batch, StoreError},
-    tables::{CAPTURES, CaptureRow, ManifestSummary, TOLD, VideoRow, told_key},
+use crate::{
+    ledger::missing_parts,
+    storage::{
+        db::{Batch, StoreError},
+        tables::{CAPTURES, CaptureRow, ManifestSummary, TOLD, VideoRow, told_key},
+    },
 };
 
 /// Capture with its latest manifest and the criteria for the choice.
@@ -20,12 +23,14 @@ struct Candidate {
     public: bool,
     /// Whether its author has a conflicting history.
     disputed: bool,
+    /// Whether the site withheld better formats from it.
+    lacks_formats: bool,
     told: ManifestSummary,
 }
 
 /// Public captures come before private ones, and undisputed before disputed ones. Then the order is: the original that
-/// most nodes agree on, complete videos before excerpts, the greatest height, the highest bit rate, the latest capture (an
-/// earlier one may be lost), and the lowest address.
+/// most nodes agree on, complete videos before excerpts, the greatest height, a capture from which no formats were
+/// withheld, the highest bit rate, the latest capture (an earlier one may be lost), and the lowest address.
 fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
     if among.iter().any(|one| one.public) {
         among.retain(|one| one.public);
@@ -46,6 +51,7 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
             agreeing(&one.told.original),
             is_whole,
             summary.height,
+            !one.lacks_formats,
             summary.bit_rate,
             one.told.fetched_at,
             lowest,
@@ -100,7 +106,8 @@ impl Catalogue {
             let public = row.groups.is_empty() || row.groups.iter().any(|group| self.groups.is_public(group));
             let by = row.by.unwrap_or(self.me);
             let (disputed, told) = (row.disputed, told.unwrap_or_default());
-            among.push(Candidate { capture, manifest, by, public, disputed, told });
+            let lacks_formats = missing_parts::lacks_formats(&self.store, batch, &capture, &by)?;
+            among.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
         }
         let Some(best) = canonical(among) else {
             (video.manifest, video.unseen) = (None, None);
@@ -239,6 +246,7 @@ mod tests {
             by: NodeKey::from_secret(&[maker; 32]).node_id(),
             public: true,
             disputed: false,
+            lacks_formats: false,
             told: ManifestSummary { original, summary, ..ManifestSummary::default() },
         }
     }
