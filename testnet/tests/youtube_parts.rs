@@ -229,6 +229,9 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
 
     setup.node.say(&["group", "create", "Friends", "--private", "--copies", "0"]).await.unwrap();
     setup.node.say(&["group", "bring"]).await.unwrap();
+    setup
+        .until("the video is in the group", async || Ok(setup.video(id).await["visibility"] == "group"))
+        .await;
     setup.node.stop().await.unwrap();
     setup.node.say(&["rebuild"]).await.unwrap();
     setup.node.restart().await.unwrap();
