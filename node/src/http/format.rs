@@ -48,8 +48,7 @@ pub(crate) fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option
     if let Some(text) = translate(&message) {
         return Some(text);
     }
-    let name = code.and_then(|code| serde_json::to_value(code).ok());
-    let text = name.as_ref().and_then(|name| tr_find(&format!("failure-{}", name.as_str()?)));
+    let text = code.and_then(|code| tr_find(&format!("failure-{}", code.name())));
     Some(text.filter(|_| details.is_some() || Lang::now() != Lang::En).unwrap_or(message))
 }
 

@@ -149,6 +149,32 @@ fn is_hex(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// The secrets of some links, to remove them from other texts.
+#[derive(Debug)]
+pub struct KnownSecrets(Vec<String>);
+
+impl KnownSecrets {
+    /// Shorter parameters occur in other texts by chance.
+    const MIN_LENGTH: usize = 5;
+
+    /// Collects the secrets that were removed from links.
+    pub fn of(links: impl IntoIterator<Item = Stripped>) -> Self {
+        Self(
+            links
+                .into_iter()
+                .flat_map(|link| link.secrets)
+                .filter(|secret| secret.len() >= Self::MIN_LENGTH)
+                .collect(),
+        )
+    }
+
+    /// Hides these secrets in a text, and those of all links in it.
+    #[must_use]
+    pub fn hide(&self, text: &str) -> String {
+        self.0.iter().fold(hide(text).into_owned(), |text, secret| text.replace(secret, HIDDEN))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

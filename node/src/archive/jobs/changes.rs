@@ -12,6 +12,7 @@ use super::later_files::has_content;
 use crate::{
     archive::sources::{Fetched, PartOptions, add_details, is_placeholder, read_info},
     media::replies::with_earlier,
+    storage::tables::Code,
 };
 
 /// Lengths that differ by less than this count as equal, because programs measure them differently.
@@ -140,7 +141,7 @@ impl Archived {
                 && !missing.iter().any(|known| known.is_same_part(part))
             {
                 missing.push(MissingPart {
-                    code: Some("gone".to_owned()),
+                    code: Some(Code::Gone.name()),
                     details: String::new(),
                     ..part.clone()
                 });

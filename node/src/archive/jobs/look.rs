@@ -25,8 +25,8 @@ use crate::{
         blobs::journal::Journal,
         db::{Batch, StoreError},
         tables::{
-            CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, OPEN_JOBS, Reaction, VIDEOS,
-            VideoRow, due_key, due_of, open_job_key,
+            CAPTURES, CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, LOOKS, OPEN_JOBS, Reaction,
+            VIDEOS, VideoRow, due_key, due_of, open_job_key,
         },
     },
     system::{clock, tasks::Tasks},
@@ -237,7 +237,7 @@ impl Inner {
     /// Counts a useless response as a failed attempt, so that the next one waits.
     async fn give_up_pending(&self, capture: Cid, mut archived: Archived) -> Result<bool, Failure> {
         for part in &mut archived.missing {
-            part.code.get_or_insert_with(|| "transient".to_owned());
+            part.code.get_or_insert_with(|| Code::Transient.name());
         }
         PartRetries(&self.deps).report(capture, &archived.missing).await.map(|()| false)
     }

@@ -13,13 +13,11 @@ use crate::{
         db::Batch,
         tables::{Failure, JobRow, VIDEOS, VideoRow},
     },
-    system::secrets::{self, HIDDEN, Stripped},
+    system::secrets::{KnownSecrets, Stripped},
 };
 
 /// Values of `availability` in the metadata of yt-dlp for videos that not everybody can find and watch.
 const RESTRICTED: [&str; 5] = ["private", "premium_only", "subscriber_only", "needs_auth", "unlisted"];
-/// Shorter parameters are not searched for in other texts, because they occur there by chance.
-const MIN_SECRET_LENGTH: usize = 5;
 /// Maximum size of an info.json that is read.
 const MAX_INFO_BYTES: u64 = 256 << 20;
 
@@ -56,8 +54,7 @@ pub(super) async fn protect(
     let own = Stripped::of(&video.url, id.site() == "generic");
     let stripped =
         links.iter().chain([&job.url]).filter_map(|link| Stripped::of(link, id.site() == "generic"));
-    let mut known: Vec<_> = stripped.flat_map(|stripped| stripped.secrets).collect();
-    known.retain(|secret| secret.len() >= MIN_SECRET_LENGTH);
+    let known = KnownSecrets::of(stripped);
     remove_secrets(&mut info, &known);
     // The file of an import belongs to the user, and one that cannot be read may contain secrets.
     let cleaned = dir.join("media.info.json");
@@ -69,7 +66,7 @@ pub(super) async fn protect(
     let _changing = deps.store.changing();
     let Some(mut video): Option<VideoRow> = deps.catalogue.video(id).map_err(disk)? else { return Ok(()) };
     video.url = own.map_or(video.url, |own| own.link);
-    video.title = without(&video.title, &known);
+    video.title = known.hide(&video.title);
     for group in chosen {
         audience.add(&mut video, group).map_err(disk)?;
     }
@@ -93,15 +90,11 @@ fn read(info: Option<&Path>) -> Value {
     info.and_then(|path| serde_json::from_slice(&std::fs::read(path).ok()?).ok()).unwrap_or_default()
 }
 
-fn remove_secrets(value: &mut Value, known: &[String]) {
+fn remove_secrets(value: &mut Value, known: &KnownSecrets) {
     match value {
-        Value::String(text) => *text = without(text, known),
+        Value::String(text) => *text = known.hide(text),
         Value::Array(values) => values.iter_mut().for_each(|value| remove_secrets(value, known)),
         Value::Object(fields) => fields.values_mut().for_each(|value| remove_secrets(value, known)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
-}
-
-fn without(text: &str, known: &[String]) -> String {
-    known.iter().fold(secrets::hide(text).into_owned(), |text, secret| text.replace(secret, HIDDEN))
 }

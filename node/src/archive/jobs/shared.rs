@@ -123,9 +123,7 @@ impl Jobs {
         if !self.0.scheduler.unassign(&name) {
             return;
         }
-        let code = job.code.and_then(|code| serde_json::to_value(code).ok());
-        let code = code.and_then(|code| code.as_str().map(str::to_owned));
-        let failure = code.zip(job.reason.clone());
+        let failure = job.code.map(crate::storage::tables::Code::name).zip(job.reason.clone());
         let not_before = self.earliest_start(job);
         self.0.deps.claims.ended(Ended { job: name, state: job.state, failure, not_before }).await;
     }

@@ -71,6 +71,15 @@ pub enum Code {
     Budget,
 }
 
+impl Code {
+    /// The name in entries and in the API, for example `rate_limited`.
+    #[must_use]
+    pub fn name(self) -> String {
+        let name = serde_json::to_value(self).ok();
+        name.and_then(|name| name.as_str().map(str::to_owned)).expect("a code is serialised as its name")
+    }
+}
+
 /// Failure with its code and reason. The table in docs/API.md explains the codes.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{reason}")]

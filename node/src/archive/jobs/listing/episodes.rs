@@ -20,7 +20,7 @@ use crate::{
     },
     system::{
         clock,
-        secrets::{self, HIDDEN, Stripped},
+        secrets::{self, KnownSecrets, Stripped},
     },
 };
 
@@ -32,8 +32,6 @@ const DETAILS: Table<Details> = Table::named("episodes");
 const GENERIC: &str = "generic";
 /// Maximum length of a stored description. A feed can have thousands of episodes.
 const DESCRIPTION_BYTES: usize = 16 << 10;
-/// Shorter parameters of a secret link occur in descriptions by chance.
-const MIN_SECRET_LENGTH: usize = 5;
 
 /// The data of a feed about an episode.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,14 +162,9 @@ impl Episodes<'_> {
     fn without_secrets(&self, text: &str, item: &Item) -> String {
         let mut text = text.to_owned();
         if secrets::has_secret(&self.request.url) {
-            text = secrets::hide(&text).into_owned();
             let links =
                 [&self.request.url, &item.url].into_iter().filter_map(|link| Stripped::of(link, true));
-            for secret in
-                links.flat_map(|link| link.secrets).filter(|secret| secret.len() >= MIN_SECRET_LENGTH)
-            {
-                text = text.replace(&secret, HIDDEN);
-            }
+            text = KnownSecrets::of(links).hide(&text);
         }
         text.truncate(text.floor_char_boundary(DESCRIPTION_BYTES));
         text

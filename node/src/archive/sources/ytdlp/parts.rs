@@ -84,7 +84,7 @@ pub(super) struct ReportedPart {
 
 impl ReportedPart {
     pub(super) fn to_missing(&self) -> MissingPart {
-        let (language, code) = (self.language.as_deref().map(published), self.kind.and_then(name_of));
+        let (language, code) = (self.language.as_deref().map(published), self.kind.map(Code::name));
         MissingPart { part: self.part, language, code, details: published(&self.details) }
     }
 
@@ -108,12 +108,8 @@ impl ReportedPart {
 /// Gives the parts without a result the failure that ended the download.
 pub(super) fn fail_pending(missing: &mut [MissingPart], failure: &Failure) {
     for part in missing.iter_mut().filter(|part| part.code.is_none()) {
-        part.code = name_of(failure.code);
+        part.code = Some(failure.code.name());
     }
-}
-
-fn name_of(code: Code) -> Option<String> {
-    serde_json::to_value(code).ok()?.as_str().map(str::to_owned)
 }
 
 /// Makes a text fit for a feed entry.
