@@ -232,6 +232,13 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     setup
         .until("the video is in the group", async || Ok(setup.video(id).await["visibility"] == "group"))
         .await;
+    setup.node.stop().await.unwrap();
+    setup.node.say(&["rebuild"]).await.unwrap();
+    setup.node.restart().await.unwrap();
+    assert_eq!(missing_parts(&setup.video(id).await), expected, "after a rebuild");
+
+    // The member joins after the restart, which changes the first node's address.
+    setup.node.address().await.unwrap();
     let (member, path) = (setup.another_node().await, format!("/api/v1/videos/youtube%3A{id}"));
     let invitation = setup.node.say(&["group", "invite"]).await.unwrap();
     member.say(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
@@ -243,14 +250,9 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     assert_eq!(missing_parts(&video), expected);
     assert!(items(&video["missing_parts"]).iter().all(|part| part["retry_at"].is_null()), "{video}");
 
-    setup.set(id, json!({ "sabr": false }));
-    assert_eq!(missing_parts(&setup.recheck(id).await), expected[1..]);
-    setup.until("the member shows that the formats have arrived", async || has_parts(1).await).await;
-
-    setup.node.stop().await.unwrap();
-    setup.node.say(&["rebuild"]).await.unwrap();
-    setup.node.restart().await.unwrap();
-    assert_eq!(missing_parts(&setup.video(id).await), expected[1..], "after a rebuild");
+    setup.set(id, json!({ "sabr": false, "status": {} }));
+    assert_eq!(setup.recheck(id).await["missing_parts"], json!([]));
+    setup.until("the member gets the better capture", async || has_parts(0).await).await;
 }
 
 /// The video plays, the site is not paused, and both the API and the watch page explain the missing parts.

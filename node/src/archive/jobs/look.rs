@@ -225,6 +225,7 @@ impl Inner {
         }
         if quality.media && self.is_better_than_all(row, &offered).await? {
             tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
+            self.want_in_groups_of(&row.id, &capture)?;
             return self.capture(&row.id, job).await.map(|()| true);
         }
         self.deps.live.progress(&text, 0.8, "keeps what is new");
@@ -232,6 +233,18 @@ impl Inner {
         self.publish_changes(changes, &archived.manifest, &journal, job).await?;
         PartRetries(&self.deps).report(capture, &archived.still_missing(&wanted, &offered)).await?;
         Ok(offered.has_media())
+    }
+
+    /// Makes the next capture of a video go to the groups of an earlier one. After a rebuild, only the capture has them.
+    fn want_in_groups_of(&self, video: &VideoId, capture: &Cid) -> Result<(), Failure> {
+        let _changing = self.deps.store.changing();
+        let mut video = self.video(video)?;
+        for group in self.capture_row(capture)?.groups {
+            self.deps.audience.add(&mut video, group).map_err(disk)?;
+        }
+        let mut batch = Batch::default();
+        batch.put(&VIDEOS, video.id.as_str().as_bytes(), &video);
+        self.deps.store.write(batch).map_err(disk)
     }
 
     /// Counts a useless response as a failed attempt, so that the next one waits.
