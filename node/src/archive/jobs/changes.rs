@@ -55,7 +55,7 @@ impl Archived {
         let tracks = self.manifest.subtitles.iter();
         let mut skipped: Vec<_> = tracks.map(|track| (part_of(track), Some(track.lang.clone()))).collect();
         let (chat, danmaku): (Vec<_>, Vec<_>) =
-            self.manifest.all_danmaku().partition(|(_, track)| is_chat(&track.lang));
+            self.manifest.all_danmaku().partition(|(_, track)| track.lang == "live_chat");
         let is_done = |part: Part| is_retry && !self.lacks(part);
         let skips = [
             (Part::Thumbnail, is_done(Part::Thumbnail)),
@@ -96,8 +96,10 @@ impl Archived {
         let chapters = if chapters.is_empty() { manifest.chapters.clone() } else { chapters };
         let (mut texts, mut has_danmaku) = (Vec::new(), false);
         for text in &offered.fetched.texts {
-            let known = manifest.all_danmaku().map(|(_, track)| track).chain(&manifest.subtitles);
-            if !has_content(known.filter(|track| track.lang == text.0).map(|track| &track.file), &text.2)? {
+            // Danmaku that a site offers as subtitles are stored under another name.
+            let subtitles = manifest.subtitles.iter().filter(|track| track.lang == text.0);
+            let known = manifest.all_danmaku().map(|(_, track)| track).chain(subtitles);
+            if !has_content(known.map(|track| &track.file), &text.2)? {
                 has_danmaku |= super::capture::DANMAKU.contains(&text.0.as_str());
                 texts.push(text.clone());
             }
@@ -192,10 +194,6 @@ impl Offered {
     pub(super) fn has_media(&self) -> bool {
         self.info["format_id"].is_string()
     }
-}
-
-fn is_chat(track: &str) -> bool {
-    matches!(track, "live_chat" | "rechat")
 }
 
 /// Whether any visible details changed.

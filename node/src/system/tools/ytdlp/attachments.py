@@ -7,7 +7,7 @@ import re
 import typing
 
 # yt-dlp offers these as subtitles.
-PART_OF_TRACK = {'comments': 'danmaku', 'danmaku': 'danmaku', 'danmaku_segments': 'danmaku', 'live_chat': 'chat', 'rechat': 'chat'}
+PART_OF_TRACK = {'comments': 'danmaku', 'danmaku': 'danmaku', 'danmaku_segments': 'danmaku', 'live_chat': 'chat'}
 ORIGINAL_CAPTIONS = '-orig'
 # Comments from this number on take several requests. With `--hurry`, they are left to a later run.
 MANY_COMMENTS = 100
