@@ -114,7 +114,7 @@ async fn until_safety(node: &Node, video: &Value, state: &str) {
     until(node, &what, async || Ok(node.own(&path(video)).await?["safety"] == state)).await;
 }
 
-/// What a command prints for a person.
+/// The output of a command without `--json`.
 async fn output(node: &Node, args: &[&str]) -> String {
     let done = node.cli(args).await.unwrap();
     assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
@@ -339,7 +339,7 @@ async fn a_node_does_not_start_without_its_disk_until_a_new_one_is_accepted() {
     assert_eq!(node.say(&["new-disk"]).await.unwrap()["videos"], 2);
     node.restart().await.unwrap();
     until_safety(&node, &home, "lost").await;
-    // The node waits two minutes for other members before it downloads by itself.
+    // The node waits two minutes for other members before it starts the download.
     output(&node, &["archive", &link(&fixture, "fxt1"), "--wait"]).await;
     assert_eq!(held(&node, &path(&on_site)).await, "whole");
     assert_eq!(fixture.served("fxt1"), 2);

@@ -26,7 +26,7 @@ pub struct SharingPage {
     pub needs_review: bool,
 }
 
-/// Who can see a video.
+/// The audience of a video.
 #[derive(Debug, Clone, Default)]
 pub struct AudienceView {
     /// Whether everybody can.

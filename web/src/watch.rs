@@ -23,7 +23,7 @@ pub struct WatchPage {
     pub is_lost: bool,
     /// The parts that the site offers, but that the archive lacks.
     pub missing_parts: Option<MissingPartsNote>,
-    /// Who can see the video.
+    /// The audience of the video.
     pub audience: crate::AudienceView,
     pub frame: Frame,
     /// The video's ID.

@@ -315,7 +315,7 @@ impl Census<'_> {
             let groups = catalogue.groups();
             let failing = catalogue.reputation(node).failing;
             groups.counts(group, node)
-                // After leaving a private group, this node gets no more reports.
+                // After leaving a private group, this node no longer learns which copies the members have.
                 && groups.may_read(group, &catalogue.me())
                 && failing.is_none_or(|since| clock::now().ms_since(since) < quota.repair_after_ms)
                 && self.offline_ms(group, node) < MAX_OFFLINE_MS

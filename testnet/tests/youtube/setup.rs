@@ -12,7 +12,7 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-/// The states in which a request needs no more work for now.
+/// The states of a request that has ended or waits for a retry.
 const SETTLED: [&str; 6] = ["done", "waiting", "failed", "gone", "refused", "needs-operator"];
 
 pub(crate) struct Setup {

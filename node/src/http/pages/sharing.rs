@@ -89,7 +89,7 @@ pub(super) async fn choices(state: &AppState, named: &str, files: bool) -> Vec<G
     all
 }
 
-/// Who can see a video, and how the viewer can change that.
+/// The audience of a video, and the viewer's options to change it.
 pub(super) async fn audience(
     state: &AppState,
     viewer: Viewer,
