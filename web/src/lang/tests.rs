@@ -223,8 +223,9 @@ fn a_language_applies_only_to_its_scope() {
 fn texts_of_scripts() -> (BTreeSet<String>, BTreeSet<String>) {
     let (mut given, mut used) = (BTreeSet::new(), BTreeSet::new());
     for (_, text) in sources() {
-        for line in text.lines().filter(|line| line.contains("<template class=\"words\"")) {
-            for name in after(line, " data-", |letter| letter.is_alphabetic() || letter == '-') {
+        for rest in text.split("<template class=\"words\"").skip(1) {
+            let element = rest.split("</template>").next().unwrap();
+            for name in after(element, " data-", |letter| letter.is_alphabetic() || letter == '-') {
                 let mut parts = name.split('-');
                 let first = parts.next().unwrap().to_owned();
                 given.insert(parts.fold(first, |all, part| all + &part[..1].to_uppercase() + &part[1..]));
