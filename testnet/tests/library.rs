@@ -47,7 +47,8 @@ async fn favourites_and_history_are_each_persons_own() {
     let to = bob.form("/library", &marked).await;
     assert_eq!(to.headers()[header::LOCATION], "/watch/niconico%3Asm2");
     let page = bob.get("/watch/niconico%3Asm2").await.text().await.unwrap();
-    assert!(page.contains("value=\"drop\" aria-pressed=\"true\""), "{page}");
+    let unwrapped = page.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(unwrapped.contains("value=\"drop\" aria-pressed=\"true\""), "{page}");
     assert!(bob.get("/library").await.text().await.unwrap().contains("Kettle Symphony"));
 
     let watches = async |who: &Browser<'_>, video: &str| {
