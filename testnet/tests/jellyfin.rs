@@ -1,9 +1,9 @@
 //! Apps for Jellyfin play a node: its SDK, its Python library, and jellyfin-mpv-shim with mpv. The web interface then continues at
-//! the position where they stopped.
+//! the position where they stopped. The requests of seven native apps are replayed.
 
 use std::{path::PathBuf, process::Stdio};
 
-use horahora_testnet::cluster::{Node, fixture};
+use horahora_testnet::cluster::{Node, fixture, samples};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -69,4 +69,17 @@ async fn apps_find_play_and_resume_a_video() {
     sdk.args(["--name", "ada", "--password", PASSWORD, "--search", SEARCH, "--video", video]);
     sdk.args(["--admin-token", node.token()]);
     run(&mut sdk, &node).await;
+}
+
+#[tokio::test]
+async fn replayed_requests_of_native_apps_get_what_the_apps_need() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    for video in ["fx1", "fxvp9"] {
+        node.archive(&format!("{}/fixtube/watch/{video}", fixture.site())).await.unwrap();
+    }
+    let mut replay = Command::new("node");
+    replay.arg(script("replay.mjs")).arg(node.url("").trim_end_matches('/')).arg(node.token());
+    replay.arg(samples().await.unwrap().join("mini.mp4"));
+    run(&mut replay, &node).await;
 }
