@@ -9,6 +9,7 @@ use axum::Router;
 
 use crate::http::state::AppState;
 
+mod access;
 pub(crate) mod asker;
 pub(crate) mod body;
 mod creators;
@@ -19,6 +20,8 @@ pub(crate) mod ids;
 mod images;
 mod item;
 mod items;
+mod library_changes;
+mod listing;
 mod login;
 mod marks;
 pub(super) mod paths;
@@ -27,7 +30,10 @@ mod playlists;
 mod preferences;
 pub(crate) mod query;
 pub(super) mod quick_connect;
+mod selection;
 mod sessions;
+mod socket;
+mod sync_queue;
 mod system;
 pub(crate) mod types;
 mod wish;
@@ -40,6 +46,8 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .merge(quick_connect::routes())
         .merge(preferences::routes())
         .merge(sessions::routes())
+        .merge(socket::routes())
+        .merge(sync_queue::routes())
         .merge(items::routes())
         .merge(creators::routes())
         .merge(playlists::routes())
@@ -47,6 +55,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .merge(images::routes())
         .merge(playback::routes())
         .layer(axum::Extension(sessions::Sessions::default()))
+        .layer(axum::Extension(listing::LongLists::default()))
 }
 
 /// Routes that return file data.

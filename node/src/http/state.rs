@@ -6,7 +6,7 @@ use horahora_protocol::NodeKey;
 use tokio_util::sync::CancellationToken;
 
 use self::{
-    auth::Auth, conversions::Conversions, history_imports::HistoryImports, popular::Popular,
+    auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes, popular::Popular,
     replies::Replies, withheld::Withheld,
 };
 use crate::{
@@ -37,6 +37,7 @@ pub(super) mod conversions;
 pub(super) mod frame;
 mod history_imports;
 pub(super) mod lookup;
+pub(super) mod passes;
 pub(super) mod popular;
 pub(super) mod replies;
 pub(super) mod viewer;
@@ -48,6 +49,7 @@ pub struct AppState {
     services: Opaque<Services>,
     pub(crate) conversions: Conversions,
     pub(crate) history_imports: HistoryImports,
+    pub(crate) passes: Passes,
 }
 
 impl AppState {
@@ -55,7 +57,13 @@ impl AppState {
     #[must_use]
     pub fn new(services: Services) -> Self {
         let conversions = Conversions::open(services.config.data_dir.join(conversions::FOLDER));
-        Self { services: Opaque::new(services), conversions, history_imports: HistoryImports::default() }
+        let passes = Passes::new(&services.key);
+        Self {
+            services: Opaque::new(services),
+            conversions,
+            passes,
+            history_imports: HistoryImports::default(),
+        }
     }
 }
 

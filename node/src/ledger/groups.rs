@@ -27,7 +27,9 @@ use crate::storage::{
 };
 
 /// The widest audience of some content. Earlier variants are wider.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, serde::Serialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, serde::Serialize, serde::Deserialize,
+)]
 pub enum Visibility {
     /// Every node and every visitor.
     #[default]

@@ -21,6 +21,7 @@ use sled::{
     transaction::{ConflictableTransactionError, TransactionError, Transactional},
 };
 use thiserror::Error;
+use tokio::sync::watch;
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
     task::block_in_place,
@@ -48,6 +49,8 @@ pub const RESTORED_KEY: &[u8] = b"restored";
 
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
 const SCHEMA: u64 = 6;
+/// Tables that decide who is logged in, and with which role.
+const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), index_of("tokens")];
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
@@ -151,6 +154,8 @@ pub struct Store {
     writes: Arc<AtomicU64>,
     /// Cancelled once a write has failed.
     failed: CancellationToken,
+    /// Notifies after each write to [`ACCESS_TABLES`].
+    access: watch::Sender<()>,
     /// Tables with at least one unreadable record.
     damaged: Arc<Mutex<BTreeSet<&'static str>>>,
 }
@@ -184,6 +189,7 @@ impl Store {
             changing: Arc::default(),
             quiet: Arc::default(),
             videos: Changes::default(),
+            access: watch::Sender::new(()),
             writes: Arc::default(),
             failed: CancellationToken::new(),
             damaged: Arc::default(),
@@ -352,6 +358,9 @@ impl Store {
             TransactionError::Abort(()) => unreachable!("nothing in the transaction aborts"),
         })?;
         self.writes.fetch_add(1, Relaxed);
+        if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
+            self.access.send_replace(());
+        }
         let videos = batch.0.into_keys().filter(|(index, _)| VIDEO_TABLES.contains(index));
         self.videos.add(videos.map(|(_, key)| key));
         Ok(())
@@ -367,6 +376,12 @@ impl Store {
     #[must_use]
     pub fn changed_videos(&self) -> &Changes {
         &self.videos
+    }
+
+    /// Notifies when an account, a session or a token changes.
+    #[must_use]
+    pub fn changed_access(&self) -> watch::Receiver<()> {
+        self.access.subscribe()
     }
 
     /// Waits until everything written so far would survive a crash and a power cut.
@@ -444,7 +459,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (6, 72), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (6, 75), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

@@ -21,9 +21,9 @@ pub use community::{Gone, SaidRow, Tally, VoteRow};
 pub use failure::{Code, Failure, Reaction};
 pub use jobs::{JobKey, JobRow, State, picture};
 pub use keys::{
-    age, aged_key, claim_key, copies_key, creator_key, creator_video_key, due_key, due_of, entry_key,
-    entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, request_video_key, rung_prefix,
-    said_key, said_prefix, segment_key, session_key, subject_key, time_of, told_key, vote_key,
+    SESSION_PREFIX, age, aged_key, claim_key, copies_key, creator_key, creator_video_key, due_key, due_of,
+    entry_key, entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, request_video_key,
+    rung_prefix, said_key, said_prefix, segment_key, session_key, subject_key, time_of, told_key, vote_key,
 };
 
 pub use moderation::{

@@ -24,6 +24,7 @@ mod history_import;
 mod house;
 mod invitations;
 mod lists;
+mod login_id;
 mod marks;
 mod moving;
 mod names;
@@ -41,6 +42,7 @@ pub use error::PeopleError;
 pub use history_import::{HistoryImport, ImportedHistory};
 pub use invitations::InvitationRow;
 pub use lists::ListChange;
+pub use login_id::{Login, LoginId};
 pub use moving::AccountExport;
 pub use progress::{PROGRESS, Playback, Progress};
 pub use rank::{Rank, RegistrationPolicy, SignUp, Uploaders};
@@ -64,6 +66,9 @@ pub const INVITATIONS: Table<InvitationRow> = Table::named("invitations");
 
 /// API tokens of users, by the hash of their secret.
 pub const TOKENS: Table<TokenRow> = Table::named("tokens");
+
+/// Time of the last change of a user's role, by public key. Apps that keep a copy of the library load it again then.
+const ROLE_CHANGES: Table<Timestamp> = Table::named("role_changes");
 
 /// The registration settings of the node, under [`HOUSE_KEY`].
 pub const HOUSE: Table<RegistrationPolicy> = Table::named("meta");
@@ -157,6 +162,22 @@ impl People {
     /// If the database fails.
     pub fn get(&self, id: &NodeId) -> Result<Option<PersonRow>, StoreError> {
         self.store.get(&PEOPLE, id.public_key())
+    }
+
+    /// The session or token with an ID, unless it has ended.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn login(&self, id: LoginId) -> Result<Option<Login>, StoreError> {
+        id.find(&self.store)
+    }
+
+    /// Time of the last change of a user's role.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn role_changed(&self, id: &NodeId) -> Result<Option<Timestamp>, StoreError> {
+        self.store.get(&ROLE_CHANGES, id.public_key())
     }
 
     /// All accounts, sorted by name.
@@ -344,6 +365,7 @@ impl People {
             let person = self.get(id)?.ok_or(PeopleError::Unknown)?;
             let mut batch = Batch::default();
             batch.remove(&PEOPLE, id.public_key());
+            batch.remove(&ROLE_CHANGES, id.public_key());
             batch.remove(&NAMES, fold(&person.name).as_bytes());
             for (key, _) in self.sessions(id)? {
                 batch.remove(&SESSIONS, &key);
@@ -378,8 +400,12 @@ impl People {
     ) -> Result<(), PeopleError> {
         let _changing = self.store.changing();
         let mut person = self.get(id)?.ok_or(PeopleError::Unknown)?;
+        let old_role = person.rank;
         change(&mut person, self.is_last_admin(id)?)?;
         let mut batch = Batch::default();
+        if person.rank != old_role {
+            batch.put(&ROLE_CHANGES, id.public_key(), &clock::now());
+        }
         batch.put(&PEOPLE, id.public_key(), &person);
         Ok(self.store.write(batch)?)
     }

@@ -28,6 +28,7 @@ use crate::{
     system::{disk::entries, events::Events, tasks::Tasks},
 };
 
+mod change_log;
 mod clauses;
 mod counts;
 mod directory;
@@ -38,7 +39,9 @@ mod names;
 mod order;
 pub mod query;
 mod schema;
+mod years;
 
+pub use change_log::{ChangeLog, Cursor, Listed, Listing};
 pub use directory::{Directory, Entry};
 pub use names::sort_name;
 pub use order::Order;
@@ -85,6 +88,8 @@ pub struct Query {
     pub length: Option<Length>,
     /// Only videos published from the first time until before the second one, in ms since 1970.
     pub published: (Option<u64>, Option<u64>),
+    /// Only videos published in one of these years (UTC). Empty for all.
+    pub years: Vec<i16>,
     /// Only videos that are no longer on the original site.
     pub gone: bool,
     /// The narrowest visibility to include.
@@ -247,6 +252,7 @@ pub struct Search {
     /// Number of indexed documents.
     count: Arc<AtomicU64>,
     directory: Arc<directory::Kept>,
+    change_log: ChangeLog,
     /// The error of the latest write, if it failed.
     failure: Arc<Mutex<Option<String>>>,
     live: Events,
@@ -271,7 +277,24 @@ impl Search {
         let count = Arc::new(AtomicU64::new(fingerprints.len() as u64));
         store.changed_videos().follow();
         let (fingerprints, directory) = (Arc::new(Mutex::new(fingerprints)), Arc::default());
-        Ok(Self { store, catalogue, index, fingerprints, count, directory, failure: Arc::default(), live })
+        let change_log = ChangeLog::open(store.clone())?;
+        Ok(Self {
+            store,
+            catalogue,
+            index,
+            fingerprints,
+            count,
+            directory,
+            change_log,
+            failure: Arc::default(),
+            live,
+        })
+    }
+
+    /// The changes of all videos. A change appears there when searches find it.
+    #[must_use]
+    pub fn change_log(&self) -> &ChangeLog {
+        &self.change_log
     }
 
     /// Starts updating the index. Changes from before the start are included.
@@ -383,28 +406,39 @@ impl Search {
             let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
             let Some((last, _)) = rows.last() else { break };
             after = Some(last.clone());
-            let mut changes = Vec::new();
-            for (key, row) in rows {
-                let key = number(&key);
-                if let Some(document) = self.document(row)? {
-                    stale.remove(&key);
-                    changes.push((key, Some(document)));
-                }
+            for (key, _) in &rows {
+                stale.remove(&number(key));
             }
-            self.put(changes)?;
+            self.update(rows.into_iter().map(|(_, row)| (row.id.clone(), Some(row))).collect())?;
         }
-        self.put(stale.into_keys().map(|key| (key, None)).collect())
+        let deleted = stale.into_keys().filter_map(|key| self.index.by_key(key).transpose());
+        self.update(deleted.map(|id| Ok((id?, None))).collect::<Result<_, SearchError>>()?)
     }
 
     /// Indexes changed videos.
     fn follow(&self, keys: &BTreeSet<Vec<u8>>) -> Result<(), SearchError> {
-        let mut changes = Vec::new();
-        for key in keys {
-            let row: Option<VideoRow> = self.store.get(&VIDEOS, key)?;
-            let document = row.map(|row| self.document(row)).transpose()?.flatten();
-            changes.push((number(key), document));
+        let ids: Vec<VideoId> =
+            keys.iter().filter_map(|key| str::from_utf8(key).ok()?.parse().ok()).collect();
+        for ids in ids.chunks(BATCH) {
+            let rows = ids.iter().map(|id| Ok((id.clone(), self.catalogue.video(id)?)));
+            self.update(rows.collect::<Result<_, StoreError>>()?)?;
         }
-        self.put(changes)
+        Ok(())
+    }
+
+    /// Updates the index and the change log. Deleted videos have no row.
+    fn update(&self, rows: Vec<(VideoId, Option<VideoRow>)>) -> Result<(), SearchError> {
+        let (mut documents, mut states) = (Vec::new(), Vec::new());
+        for (id, row) in rows {
+            let fingerprint = row.as_ref().map_or(0, Listed::fingerprint);
+            let document = row.map(|row| self.document(row)).transpose()?.flatten();
+            let shown = document.as_ref().filter(|document| document.shown);
+            let listed = shown.map(|document| Listed::new(document.visibility, fingerprint));
+            documents.push((number(id.as_str().as_bytes()), document));
+            states.push((id, listed));
+        }
+        self.put(documents)?;
+        Ok(self.change_log.record(&states)?)
     }
 
     /// Writes the documents that differ from the index.

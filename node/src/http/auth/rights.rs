@@ -75,7 +75,7 @@ fn need_of_app(parts: &[&str], reads: bool) -> Need {
             Need::Nothing
         }
         ["quickconnect", "enabled" | "initiate" | "connect"] => Need::Nothing,
-        // Apps open these without a token. Their handlers check the tag that the app got with the video.
+        // Apps open these without a token. Their handlers check the pass that the app got with the video.
         ["videos", _, _, ..] | ["items", _, "images" | "file" | "download", ..] if reads => Need::Nothing,
         ["genres" | "persons" | "artists", _, "images", ..] if reads => Need::Nothing,
         _ => Need::Rank(Rank::Viewer),

@@ -6,10 +6,16 @@ use super::{
     asker::AppUser,
     found::{Creator, Found, Playlist, View, tag_id},
     ids::ItemId,
+    playback,
+    query::Fields,
     types::{self, ExternalUrl, Item, MediaSource, NameId, Person, UserData, date, ticks},
 };
 use crate::{
-    http::{api::search::SearchQuery, error::ApiError, state::AppState},
+    http::{
+        api::search::SearchQuery,
+        error::ApiError,
+        state::{AppState, passes::Purpose},
+    },
     storage::tables::VideoRow,
     users::{
         accounts::{Progress, Shelf},
@@ -43,15 +49,14 @@ impl AppState {
         }
     }
 
-    /// A video in a list. Apps load many at once, so nothing is read from the manifest. `fields` are the large parts that the app
-    /// asked for, or none for all of them.
+    /// A video with the fields that need no manifest.
     pub(super) fn video_item(
         &self,
         asker: &AppUser,
         video: &VideoRow,
-        fields: Option<&[String]>,
+        fields: &Fields,
     ) -> Result<Item, ApiError> {
-        let wants = |field: &str| fields.is_none_or(|fields| fields.iter().any(|wanted| wanted == field));
+        let wants = |field: &str| fields.has(field);
         let (id, title) = (ItemId::of_video(&video.id), video.title.clone());
         let item = self.item(id, "Movie", title.clone());
         let creator = Creator::of(video).filter(|_| wants("people")).map(|creator| Person {
@@ -65,7 +70,7 @@ impl AppState {
         let tag = |tag: &String| NameId { name: tag.clone(), id: tag_id(tag) };
         let genres = if wants("genres") { video.tags.as_slice() } else { &[] };
         let length = Some(ticks(video.duration_ms)).filter(|length| *length > 0);
-        let pass = self.pass(asker.viewer, &video.id);
+        let pass = asker.pass(self, Purpose::Playback, &video.id);
         let source = || MediaSource {
             id: id.to_string(),
             name: title.clone(),
@@ -93,7 +98,9 @@ impl AppState {
             media_source_count: Some(1),
             media_sources: wants("mediasources").then(|| vec![source()]),
             user_data: Some(self.user_data(asker, video)?),
-            ..with_picture(item, video.poster.then_some(pass))
+            // Kodi needs a path even if the manifest, which names the real container, is unavailable.
+            path: wants("path").then(|| playback::file_path(video, "mp4")),
+            ..with_picture(item, video.poster.then(|| asker.pass(self, Purpose::Image, &video.id)))
         })
     }
 
@@ -116,39 +123,47 @@ impl AppState {
     /// A video with all details. Some of them are in its manifest, which may have to come from another node.
     pub(super) async fn video_details(&self, asker: &AppUser, video: VideoRow) -> Result<Item, ApiError> {
         let video = self.available_version(asker.viewer, video).await?;
-        let mut item = self.video_item(asker, &video, None)?;
+        let mut item = self.video_item(asker, &video, &Fields::All)?;
         let address =
             video.url.starts_with("http").then(|| crate::system::secrets::hide(&video.url).into_owned());
         let site = |url| ExternalUrl { name: video.id.site().to_owned(), url };
         item.external_urls = address.map(site).into_iter().collect();
-        let Some((_, manifest)) = self.capture(&video).await?.1 else { return Ok(item) };
-        // Apps read this text as Markdown, in which two spaces keep a line break.
-        item.overview =
-            Some(manifest.meta.description.replace('\n', "  \n")).filter(|about| !about.is_empty());
-        item.chapters = Some(self.chapters(&manifest));
-        let (sources, trickplay) = super::playback::details(self, asker, &video, &manifest);
-        if let Some(source) = sources.first() {
-            let size = source.media_streams.iter().find_map(|stream| stream.width.zip(stream.height));
-            (item.width, item.height) = size.unzip();
-            item.is_hd = size.map(|(_, height)| height >= 720);
-            item.has_subtitles = Some(source.media_streams.iter().any(|stream| stream.kind == "Subtitle"));
-            item.container = source.container.clone();
-            item.path = source.path.clone();
-            item.media_streams = Some(source.media_streams.clone());
-            item.media_sources = Some(sources);
+        if let Some((_, manifest)) = self.capture(&video).await?.1 {
+            self.add_manifest(&mut item, asker, (&video, &manifest), &Fields::All);
         }
-        item.trickplay = trickplay;
         Ok(item)
     }
 
-    fn chapters(&self, manifest: &Manifest) -> Vec<types::Chapter> {
-        let chapter = |chapter: &horahora_protocol::manifest::Chapter| types::Chapter {
-            start_position_ticks: ticks(chapter.at_ms),
-            name: chapter.title.clone(),
-            image_date_modified: date(manifest.fetched_at),
-            image_tag: None,
-        };
-        manifest.chapters.iter().map(chapter).collect()
+    /// Adds the fields that need the manifest.
+    pub(super) fn add_manifest(
+        &self,
+        item: &mut Item,
+        asker: &AppUser,
+        (video, manifest): (&VideoRow, &Manifest),
+        fields: &Fields,
+    ) {
+        if fields.has("overview") && !manifest.meta.description.is_empty() {
+            // Apps read this text as Markdown, in which two spaces keep a line break.
+            item.overview = Some(manifest.meta.description.replace('\n', "  \n"));
+        }
+        item.chapters = fields.has("chapters").then(|| chapters(manifest));
+        let (source, trickplay) = playback::details(self, asker, video, manifest);
+        item.trickplay = trickplay.filter(|_| fields.has("trickplay"));
+        let size = source.media_streams.iter().find_map(|stream| stream.width.zip(stream.height));
+        (item.width, item.height) = size.unzip();
+        item.is_hd = size.map(|(_, height)| height >= 720);
+        item.has_subtitles = Some(source.media_streams.iter().any(|stream| stream.kind == "Subtitle"));
+        item.container.clone_from(&source.container);
+        if fields.has("path") && source.path.is_some() {
+            item.path.clone_from(&source.path);
+        }
+        item.media_streams = fields.has("mediastreams").then(|| source.media_streams.clone());
+        item.media_sources = fields.has("mediasources").then(|| vec![source]);
+    }
+
+    pub(super) fn year_item(&self, year: i16) -> Item {
+        let name = year.to_string();
+        Item { production_year: Some(year), ..self.item(ItemId::of("year", &name), "Year", name) }
     }
 
     pub(super) fn view_item(&self, view: View, count: Option<u64>) -> Item {
@@ -158,6 +173,12 @@ impl AppState {
             child_count: count,
             ..self.item(view.id(), "CollectionFolder", view.name())
         }
+    }
+
+    /// A view with the number of its videos.
+    pub(super) fn counted_view(&self, asker: &AppUser, view: View) -> Result<Item, ApiError> {
+        let count = (view == View::Videos).then(|| self.search.total(asker.viewer.sees())).transpose()?;
+        Ok(self.view_item(view, count))
     }
 
     pub(super) fn playlist_item(&self, asker: &AppUser, list: &Playlist) -> Result<Item, ApiError> {
@@ -170,7 +191,7 @@ impl AppState {
             overview: Some(list.about.clone()).filter(|about| !about.is_empty()),
             child_count: Some(list.videos.len() as u64),
             parent_id: Some(View::Playlists.id()),
-            ..with_picture(item, first.map(|video| self.pass(asker.viewer, &video.id)))
+            ..with_picture(item, first.map(|video| asker.pass(self, Purpose::Image, &video.id)))
         })
     }
 
@@ -195,7 +216,7 @@ impl AppState {
             parent_id: Some(View::Creators.id()),
             primary_image_aspect_ratio: Some(ASPECT),
             user_data: item.user_data.clone().map(|data| UserData { is_favorite, ..data }),
-            ..with_picture(item, Some(self.pass(asker.viewer, video)))
+            ..with_picture(item, Some(asker.pass(self, Purpose::Image, video)))
         })
     }
 
@@ -204,7 +225,7 @@ impl AppState {
         Item {
             child_count: count,
             movie_count: count,
-            ..with_picture(item, Some(self.pass(asker.viewer, video)))
+            ..with_picture(item, Some(asker.pass(self, Purpose::Image, video)))
         }
     }
 
@@ -218,6 +239,16 @@ impl AppState {
             Found::Tag(tag, video) => Ok(self.tag_item(asker, &tag, None, &video)),
         }
     }
+}
+
+fn chapters(manifest: &Manifest) -> Vec<types::Chapter> {
+    let chapter = |chapter: &horahora_protocol::manifest::Chapter| types::Chapter {
+        start_position_ticks: ticks(chapter.at_ms),
+        name: chapter.title.clone(),
+        image_date_modified: date(manifest.fetched_at),
+        image_tag: None,
+    };
+    manifest.chapters.iter().map(chapter).collect()
 }
 
 /// Adds the thumbnail of a video by its tag.

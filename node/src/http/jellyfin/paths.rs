@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri, heade
 use super::{device::fields, query::Params};
 
 /// First parts of the paths of Jellyfin.
-const FIRST: [&str; 54] = [
+const FIRST: [&str; 55] = [
     "albums",
     "artists",
     "audio",
@@ -50,6 +50,7 @@ const FIRST: [&str; 54] = [
     "studios",
     "syncplay",
     "system",
+    "tags",
     "tmdb",
     "trailers",
     "userfavoriteitems",

@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{
     Router,
-    http::HeaderMap,
     routing::{delete, get, post},
 };
 use horahora_protocol::{Cid, manifest::Manifest};
@@ -12,14 +11,13 @@ use horahora_protocol::{Cid, manifest::Manifest};
 use super::{
     asker::AppUser,
     ids::ItemId,
-    query::Params,
     types::{MediaSource, TrickplayInfo},
 };
 use crate::{
     http::{
         error::ApiError,
         media::download::Turn,
-        state::{AppState, viewer::Viewer},
+        state::{AppState, passes::Purpose, viewer::Viewer},
     },
     storage::tables::VideoRow,
 };
@@ -37,6 +35,8 @@ mod reports;
 mod streams;
 mod subtitles;
 mod trickplay;
+
+pub(super) use streams::file_path;
 
 /// Routes with ordinary answers.
 pub(super) fn routes() -> Router<Arc<AppState>> {
@@ -77,23 +77,23 @@ pub(super) fn byte_routes() -> Router<Arc<AppState>> {
 /// Preview images by media source and width.
 type Previews = BTreeMap<String, BTreeMap<u32, TrickplayInfo>>;
 
-/// The media sources and preview images of a video for its details.
+/// The media source and the preview images of a video for its details.
 pub(super) fn details(
     state: &AppState,
     asker: &AppUser,
     row: &VideoRow,
     manifest: &Manifest,
-) -> (Vec<MediaSource>, Option<Previews>) {
+) -> (MediaSource, Option<Previews>) {
     let id = ItemId::of_video(&row.id).to_string();
     let previews = manifest.storyboard.as_ref().map(|board| (id.clone(), trickplay::previews(board)));
     let source = streams::source(row, manifest, state.has_danmaku(row, manifest), None);
     let source = MediaSource {
         id,
-        etag: Some(state.pass(asker.viewer, &row.id)),
+        etag: Some(asker.pass(state, Purpose::Playback, &row.id)),
         default_subtitle_stream_index: streams::usual_text(&source, asker.subtitles.as_deref()),
         ..source
     };
-    (vec![source], previews.map(|previews| BTreeMap::from([previews])))
+    (source, previews.map(|previews| BTreeMap::from([previews])))
 }
 
 /// A video with its latest manifest that is available.
@@ -105,19 +105,6 @@ struct Film {
 }
 
 impl AppState {
-    /// The video of a request that may come without a token, and the rights of its sender. Nobody gets the data of a video that
-    /// was taken down.
-    async fn played_video(
-        &self,
-        headers: &HeaderMap,
-        params: &Params,
-        id: &str,
-    ) -> Result<(Viewer, VideoRow), ApiError> {
-        let row = self.app_video_by(headers, params, id).await?;
-        self.check_taken_down(&row)?;
-        Ok((self.viewer_with(headers, params, &row.id)?, row))
-    }
-
     /// The manifest of a video, from other nodes if necessary. None if it is still being archived, was deleted, or no node has it.
     async fn film(&self, viewer: Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
         if self.deleted(&row.id)?.is_some() {
@@ -131,11 +118,6 @@ impl AppState {
     /// Whether a video has archived danmaku or some from users.
     fn has_danmaku(&self, row: &VideoRow, manifest: &Manifest) -> bool {
         manifest.all_danmaku().next().is_some() || self.tally(row).is_ok_and(|tally| tally.danmaku > 0)
-    }
-
-    /// The part of a query with which a player gets the files of a video. Players send no headers.
-    fn pass_in_query(&self, viewer: Viewer, row: &VideoRow) -> String {
-        format!("tag={}", self.pass(viewer, &row.id))
     }
 }
 

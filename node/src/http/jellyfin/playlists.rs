@@ -6,6 +6,7 @@ use axum::{
     Json, Router,
     extract::{Path, State},
     http::StatusCode,
+    response::Response,
     routing::{get, post},
 };
 use horahora_protocol::VideoId;
@@ -16,8 +17,8 @@ use super::{
     body::Body,
     found::{Found, Playlist, list_id},
     ids::ItemId,
+    listing::{Form, ListRequest},
     query::Params,
-    types::{Item, Page as Answer},
     wish::ItemQuery,
 };
 use crate::{
@@ -82,18 +83,9 @@ async fn update(
 }
 
 /// `GET /Playlists/{list}/Items`
-async fn items(
-    State(state): Shared,
-    asker: AppUser,
-    params: Params,
-    Path(list): Path<String>,
-) -> Result<Json<Answer<Item>>, ApiError> {
-    let wish =
-        ItemQuery { parent: Some(state.playlist(&asker, &list)?.item_id()), ..ItemQuery::read(&params) };
-    let mut found = state.items(&asker, &wish).await?;
-    // A list contains each video only once.
-    found.items.iter_mut().for_each(|item| item.playlist_item_id = Some(item.id));
-    Ok(Json(found))
+async fn items(mut request: ListRequest, Path(list): Path<String>) -> Result<Response, ApiError> {
+    request.query.parent = Some(request.state.playlist(&request.user, &list)?.item_id());
+    request.send_items(Form::Playlist).await
 }
 
 /// `POST /Playlists/{list}/Items`

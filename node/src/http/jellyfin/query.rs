@@ -21,6 +21,12 @@ impl Params {
         Self(pairs.map(|(name, value)| (name.to_ascii_lowercase(), value.into_owned())).collect())
     }
 
+    /// Adds a value, which counts if the address has none of that name.
+    pub(super) fn with_default(mut self, name: &str, value: String) -> Self {
+        self.0.push((name.to_owned(), value));
+        self
+    }
+
     /// A text. None if it is missing or empty.
     pub(crate) fn text(&self, name: &str) -> Option<&str> {
         self.values(name).find(|value| !value.is_empty())
@@ -70,6 +76,30 @@ impl Params {
     fn split(&self, name: &str, between: char) -> impl Iterator<Item = &str> {
         let values = self.values(name).flat_map(move |value| value.split(between));
         values.map(str::trim).filter(|value| !value.is_empty()).take(VALUES)
+    }
+}
+
+/// The large parts of items that an app wants.
+#[derive(Debug, Clone, Default)]
+pub(super) enum Fields {
+    #[default]
+    All,
+    /// Names in lower case.
+    Only(Vec<String>),
+}
+
+impl Fields {
+    pub(super) fn has(&self, name: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only(names) => names.iter().any(|wanted| wanted == name),
+        }
+    }
+
+    pub(super) fn need_manifest(&self) -> bool {
+        ["overview", "mediastreams", "mediasources", "chapters", "trickplay"]
+            .iter()
+            .any(|name| self.has(name))
     }
 }
 

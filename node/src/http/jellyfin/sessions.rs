@@ -1,26 +1,22 @@
-//! The apps that are in use: their list, a connection to each of them, and remote control of one app by another. Users see and
+//! The apps that are in use: their list, and remote control of one app by another. Users see and
 //! control only their own apps.
 
 use std::{
+    collections::BTreeMap,
     num::NonZeroUsize,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
 };
 
 use axum::{
     Extension, Json, Router,
-    extract::{
-        Path, State,
-        ws::{Message, WebSocket, WebSocketUpgrade},
-    },
+    extract::{Path, State},
     http::{HeaderMap, StatusCode, header},
-    response::Response,
     routing::{get, post},
 };
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use lru::LruCache;
 use serde_json::{Value, json};
-use tokio::{sync::mpsc, time::timeout};
+use tokio::sync::mpsc;
 
 use super::{
     asker::AppUser,
@@ -32,7 +28,6 @@ use super::{
 };
 use crate::{
     http::{
-        api::events::Stop,
         error::ApiError,
         state::{AppState, Shared},
     },
@@ -46,12 +41,8 @@ const APPS: NonZeroUsize = NonZeroUsize::new(1_000).expect("it is not zero");
 const CONNECTIONS: usize = 8;
 /// Time after which an app without a connection is no longer listed.
 const ACTIVE_MS: u64 = 60 * 60_000;
-/// Time without a message after which an app is asked for one. After twice this time, the connection is closed.
-const ALIVE: Duration = Duration::from_secs(60);
 /// Maximum number of messages that wait for an app.
 const WAITING: usize = 32;
-/// Maximum size of a message from an app in bytes.
-const LONGEST: usize = 64 << 10;
 
 /// The apps in use. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -78,6 +69,8 @@ pub(crate) struct Session {
     played: Option<(VideoId, u64)>,
     /// Connections to the app, newest last. A browser has one for each tab.
     connections: Vec<mpsc::Sender<String>>,
+    /// Last time at which a connection to the app was known to work.
+    pub(super) reached: Option<Timestamp>,
 }
 
 impl Session {
@@ -97,7 +90,17 @@ impl Session {
     /// The session in the form of the API (`SessionInfoDto`).
     pub(super) fn info(&self, server: ItemId) -> Value {
         let abilities = Body::of(&self.abilities);
-        let (media, commands) = (abilities.list("PlayableMediaTypes"), abilities.list("SupportedCommands"));
+        // Apps send names in any case and lists as one text, but other apps read only the exact names.
+        let known = |field: &str, names: &[&'static str]| -> Vec<_> {
+            let sent = abilities
+                .list(field)
+                .into_iter()
+                .chain(abilities.text(field))
+                .flat_map(|list| list.split(','));
+            sent.filter_map(|name| spelling(names, name.trim())).collect()
+        };
+        let (media, commands) =
+            (known("PlayableMediaTypes", &MEDIA_TYPES), known("SupportedCommands", &GENERAL));
         let controlled = self.is_controlled();
         json!({
             "Id": self.id, "UserId": ItemId::of_key(&self.person), "UserName": self.name, "ServerId": server,
@@ -133,6 +136,7 @@ impl Sessions {
             abilities: Value::Null,
             played: None,
             connections: Vec::new(),
+            reached: None,
         };
         let session = all.get_or_insert_mut(id, new);
         session.seen = seen;
@@ -141,6 +145,26 @@ impl Sessions {
             session.device = device.clone();
         }
         session.clone()
+    }
+
+    /// Adds a connection to the session with a token, and returns the messages for it.
+    pub(super) fn connect(&self, token: &str) -> mpsc::Receiver<String> {
+        let (sender, messages) = mpsc::channel(WAITING);
+        self.change(id(token), |session| {
+            session.connections.retain(|one| !one.is_closed());
+            let too_many = (session.connections.len() + 1).saturating_sub(CONNECTIONS);
+            session.connections.drain(..too_many);
+            session.connections.push(sender);
+        });
+        messages
+    }
+
+    /// Notes that a message arrived on a connection.
+    pub(super) fn received(&self, token: &str) {
+        self.change(id(token), |session| {
+            session.seen = (clock::now(), clock::steady());
+            session.reached = Some(session.seen.0);
+        });
     }
 
     pub(super) fn end(&self, token: &str) {
@@ -210,11 +234,16 @@ impl Sessions {
         &self,
         asker: &AppUser,
         to: &str,
-        name: Option<&str>,
+        name: &str,
         arguments: &Value,
     ) -> Result<StatusCode, ApiError> {
         let from = ItemId::of_key(asker.me());
-        let data = json!({ "Name": name, "Arguments": arguments, "ControllingUserId": from });
+        // Apps read all arguments as texts, and reject null.
+        let arguments = arguments.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        let as_text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let arguments: BTreeMap<_, _> = arguments.map(|(name, value)| (name, as_text(value))).collect();
+        let data =
+            json!({ "Name": named(&GENERAL, name)?, "Arguments": arguments, "ControllingUserId": from });
         self.send(asker, to, "GeneralCommand", &data)
     }
 
@@ -234,11 +263,11 @@ pub(super) fn token(headers: &HeaderMap) -> &str {
     sent.and_then(|value| value.strip_prefix("Bearer ")).unwrap_or_default()
 }
 
-fn marks_message(person: &NodeId, marks: &UserData) -> String {
+pub(super) fn marks_message(person: &NodeId, marks: &UserData) -> String {
     message_of("UserDataChanged", &json!({ "UserId": ItemId::of_key(person), "UserDataList": [marks] }))
 }
 
-fn message_of(kind: &str, data: &Value) -> String {
+pub(super) fn message_of(kind: &str, data: &Value) -> String {
     json!({ "MessageType": kind, "MessageId": ItemId::of("message", &identity::token()), "Data": data })
         .to_string()
 }
@@ -254,7 +283,6 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .route("/jellyfin/sessions/{session}/command/{command}", post(short_command))
         .route("/jellyfin/sessions/{session}/system/{command}", post(short_command))
         .route("/jellyfin/sessions/{session}/message", post(show_message))
-        .route("/jellyfin/socket", get(connect))
 }
 
 /// `GET /Sessions`
@@ -289,8 +317,8 @@ async fn describe(
     if let Some(controlled) = params.flag("supportsMediaControl") {
         abilities = Body::of(&json!({
             "SupportsMediaControl": controlled,
-            "PlayableMediaTypes": params.names("playableMediaTypes").join(",").split(',').collect::<Vec<_>>(),
-            "SupportedCommands": params.names("supportedCommands").join(",").split(',').collect::<Vec<_>>(),
+            "PlayableMediaTypes": params.list("playableMediaTypes"),
+            "SupportedCommands": params.list("supportedCommands"),
         }));
     }
     let session = sessions.seen(&asker.person, token(&headers), &Device::of(&headers, &params));
@@ -311,7 +339,8 @@ async fn play(
     Path(session): Path<String>,
 ) -> Result<StatusCode, ApiError> {
     let data = json!({
-        "ItemIds": params.ids("itemIds"), "PlayCommand": params.text("playCommand").unwrap_or("PlayNow"),
+        "ItemIds": params.ids("itemIds"),
+        "PlayCommand": named(&PLAY_COMMANDS, params.text("playCommand").unwrap_or("PlayNow"))?,
         "StartPositionTicks": params.number::<u64>("startPositionTicks"), "StartIndex": params.number::<u64>("startIndex"),
         "MediaSourceId": params.text("mediaSourceId"), "ControllingUserId": ItemId::of_key(asker.me()),
         "AudioStreamIndex": params.number::<i32>("audioStreamIndex"),
@@ -323,33 +352,54 @@ async fn play(
 /// Commands for a player. Paths are in lower case here, but apps expect these names.
 const PLAYER: [&str; 9] =
     ["Stop", "Pause", "Unpause", "NextTrack", "PreviousTrack", "Seek", "Rewind", "FastForward", "PlayPause"];
-/// Commands that need no details.
-const GENERAL: [&str; 24] = [
-    "MoveUp",
+/// All other commands (`GeneralCommandType`).
+const GENERAL: [&str; 43] = [
+    "Back",
+    "ChannelDown",
+    "ChannelUp",
+    "DisplayContent",
+    "DisplayMessage",
+    "GoHome",
+    "GoToSearch",
+    "GoToSettings",
+    "Guide",
     "MoveDown",
     "MoveLeft",
     "MoveRight",
-    "PageUp",
-    "PageDown",
-    "PreviousLetter",
-    "NextLetter",
-    "ToggleOsd",
-    "ToggleContextMenu",
-    "Select",
-    "Back",
-    "TakeScreenshot",
-    "GoHome",
-    "GoToSettings",
-    "GoToSearch",
-    "VolumeUp",
-    "VolumeDown",
+    "MoveUp",
     "Mute",
-    "Unmute",
-    "ToggleMute",
-    "ToggleFullscreen",
-    "ToggleStats",
+    "NextLetter",
+    "PageDown",
+    "PageUp",
+    "Play",
+    "PlayMediaSource",
+    "PlayNext",
+    "PlayState",
     "PlayTrailers",
+    "PreviousLetter",
+    "Select",
+    "SendKey",
+    "SendString",
+    "SetAudioStreamIndex",
+    "SetMaxStreamingBitrate",
+    "SetPlaybackOrder",
+    "SetRepeatMode",
+    "SetShuffleQueue",
+    "SetSubtitleStreamIndex",
+    "SetVolume",
+    "TakeScreenshot",
+    "ToggleContextMenu",
+    "ToggleFullscreen",
+    "ToggleMute",
+    "ToggleOsd",
+    "ToggleOsdMenu",
+    "ToggleStats",
+    "Unmute",
+    "VolumeDown",
+    "VolumeUp",
 ];
+const MEDIA_TYPES: [&str; 5] = ["Unknown", "Video", "Audio", "Photo", "Book"];
+const PLAY_COMMANDS: [&str; 5] = ["PlayNow", "PlayNext", "PlayLast", "PlayInstantMix", "PlayShuffle"];
 
 /// `POST /Sessions/{session}/Playing/{command}`
 async fn control(
@@ -373,7 +423,7 @@ async fn command(
     body: Body,
 ) -> Result<StatusCode, ApiError> {
     let arguments = body.get("Arguments").cloned().unwrap_or_else(|| json!({}));
-    sessions.command(&asker, &session, body.text("Name"), &arguments)
+    sessions.command(&asker, &session, body.text("Name").unwrap_or_default(), &arguments)
 }
 
 /// `POST /Sessions/{session}/Command/{command}`
@@ -382,7 +432,7 @@ async fn short_command(
     asker: AppUser,
     Path((session, command)): Path<(String, String)>,
 ) -> Result<StatusCode, ApiError> {
-    sessions.command(&asker, &session, Some(named(&GENERAL, &command)?), &json!({}))
+    sessions.command(&asker, &session, &command, &json!({}))
 }
 
 /// `POST /Sessions/{session}/Message` `{"Header", "Text", "TimeoutMs"}`
@@ -393,84 +443,16 @@ async fn show_message(
     body: Body,
 ) -> Result<StatusCode, ApiError> {
     let text = |name| body.text(name).unwrap_or_default();
-    let time = body.number("TimeoutMs").map(|ms| ms.to_string());
-    let arguments = json!({ "Header": text("Header"), "Text": text("Text"), "TimeoutMs": time });
-    sessions.command(&asker, &session, Some("DisplayMessage"), &arguments)
+
+    let arguments =
+        json!({ "Header": text("Header"), "Text": text("Text"), "TimeoutMs": body.number("TimeoutMs") });
+    sessions.command(&asker, &session, "DisplayMessage", &arguments)
 }
 
 fn named(known: &[&'static str], command: &str) -> Result<&'static str, ApiError> {
-    let found = known.iter().find(|known| known.eq_ignore_ascii_case(command));
-    found.copied().ok_or_else(|| ApiError::bad("bad-command", "Apps do not know this command."))
+    spelling(known, command).ok_or_else(|| ApiError::bad("bad-command", "Apps do not know this command."))
 }
 
-/// `GET /socket`: the connection on which an app receives messages.
-async fn connect(
-    State(state): Shared,
-    Extension(sessions): Extension<Sessions>,
-    Extension(Stop(stop)): Extension<Stop>,
-    asker: AppUser,
-    params: Params,
-    headers: HeaderMap,
-    upgrade: WebSocketUpgrade,
-) -> Response {
-    let token = token(&headers).to_owned();
-    let session = sessions.seen(&asker.person, &token, &Device::of(&headers, &params));
-    let (messages, received) = mpsc::channel(WAITING);
-    sessions.change(session.id, |session| {
-        session.connections.retain(|one| !one.is_closed());
-        let too_many = (session.connections.len() + 1).saturating_sub(CONNECTIONS);
-        session.connections.drain(..too_many);
-        session.connections.push(messages);
-    });
-    upgrade.max_message_size(LONGEST).on_upgrade(move |socket| async move {
-        let talking = talk(socket, received, (&state, &sessions), &asker, &token, &session.device);
-        let _ = stop.run_until_cancelled(talking).await;
-    })
-}
-
-/// Passes messages on until the app closes the connection or is silent for too long.
-async fn talk(
-    mut socket: WebSocket,
-    mut messages: mpsc::Receiver<String>,
-    (state, sessions): (&AppState, &Sessions),
-    asker: &AppUser,
-    token: &str,
-    device: &Device,
-) -> Result<(), axum::Error> {
-    let mut marked = state.people.marked();
-    let ask = || Message::text(message_of("ForceKeepAlive", &json!(ALIVE.as_secs())));
-    socket.send(ask()).await?;
-    let mut is_silent = false;
-    loop {
-        tokio::select! {
-            message = messages.recv() => match message {
-                Some(message) => socket.send(Message::text(message)).await?,
-                None => return Ok(()),
-            },
-            Ok((person, video)) = marked.recv() => {
-                let row = state.catalogue.video(&video).ok().flatten().filter(|_| person == *asker.me());
-                if let Some(marks) = row.and_then(|row| state.user_data(asker, &row).ok()) {
-                    socket.send(Message::text(marks_message(&person, &marks))).await?;
-                }
-            }
-            said = timeout(ALIVE, socket.recv()) => {
-                let said = match said {
-                    Ok(Some(said)) => said,
-                    // Jellyfin's SDK sends a message only when it is asked.
-                    Err(_) if !is_silent => {
-                        is_silent = true;
-                        socket.send(ask()).await?;
-                        continue;
-                    }
-                    Ok(None) | Err(_) => return Ok(()),
-                };
-                is_silent = false;
-                sessions.seen(&asker.person, token, device);
-                let said: Value = said?.to_text().ok().and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
-                if said["MessageType"] == "KeepAlive" {
-                    socket.send(Message::text(message_of("KeepAlive", &Value::Null))).await?;
-                }
-            }
-        }
-    }
+fn spelling(known: &[&'static str], name: &str) -> Option<&'static str> {
+    known.iter().copied().find(|known| known.eq_ignore_ascii_case(name))
 }

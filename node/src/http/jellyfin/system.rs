@@ -165,7 +165,7 @@ async fn languages() -> Json<Value> {
 }
 
 async fn folders(State(state): Shared, asker: AppUser) -> Result<Json<Answer<Item>>, ApiError> {
-    Ok(Json(Answer::all(state.view_items(&asker)?)))
+    Ok(Json(Answer::all(super::items::view_items(&state, &asker)?)))
 }
 
 /// `GET /Items/{item}/ThemeMedia`

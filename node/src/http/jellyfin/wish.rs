@@ -1,15 +1,16 @@
 //! The query of an app for items: which kinds, from where, in which order.
 
-use super::{found::View, ids::ItemId, query::Params};
+use super::{
+    found::View,
+    ids::ItemId,
+    query::{Fields, Params},
+};
 use crate::ledger::groups::Visibility;
 use crate::{
     system::text::fold,
     users::search::{Page, Query, Sort, query, sort_name},
 };
 
-/// Default and maximum number of items per answer. Kodi loads the whole archive in parts of the size that it asked for.
-const ITEMS: usize = 100;
-const MOST_ITEMS: usize = 1_000;
 /// Maximum length of a search text in characters.
 const LONGEST_TERM: usize = 256;
 
@@ -64,9 +65,9 @@ pub(super) struct ItemQuery {
     pub(super) sort: Option<Sort>,
     /// Whether to sort by the time at which the user watched the videos.
     pub(super) by_watched: bool,
+    pub(super) descending: bool,
     pub(super) page: Page,
-    /// Parts of the items, in lower case.
-    pub(super) fields: Vec<String>,
+    pub(super) fields: Fields,
 }
 
 impl ItemQuery {
@@ -75,6 +76,7 @@ impl ItemQuery {
         let has = |name: &str| filters.iter().any(|filter| filter == name).then_some(true);
         let with = [
             params.ids("genreIds"),
+            params.ids("tagIds"),
             params.names("genres").iter().map(|tag| ItemId::of("tag", &fold(tag))).collect(),
             params.names("tags").iter().map(|tag| ItemId::of("tag", &fold(tag))).collect(),
             ["personIds", "artistIds", "albumArtistIds", "contributingArtistIds"]
@@ -85,7 +87,7 @@ impl ItemQuery {
         let descending = params.list("sortOrder").first().is_some_and(|order| order.starts_with("desc"));
         let sorts = params.list("sortBy");
         let starts = params.text("nameStartsWith").map(sort_name);
-        let limit = params.number::<usize>("limit").unwrap_or(ITEMS).min(MOST_ITEMS);
+        let limit = params.number::<usize>("limit").unwrap_or(usize::MAX);
         let term = params.text("searchTerm").map(|term| term.chars().take(LONGEST_TERM).collect());
         Self {
             ids: params.ids("ids"),
@@ -113,7 +115,8 @@ impl ItemQuery {
             by_watched: term.is_none() && sorts.first().is_some_and(|by| by == "dateplayed"),
             term,
             page: Page { skip: params.number("startIndex").unwrap_or(0), limit },
-            fields: params.list("fields"),
+            descending,
+            fields: Fields::Only(params.list("fields")),
         }
     }
 
@@ -143,19 +146,10 @@ impl ItemQuery {
 
     /// The search for videos, without the marks of the user.
     pub(super) fn search(&self, sees: Visibility) -> Query {
-        let year = |year: i16| {
-            let start = jiff::civil::Date::new(year.clamp(1970, 9998), 1, 1).unwrap_or_default();
-            let start =
-                start.to_zoned(jiff::tz::TimeZone::UTC).map_or(0, |start| start.timestamp().as_millisecond());
-            u64::try_from(start).unwrap_or(0)
-        };
         Query {
             parts: self.term.as_deref().map(query::parse).unwrap_or_default(),
             marks: self.with.iter().map(|list| list.iter().map(|id| id.search_key()).collect()).collect(),
-            published: (
-                self.years.iter().min().map(|first| year(*first)),
-                self.years.iter().max().map(|last| year(last.saturating_add(1))),
-            ),
+            years: self.years.clone(),
             names: self.names.clone(),
             sort: self.sort.unwrap_or(Sort::Name),
             sees,
@@ -214,7 +208,7 @@ mod tests {
         let home = wish(
             "SortBy=IsFavoriteOrLiked,DateCreated,SortName&SortOrder=Descending&Recursive=true&IncludeItemTypes=Movie,Series&Limit=5000",
         );
-        assert_eq!((home.sort, home.page.limit), (Some(Sort::Added), MOST_ITEMS));
+        assert_eq!((home.sort, home.page.limit), (Some(Sort::Added), 5_000));
         assert!(home.wants(Kind::Video) && !home.wants(Kind::Creator) && !home.is_for_views());
         let search =
             wish("searchTerm=%E5%A4%9C&SortBy=SortName&includeItemTypes=BoxSet&includeItemTypes=Playlist");
@@ -242,7 +236,7 @@ mod tests {
             query.marks,
             [[ItemId::of("tag", "音mad").search_key(), ItemId::of("tag", "piano").search_key()]]
         );
-        assert_eq!(query.published, (Some(1_230_768_000_000), Some(1_325_376_000_000)));
+        assert_eq!(query.years, [2009, 2011]);
         assert!(query.names.0.unwrap() == "k" && query.names.1.unwrap().as_str() > "kz");
     }
 }

@@ -22,7 +22,7 @@ use crate::{
         pages::{
             PageOptions, card, creator_path, jobs::rung_words, library, reports::kind_words, watch_path,
         },
-        state::{AppState, Shared, frame::no_such_video, viewer::Viewer},
+        state::{AppState, Shared, frame::no_such_video, passes::Purpose, viewer::Viewer},
     },
     ledger::in_progress::Elsewhere,
     media::{danmaku::READER, languages::track_names},
@@ -147,7 +147,7 @@ impl AppState {
             player: match self.player(row, manifest, elsewhere).await? {
                 Some(player) => {
                     let player = self.with_said(player, row, headers);
-                    Some(self.with_elsewhere(player, row, self.viewer(headers)).await)
+                    Some(self.with_elsewhere(player, row, headers).await)
                 }
                 None => None,
             },
@@ -251,15 +251,19 @@ impl AppState {
         Player { said: said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path())), ..player }
     }
 
-    /// Adds an address with which a television can play the video. It has no session, so the address contains the viewer's
-    /// right to see this video, as for apps. It is relative, because a reverse proxy can serve the node below a path.
-    async fn with_elsewhere(&self, player: Player, row: &VideoRow, viewer: Viewer) -> Player {
-        let id = ItemId::of_video(&row.id).to_string();
+    /// Adds an address with which a television can play the video. It has no session, so the address contains a pass. It is
+    /// relative, because a reverse proxy can serve the node below a path.
+    async fn with_elsewhere(&self, player: Player, row: &VideoRow, headers: &HeaderMap) -> Player {
+        let (id, who) = (ItemId::of_video(&row.id).to_string(), self.auth.who(headers));
+        let Some(owner) = who.owner().filter(|_| !player.live) else { return player };
         // Apps find a new video only after the search does, which takes some seconds.
-        if viewer.0.is_none() || player.live || self.app_video(viewer, &id).await.is_err() {
+        if self.app_video(Viewer(who.rank), &id).await.is_err() {
             return player;
         }
-        let address = format!("../videos/{id}/master.m3u8?tag={}", self.pass(viewer, &row.id));
+        let address = format!(
+            "../videos/{id}/master.m3u8?tag={}",
+            self.passes.issue(owner, Purpose::Playback, &row.id)
+        );
         Player { elsewhere: Some(address), ..player }
     }
 

@@ -11,7 +11,7 @@ use subtle::ConstantTimeEq;
 
 use crate::{
     system::identity,
-    users::accounts::{People, PersonRow, Rank},
+    users::accounts::{Login, LoginId, People, PersonRow, Rank},
 };
 
 pub(crate) const COOKIE: &str = "horahora_session";
@@ -38,9 +38,25 @@ pub(crate) struct Who {
     pub(crate) by_token: bool,
     /// Whether the token is read-only.
     pub(crate) reads: bool,
+    /// The session or token.
+    login: Option<LoginId>,
+}
+
+/// The session or token that a pass or an open connection belongs to. It is valid only while the account has the same role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Owner {
+    pub(crate) login: LoginId,
+    /// Role of the account. A token can have fewer rights.
+    pub(crate) role: Rank,
 }
 
 impl Who {
+    /// None if the sender has no rights.
+    pub(crate) fn owner(&self) -> Option<Owner> {
+        let rights = self.rank?;
+        Some(Owner { login: self.login?, role: self.person.as_ref().map_or(rights, |person| person.rank) })
+    }
+
     /// The account, if the request comes from a browser session. Some actions are too dangerous for a stolen token.
     pub(crate) fn in_person(&self) -> Option<&PersonRow> {
         self.person.as_ref().filter(|_| !self.by_token)
@@ -73,21 +89,46 @@ impl Auth {
     /// Identifies the sender of a request from its headers.
     pub(crate) fn who(&self, headers: &HeaderMap) -> Who {
         if self.has_token(headers) {
-            return Who { rank: Some(Rank::Admin), by_token: true, ..Who::default() };
+            return self.node_admin();
         }
-        if let Some(row) = bearer(headers).and_then(|secret| self.people.token(secret).ok().flatten()) {
-            let person = self.people.get(&row.person).ok().flatten();
-            let rank = person.as_ref().and_then(PersonRow::allowed).map(|rank| rank.min(row.scope.rank));
-            return Who { rank, person, by_token: true, reads: row.scope.reads };
+        let token = |secret| Some((secret, Login::Token(self.people.token(secret).ok()??)));
+        let session = |secret| Some((secret, Login::Session(self.people.session(secret).ok()??)));
+        let found = bearer(headers).and_then(token).or_else(|| cookie(headers, COOKIE).and_then(session));
+        found.map(|(secret, login)| self.user_of(LoginId::of(secret), &login)).unwrap_or_default()
+    }
+
+    /// Identifies the user of a session or token by its ID. The caller must have proof that the ID is the sender's.
+    pub(crate) fn who_has(&self, id: LoginId) -> Who {
+        match self.people.login(id) {
+            Ok(Some(login)) => self.user_of(id, &login),
+            _ if id == LoginId::of(&self.token) => self.node_admin(),
+            _ => Who::default(),
         }
-        let session = cookie(headers, COOKIE).and_then(|secret| self.people.session(secret).ok().flatten());
-        match session.map(|session| session.person) {
-            None => Who::default(),
-            Some(None) => Who { rank: Some(Rank::Admin), ..Who::default() },
-            Some(Some(id)) => {
-                let person = self.people.get(&id).ok().flatten();
-                Who { rank: person.as_ref().and_then(PersonRow::allowed), person, ..Who::default() }
-            }
+    }
+
+    fn node_admin(&self) -> Who {
+        Who {
+            rank: Some(Rank::Admin),
+            by_token: true,
+            login: Some(LoginId::of(&self.token)),
+            ..Who::default()
+        }
+    }
+
+    fn user_of(&self, id: LoginId, login: &Login) -> Who {
+        let (account, scope) = match login {
+            Login::Token(row) => (Some(row.person), Some(row.scope)),
+            Login::Session(row) => (row.person, None),
+        };
+        let person = account.and_then(|account| self.people.get(&account).ok().flatten());
+        let rank =
+            if account.is_some() { person.as_ref().and_then(PersonRow::allowed) } else { Some(Rank::Admin) };
+        Who {
+            rank: rank.map(|rank| scope.map_or(rank, |scope| rank.min(scope.rank))),
+            person,
+            by_token: scope.is_some(),
+            reads: scope.is_some_and(|scope| scope.reads),
+            login: Some(id),
         }
     }
 

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 72] = [
+pub(super) const TREES: [(&str, Origin); 75] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -93,6 +93,9 @@ pub(super) const TREES: [(&str, Origin); 72] = [
     ("own_titles", Machine),
     ("missing_parts", Feeds),
     ("part_retries", Machine),
+    ("listings", Machine),
+    ("listing_changes", Machine),
+    ("role_changes", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

@@ -138,8 +138,11 @@ pub fn request_video_key(request: &Cid, number: u64) -> Vec<u8> {
 /// Key in [`SESSIONS`].
 #[must_use]
 pub fn session_key(cookie: &str) -> Vec<u8> {
-    [b"session/".as_slice(), blake3::hash(cookie.as_bytes()).as_bytes()].concat()
+    [SESSION_PREFIX, blake3::hash(cookie.as_bytes()).as_bytes()].concat()
 }
+
+/// Start of every [`session_key`].
+pub const SESSION_PREFIX: &[u8] = b"session/";
 
 /// Key in [`super::CLAIMS`].
 #[must_use]

@@ -33,6 +33,12 @@ pub struct SessionRow {
     pub agent: String,
 }
 
+impl SessionRow {
+    pub(super) fn is_valid_at(&self, now: Timestamp) -> bool {
+        now.ms_since(self.made) < SESSION_MS
+    }
+}
+
 /// A session in the list that its user sees.
 #[derive(Debug, Clone)]
 pub struct SessionView {
@@ -75,7 +81,7 @@ impl People {
     pub fn session(&self, secret: &str) -> Result<Option<SessionRow>, StoreError> {
         let (key, now) = (session_key(secret), clock::now());
         let row = self.store.get(&SESSIONS, &key)?;
-        let Some(row) = row.filter(|row| now.ms_since(row.made) < SESSION_MS) else { return Ok(None) };
+        let Some(row) = row.filter(|row| row.is_valid_at(now)) else { return Ok(None) };
         if now.ms_since(row.seen) > NOTED_MS {
             // Read the row again, because the session may have ended meanwhile.
             let _changing = self.store.changing();

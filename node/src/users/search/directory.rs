@@ -1,4 +1,4 @@
-//! The creators and tags with the most videos. Counting them reads the whole index, so the result is kept for some time.
+//! All creators, and the tags with the most videos. Counting them reads the whole index, so the result is kept for some time.
 
 use std::{
     cmp::Reverse,
@@ -19,8 +19,8 @@ use crate::{
     system::{clock, text::fold},
 };
 
-/// Maximum number of creators and of tags.
-const ENTRIES: usize = 5_000;
+/// Maximum number of tags. Most of the others have one video, and there can be more of them than videos.
+const MAX_TAGS: usize = 5_000;
 /// In archives with more videos, requests return the old counts instead of waiting for new ones.
 const QUICK: u64 = 5_000;
 /// In large archives, counts are used for this multiple of the time that counting took.
@@ -41,7 +41,7 @@ pub struct Entry {
     pub video: VideoId,
 }
 
-/// The creators and tags with the most videos, largest first, and the order of all videos.
+/// All creators and the most used tags, largest first, and the order of all videos.
 #[derive(Debug, Default)]
 pub struct Directory {
     /// Creators on their sites.
@@ -72,7 +72,7 @@ impl Kept {
 }
 
 impl Search {
-    /// The creators and tags with the most videos, and all videos in order. In a large archive they can be some seconds old.
+    /// All creators, the most used tags, and all videos in order. In a large archive they can be some seconds old.
     ///
     /// # Errors
     /// If the index fails.
@@ -185,9 +185,13 @@ impl SearchIndex {
         let visibility: Vec<Vec<_>> =
             segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
         let shown = shown?;
-        let most = |field| self.most(&searcher, field, &shown, &visibility);
+        let most = |field, limit| self.most(&searcher, field, limit, &shown, &visibility);
         let videos = self.order(&searcher, &shown, &visibility)?;
-        Ok(Directory { creators: most(self.fields.maker)?, tags: most(self.fields.tag)?, videos })
+        Ok(Directory {
+            creators: most(self.fields.maker, usize::MAX)?,
+            tags: most(self.fields.tag, MAX_TAGS)?,
+            videos,
+        })
     }
 
     /// The terms of a field with the most videos.
@@ -195,6 +199,7 @@ impl SearchIndex {
         &self,
         searcher: &Searcher,
         field: Field,
+        limit: usize,
         shown: &[Vec<bool>],
         visibility: &[Vec<Visibility>],
     ) -> Result<Vec<Entry>, TantivyError> {
@@ -221,7 +226,7 @@ impl SearchIndex {
         }
         let mut counts: Vec<_> = counts.into_iter().collect();
         counts.sort_by_key(|(_, count)| Reverse(count.all()));
-        counts.truncate(ENTRIES);
+        counts.truncate(limit);
         let mut entries = Vec::with_capacity(counts.len());
         for (term, Count { visible, video }) in counts {
             let video = self.id(searcher, tantivy::DocAddress::new(video.0, video.1))?;

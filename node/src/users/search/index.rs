@@ -26,6 +26,7 @@ use super::{
     files::IndexFiles,
     query::{In, Part},
     schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
+    years,
 };
 use crate::ledger::groups::Visibility;
 use crate::system::{opaque::Opaque, text};
@@ -139,6 +140,9 @@ impl SearchIndex {
     pub(super) fn find(&self, query: &Query, page: Page) -> Result<Found, TantivyError> {
         let searcher = self.reader.searcher();
         let (clause, counts) = (self.clause(query), Counts { only_total: query.only_total });
+        // tantivy reserves memory for the page and all results before it.
+        let all = usize::try_from(searcher.num_docs()).unwrap_or(usize::MAX);
+        let page = Page { skip: page.skip.min(all), limit: page.limit.min(all.saturating_sub(page.skip)) };
         let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
         let by = |field: &str, order| top_by(&searcher, &clause, counts, page, field, order);
         let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
@@ -231,6 +235,13 @@ impl SearchIndex {
         }
         if query.published != (None, None) {
             must(self.between(self.fields.published, query.published));
+        }
+        if !query.years.is_empty() {
+            let year = |year: &i16| {
+                let bounds = (Some(years::start_ms(*year)), Some(years::start_ms(year.saturating_add(1))));
+                self.between(self.fields.published, bounds)
+            };
+            must(Box::new(BooleanQuery::union(query.years.iter().map(year).collect())));
         }
         if !query.except.is_empty() {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));

@@ -2,7 +2,7 @@
 //! each request would take too long.
 
 use crate::ledger::groups::Visibility;
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use horahora_protocol::VideoId;
 use tantivy::{Searcher, TantivyDocument, TantivyError, schema::Value as _};
@@ -11,6 +11,7 @@ use super::{
     Page, Sort,
     index::SearchIndex,
     schema::{ADDED, DURATION, HERE, KEY, NAME, PUBLISHED, RATING, VIEWS},
+    years,
 };
 
 /// The fields by which the videos are also sorted.
@@ -29,6 +30,8 @@ pub struct Order {
     visible: [usize; 3],
     /// For each of [`FIELDS`], the places of the videos in these lists, sorted by that field.
     sorted: Vec<Sorted>,
+    /// Years of publication, each with the widest audience of its videos.
+    years: BTreeMap<i16, Visibility>,
 }
 
 /// Videos with the highest values first. Those without a value are last.
@@ -93,6 +96,12 @@ impl Order {
         visible.skip(skip).take(limit).filter_map(id).collect()
     }
 
+    /// The years in which the videos for this audience were published, in ascending order.
+    #[must_use]
+    pub fn years(&self, sees: Visibility) -> Vec<i16> {
+        self.years.iter().filter(|(_, widest)| **widest <= sees).map(|(year, _)| *year).collect()
+    }
+
     fn id(&self, place: usize) -> &str {
         let start = place.checked_sub(1).map_or(0, |before| self.ends[before]);
         &self.ids[start..self.ends[place]]
@@ -153,7 +162,15 @@ impl SearchIndex {
             let value = |(segment, _, doc): &(usize, Option<usize>, usize)| {
                 columns[*segment].first(u32::try_from(*doc).ok()?)
             };
-            order.sorted.push(Sorted::of(&found.iter().map(value).collect::<Vec<_>>()));
+            let values: Vec<_> = found.iter().map(value).collect();
+            if field == PUBLISHED {
+                for (published, visibility) in values.iter().zip(&order.visibility) {
+                    let Some(year) = published.and_then(years::of) else { continue };
+                    let widest = order.years.entry(year).or_insert(*visibility);
+                    *widest = (*widest).min(*visibility);
+                }
+            }
+            order.sorted.push(Sorted::of(&values));
         }
         Ok(order)
     }

@@ -14,7 +14,7 @@ use futures::stream;
 use super::{Film, hls, streams::container};
 use crate::http::{
     error::ApiError,
-    jellyfin::query::Params,
+    jellyfin::{access::Access, query::Params},
     media::{
         bytes::attachment,
         download::{self, Turn},
@@ -38,12 +38,12 @@ pub(super) async fn stream(
     match file.split_once('.').unwrap_or((&file, "")) {
         ("master" | "main" | "live", "m3u8") => {
             let params = Params::read(request.uri().query());
-            let (viewer, row) = state.played_video(request.headers(), &params, &id).await?;
-            hls::main(&state, viewer, row, &params).await
+            let (access, row) = Access::to_play(&state, request.headers(), &params, &id).await?;
+            hls::main(&state, access, row, &params).await
         }
         ("stream", _) => {
-            let film = state.requested_film(&id, request.headers(), request.uri()).await?;
-            original(state, turn, film, request).await
+            let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+            original(state, turn, access, film, request).await
         }
         _ => Err(ApiError::not_found("unknown-file", "The video does not have this file.")),
     }
@@ -56,8 +56,8 @@ pub(super) async fn file(
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let film = state.requested_film(&id, request.headers(), request.uri()).await?;
-    original(state, turn, film, request).await
+    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+    original(state, turn, access, film, request).await
 }
 
 /// `GET /Items/{id}/Download`
@@ -67,10 +67,10 @@ pub(super) async fn download(
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let film = state.requested_film(&id, request.headers(), request.uri()).await?;
+    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
     let ending = container(&film.manifest, &[]).unwrap_or_default();
     let name = attachment(&format!("{}.{ending}", film.row.title));
-    let mut answer = original(state, turn, film, request).await?;
+    let mut answer = original(state, turn, access, film, request).await?;
     // Merged files have their name already.
     if let Ok(name) = HeaderValue::try_from(name) {
         answer.headers_mut().entry(header::CONTENT_DISPOSITION).or_insert(name);
@@ -82,24 +82,31 @@ pub(super) async fn download(
 async fn original(
     state: Arc<AppState>,
     turn: Turn,
+    access: Access,
     Film { cid, manifest, .. }: Film,
     request: Request,
 ) -> Result<Response, ApiError> {
+    let shared = State(Arc::clone(&state));
     if manifest.original.len() != 1 {
-        return download::download(State(state), Extension(turn), Path(cid.to_string()), request).await;
+        let merged = download::download(shared, Extension(turn), Path(cid.to_string()), request).await?;
+        return Ok(access.guard(state, merged));
     }
     let headers = request.headers().clone();
-    let mut answer = files::original(State(state), Path((cid.to_string(), 0)), headers).await?;
+    let mut answer = files::original(shared, Path((cid.to_string(), 0)), headers).await?;
     answer.headers_mut().remove(header::CONTENT_DISPOSITION);
-    Ok(answer)
+    Ok(access.guard(state, answer))
 }
 
-impl AppState {
-    async fn requested_film(&self, id: &str, headers: &HeaderMap, uri: &Uri) -> Result<Film, ApiError> {
-        let (viewer, row) = self.played_video(headers, &Params::read(uri.query()), id).await?;
-        let message = "No node that can be reached has the file of this video.";
-        self.film(viewer, row).await?.ok_or_else(|| ApiError::not_found("unknown-file", message))
-    }
+async fn requested_film(
+    state: &AppState,
+    id: &str,
+    headers: &HeaderMap,
+    uri: &Uri,
+) -> Result<(Access, Film), ApiError> {
+    let (access, row) = Access::to_play(state, headers, &Params::read(uri.query()), id).await?;
+    let message = "No node that can be reached has the file of this video.";
+    let film = state.film(access.viewer, row).await?;
+    Ok((access, film.ok_or_else(|| ApiError::not_found("unknown-file", message))?))
 }
 
 /// `GET /Playback/BitrateTest`: data with which apps measure the speed of the connection.

@@ -11,7 +11,7 @@ use tower_http::services::ServeFile;
 
 use crate::http::{
     error::ApiError,
-    jellyfin::{query::Params, types::MediaAttachment},
+    jellyfin::{access::Access, query::Params, types::MediaAttachment},
     state::Shared,
 };
 
@@ -53,7 +53,7 @@ pub(super) async fn file(
     request: Request,
 ) -> Result<Response, ApiError> {
     let params = Params::read(request.uri().query());
-    state.played_video(request.headers(), &params, &id).await?;
+    Access::to_play(&state, request.headers(), &params, &id).await?;
     let none = || ApiError::not_found("unknown-file", "The video does not have this attachment.");
     let font = font().filter(|_| index == 0).ok_or_else(none)?;
     Ok(ServeFile::new(font).try_call(request).await.map_err(ApiError::ours)?.into_response())

@@ -21,9 +21,9 @@ use super::{
 use crate::{
     http::{
         error::ApiError,
-        jellyfin::{ids::ItemId, query::Params},
+        jellyfin::{access::Access, ids::ItemId, query::Params},
         media::segments,
-        state::{AppState, Shared, viewer::Viewer},
+        state::{AppState, Shared, passes::Purpose},
     },
     media::{
         hls::multivariant,
@@ -196,12 +196,12 @@ pub(super) fn subtitle_playlist(duration_ms: u64, pass: &str) -> Response {
 /// `GET /Videos/{id}/master.m3u8`
 pub(super) async fn main(
     state: &AppState,
-    viewer: Viewer,
+    access: Access,
     row: VideoRow,
     params: &Params,
 ) -> Result<Response, ApiError> {
-    let (id, pass) = (ItemId::of_video(&row.id).to_string(), state.pass_in_query(viewer, &row));
-    let Film { cid, manifest, .. } = state.film(viewer, row).await?.ok_or_else(unknown)?;
+    let (id, pass) = (ItemId::of_video(&row.id).to_string(), access.query());
+    let Film { cid, manifest, .. } = state.film(access.viewer, row).await?.ok_or_else(unknown)?;
     Ok(m3u8(main_playlist(&id, &cid, &manifest, &StreamOptions::read(params), &pass)))
 }
 
@@ -212,8 +212,8 @@ pub(super) async fn file(
     params: Params,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let (viewer, row) = state.streamed_video(&headers, &params, &id, &manifest)?;
-    let pass = (file == PLAYLIST).then(|| state.pass_in_query(viewer, &row));
+    let access = segment_access(&state, &headers, &params, &id, &manifest)?;
+    let pass = (file == PLAYLIST).then(|| access.query());
     let answer = segments::segment(State(state), Path((manifest, rendition, file)), headers).await?;
     match pass {
         Some(pass) => readdressed(answer, &pass).await,
@@ -221,28 +221,27 @@ pub(super) async fn file(
     }
 }
 
-impl AppState {
-    /// The video of a segment, if the viewer may see it. Players request many segments, so the manifest leads to the video, which
-    /// is faster than the search index.
-    fn streamed_video(
-        &self,
-        headers: &HeaderMap,
-        params: &Params,
-        id: &str,
-        manifest: &str,
-    ) -> Result<(Viewer, VideoRow), ApiError> {
-        let cid: Cid = manifest.parse().map_err(|_| unknown())?;
-        let made = self.catalogue.manifest(&cid)?.ok_or_else(unknown)?;
-        let row = self.catalogue.video(&made.video)?.ok_or_else(unknown)?;
-        let viewer = self.viewer_with(headers, params, &row.id)?;
-        // Another capture of a public video may be private.
-        let is_open = self.shows_groups(viewer, &self.catalogue.groups_of_manifest(&cid)?);
-        if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open || !self.shows(viewer, &row)? {
-            return Err(unknown());
-        }
-        self.check_taken_down(&row)?;
-        Ok((viewer, row))
+/// Checks the access to a segment. Players request many segments, so the manifest leads to the video, which is faster than the
+/// search index.
+fn segment_access(
+    state: &AppState,
+    headers: &HeaderMap,
+    params: &Params,
+    id: &str,
+    manifest: &str,
+) -> Result<Access, ApiError> {
+    let cid: Cid = manifest.parse().map_err(|_| unknown())?;
+    let made = state.catalogue.manifest(&cid)?.ok_or_else(unknown)?;
+    let row = state.catalogue.video(&made.video)?.ok_or_else(unknown)?;
+    // Another error would reveal that the manifest exists.
+    let access = Access::check(state, headers, params, Purpose::Playback, &row)
+        .map_err(|error| if error.status.is_client_error() { unknown() } else { error })?;
+    // Another capture of a public video may be private.
+    let is_open = state.shows_groups(access.viewer, &state.catalogue.groups_of_manifest(&cid)?);
+    if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open {
+        return Err(unknown());
     }
+    Ok(access)
 }
 
 /// Changes the addresses in an answer with a playlist.

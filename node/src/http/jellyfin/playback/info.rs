@@ -3,18 +3,23 @@
 use axum::{
     Json,
     extract::{Path, State},
+    http::HeaderMap,
 };
 use horahora_protocol::manifest::Manifest;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 
 use super::{
-    Film, fonts,
+    Film,
+    cues::Format,
+    fonts,
     hls::StreamOptions,
     profile::{Delivery, Profile},
     streams::{self, is_copied, pictures},
 };
 use crate::{
     http::{
+        auth::client::base,
         error::ApiError,
         jellyfin::{
             asker::AppUser,
@@ -23,10 +28,10 @@ use crate::{
             query::Params,
             types::{MediaSource, Page},
         },
-        state::{AppState, Shared},
+        state::{AppState, Shared, passes::Purpose},
     },
     storage::tables::VideoRow,
-    system::identity,
+    system::clock,
 };
 
 /// Maximum size of separate video and audio files that are merged for playback. It takes some seconds per GB, and apps give up
@@ -97,10 +102,12 @@ pub(super) async fn info(
     asker: AppUser,
     Path(id): Path<String>,
     params: Params,
+    headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Info>, ApiError> {
     let row = state.app_video(asker.viewer, &id).await?;
-    Ok(Json(state.playback_info(&asker, row, &Asked::read(&params, &body, asker.subtitles.clone())).await?))
+    let asked = Asked::read(&params, &body, asker.subtitles.clone());
+    Ok(Json(playback_info(&state, &asker, row, &asked, &base(&headers)).await?))
 }
 
 /// `POST /LiveStreams/Open`. No video needs it, but some apps always send it.
@@ -108,12 +115,13 @@ pub(super) async fn open(
     State(state): Shared,
     asker: AppUser,
     params: Params,
+    headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Opened>, ApiError> {
     let id = params.text("itemId").or(body.text("ItemId")).unwrap_or_default();
     let row = state.app_video(asker.viewer, id).await?;
-    let info =
-        state.playback_info(&asker, row, &Asked::read(&params, &body, asker.subtitles.clone())).await?;
+    let asked = Asked::read(&params, &body, asker.subtitles.clone());
+    let info = playback_info(&state, &asker, row, &asked, &base(&headers)).await?;
     let none = || ApiError::not_found("unknown-file", "No node that can be reached has this video.");
     Ok(Json(Opened { media_source: info.media_sources.into_iter().next().ok_or_else(none)? }))
 }
@@ -128,33 +136,53 @@ pub(super) async fn segments(
     Ok(Json(Page::all(Vec::new())))
 }
 
-impl AppState {
-    async fn playback_info(&self, asker: &AppUser, row: VideoRow, asked: &Asked) -> Result<Info, ApiError> {
-        self.check_taken_down(&row)?;
-        let (id, session) = (ItemId::of_video(&row.id).to_string(), identity::token());
-        let pass = self.pass_in_query(asker.viewer, &row);
-        let ends = format!("PlaySessionId={session}&{pass}");
-        let source = match self.film(asker.viewer, row.clone()).await? {
-            Some(film) => {
-                let probed = self.probed(&film).await;
-                let has_danmaku = self.has_danmaku(&row, &film.manifest);
-                let mut source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());
-                source.id.clone_from(&id);
-                choose(&mut source, &film, asked, &ends);
-                deliver_texts(&mut source, asked, &pass);
-                if source.media_streams.iter().any(|stream| stream.kind == "Subtitle") {
-                    source.media_attachments.extend(fonts::attachment(&id, &pass));
-                }
-                let is_playable = source.supports_direct_play || source.supports_transcoding;
-                is_playable.then_some(source)
-            }
-            None => None,
-        };
-        let etag = Some(self.pass(asker.viewer, &row.id));
-        let sources: Vec<_> = source.map(|source| MediaSource { etag, ..source }).into_iter().collect();
-        let error_code = sources.is_empty().then_some("NoCompatibleStream");
-        Ok(Info { media_sources: sources, play_session_id: session, error_code })
+/// `base` is the address of the node as the app sees it.
+async fn playback_info(
+    state: &AppState,
+    user: &AppUser,
+    row: VideoRow,
+    asked: &Asked,
+    base: &str,
+) -> Result<Info, ApiError> {
+    state.check_taken_down(&row)?;
+    let (id, pass) = (ItemId::of_video(&row.id).to_string(), user.pass(state, Purpose::Playback, &row.id));
+    // Some apps send only the session's ID with the stream, so it starts with the pass.
+    let session = format!("{pass}{:08x}", u32::from_le_bytes(clock::random()));
+    let query = format!("tag={pass}");
+    let mut sources = Vec::new();
+    if let Some(film) = state.film(user.viewer, row).await? {
+        let probed = state.probed(&film).await;
+        let has_danmaku = state.has_danmaku(&film.row, &film.manifest);
+        let source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());
+        let mut source = MediaSource { id: id.clone(), etag: Some(pass.clone()), ..source };
+        choose(&mut source, &film, asked, &format!("PlaySessionId={session}&{query}"));
+        deliver_texts(&mut source, asked, &pass);
+        if asked.profile.as_ref().is_some_and(Profile::lists_no_formats) {
+            give_address(&mut source, base, &query);
+        }
+        if source.media_streams.iter().any(|stream| stream.kind == "Subtitle") {
+            source.media_attachments.extend(fonts::attachment(&id, &query));
+        }
+        if source.supports_direct_play || source.supports_transcoding {
+            sources.push(source);
+        }
     }
+    let error_code = sources.is_empty().then_some("NoCompatibleStream");
+    Ok(Info { media_sources: sources, play_session_id: session, error_code })
+}
+
+/// Puts the complete address into a source. For any other source, Findroid builds an address that has no credential.
+fn give_address(source: &mut MediaSource, base: &str, query: &str) {
+    let path = match (&source.container, &source.transcoding_url) {
+        (Some(container), _) => {
+            let extension = utf8_percent_encode(container, NON_ALPHANUMERIC);
+            format!("/videos/{}/stream.{extension}?static=true&{query}", source.id)
+        }
+        (None, Some(playlist)) => playlist.clone(),
+        (None, None) => return,
+    };
+    (source.protocol, source.path) = ("Http", Some(format!("{base}{path}")));
+    source.supports_direct_play = true;
 }
 
 /// Decides how the device plays a video. `ends` is added to the query in the address of the playlist.
@@ -171,7 +199,10 @@ fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, asked: &Asked,
     } else if has_hls && starts_sooner_over_hls(manifest) {
         Some("ContainerNotSupported")
     } else {
-        asked.profile.as_ref().and_then(|profile| profile.refuses(source, sound))
+        asked.profile.as_ref().and_then(|profile| {
+            let needs_hls = has_hls && asked.hls && shows_subtitles_only_over_hls(profile, source);
+            profile.refuses(source, sound).or(needs_hls.then_some("SubtitleCodecNotSupported"))
+        })
     };
     source.default_audio_stream_index = sound.map(|stream| stream.index);
     source.supports_direct_play = reason.is_none();
@@ -184,6 +215,13 @@ fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, asked: &Asked,
         Some(format!("/videos/{id}/master.m3u8?MediaSourceId={id}&{query}&TranscodeReasons={reason}&{ends}"));
     source.transcoding_sub_protocol = "hls";
     source.transcoding_container = Some("mp4".to_owned());
+}
+
+/// Whether the video has subtitles that the device shows only as a part of HLS, as Apple's player does.
+fn shows_subtitles_only_over_hls(profile: &Profile, source: &MediaSource) -> bool {
+    source.media_streams.iter().any(|stream| stream.codec.as_deref() == Some("vtt"))
+        && profile.subtitles("vtt", false).is_none()
+        && profile.subtitles("vtt", true).is_some()
 }
 
 /// Whether the original is in separate files, and HLS has the same data or the files are too large to merge them first.
@@ -225,9 +263,17 @@ fn deliver_texts(source: &mut MediaSource, asked: &Asked, pass: &str) {
         stream.delivery_method = Some(method);
         if method == "External" {
             let index = stream.index;
+            // The pass also replaces the source's ID, because Roku's app cuts off the query.
             stream.delivery_url =
-                Some(format!("/videos/{id}/{id}/subtitles/{index}/0/stream.{format}?{pass}"));
+                Some(format!("/videos/{id}/{pass}/subtitles/{index}/0/stream.{format}?tag={pass}"));
             stream.is_external_url = Some(false);
+            // Apps choose their reader by the codec, so it names the format of the delivered file.
+            match Format::named(&format) {
+                Some(Format::Srt) => stream.codec = Some("subrip".to_owned()),
+                Some(Format::Ass) => stream.codec = Some("ass".to_owned()),
+                Some(Format::Vtt) => stream.codec = Some("vtt".to_owned()),
+                Some(Format::Json) | None => {}
+            }
         }
         true
     });
@@ -288,7 +334,7 @@ mod tests {
         "1f".clone_into(&mut source.id);
         let asked = Asked::read(&Params::read(Some(query)), &Body::of(body), Some("jpn".to_owned()));
         choose(&mut source, &film, &asked, "PlaySessionId=y&tag=x");
-        deliver_texts(&mut source, &asked, "tag=x");
+        deliver_texts(&mut source, &asked, "x");
         source
     }
 
@@ -333,6 +379,16 @@ mod tests {
     }
 
     #[test]
+    fn subtitles_that_need_hls_rule_out_direct_play() {
+        let mut native = tv("h264");
+        native["DeviceProfile"]["SubtitleProfiles"] = json!([{"Format": "vtt", "Method": "Hls"}]);
+        assert!(source(usual(), "", &native).supports_direct_play, "danmaku is never a part of HLS");
+        let manifest = Manifest { subtitles: vec![subtitles("ja", "vtt")], ..usual() };
+        let url = source(manifest, "", &native).transcoding_url.unwrap();
+        assert!(url.contains("SubtitleMethod=Hls") && url.contains("SubtitleCodecNotSupported"), "{url}");
+    }
+
+    #[test]
     fn separate_files_are_merged_only_if_hls_has_less() {
         let parts = vec![file("v.mp4", 6_000_000), file("a.m4a", 100_000)];
         let copied = source(Manifest { original: parts.clone(), ..usual() }, "", &tv("h264"));
@@ -359,8 +415,8 @@ mod tests {
         assert_eq!(
             tracks(&web),
             [
-                (2, "/videos/1f/1f/subtitles/2/0/stream.vtt?tag=x".to_owned()),
-                (3, "/videos/1f/1f/subtitles/3/0/stream.ass?tag=x".to_owned()),
+                (2, "/videos/1f/x/subtitles/2/0/stream.vtt?tag=x".to_owned()),
+                (3, "/videos/1f/x/subtitles/3/0/stream.ass?tag=x".to_owned()),
             ]
         );
         assert_eq!(web.default_subtitle_stream_index, Some(3));

@@ -40,6 +40,11 @@ impl Profile {
         self.0.number("MaxStreamingBitrate").filter(|bits| *bits > 0)
     }
 
+    /// Whether the app names no format at all. Findroid does that, and plays the first source whatever the answer says about it.
+    pub(super) fn lists_no_formats(&self) -> bool {
+        ["DirectPlayProfiles", "TranscodingProfiles"].iter().all(|name| objects(&self.0, name).is_empty())
+    }
+
     /// Why the device cannot play a file as it is. `audio` is the chosen audio track. The words are those of Jellyfin, and apps
     /// translate them.
     pub(super) fn refuses(&self, source: &MediaSource, audio: Option<&MediaStream>) -> Option<&'static str> {
@@ -130,7 +135,8 @@ impl Profile {
             Format::named(&format).is_some().then_some(Delivery { method, format })
         });
         let usable: Vec<_> = usable.collect();
-        usable.iter().find(|one| one.format == codec).or(usable.first()).cloned()
+        let is_same = |one: &&Delivery| Format::named(&one.format) == Format::named(codec);
+        usable.iter().find(is_same).or(usable.first()).cloned()
     }
 }
 

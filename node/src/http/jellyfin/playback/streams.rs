@@ -106,11 +106,9 @@ pub(super) fn source(
     }));
     let container = container(manifest, &streams);
     streams.extend(texts(manifest, has_danmaku).into_iter().map(|(index, text)| read(manifest, index, text)));
-    let name: String =
-        row.title.chars().map(|c| if c.is_control() || matches!(c, '/' | '\\') { '_' } else { c }).collect();
     MediaSource {
         name: row.title.clone(),
-        path: container.as_ref().map(|container| format!("/{name}.{container}")),
+        path: container.as_ref().map(|container| file_path(row, container)),
         size: (size > 0).then_some(size),
         // Jellyfin's web client takes audio of known length for a broken video, and starts it again and again.
         run_time_ticks: (duration_ms > 0 && first > 0).then(|| ticks(duration_ms)),
@@ -122,6 +120,13 @@ pub(super) fn source(
         media_streams: streams,
         ..MediaSource::default()
     }
+}
+
+/// The path from which apps take the name of the video's file. No such file exists.
+pub(crate) fn file_path(row: &VideoRow, container: &str) -> String {
+    let name: String =
+        row.title.chars().map(|c| if c.is_control() || matches!(c, '/' | '\\') { '_' } else { c }).collect();
+    format!("/{name}.{container}")
 }
 
 /// The extension of the original file. Separate video and audio files are merged for apps.
@@ -278,7 +283,8 @@ pub(super) fn usual_text(source: &MediaSource, language: Option<&str>) -> Option
     let language = language?;
     let texts = || source.media_streams.iter().filter(|stream| stream.kind == "Subtitle");
     let own = texts().find(|stream| stream.language.as_deref() == Some(language));
-    let danmaku = || texts().find(|stream| stream.codec.as_deref() == Some("ass"));
+    // Only danmaku has no language.
+    let danmaku = || texts().find(|stream| stream.language.is_none());
     let text = own.or_else(danmaku).or_else(|| texts().next())?;
     i32::try_from(text.index).ok()
 }

@@ -19,7 +19,7 @@ use crate::{
     http::{
         api::{comments, types::talk},
         error::ApiError,
-        jellyfin::{query::Params, types::TICKS_PER_MS},
+        jellyfin::{access::Access, query::Params, types::TICKS_PER_MS},
         media::{
             conversion::{Conversion, Converted},
             danmaku::MergedDanmaku,
@@ -100,12 +100,13 @@ pub(super) async fn file(
 
 async fn text(
     State(state): Shared,
-    (id, _, index, name): (String, String, u32, String),
+    (id, source, index, name): (String, String, u32, String),
     part: Part,
     (params, headers): (Params, HeaderMap),
 ) -> Result<Response, ApiError> {
-    let (viewer, row) = state.played_video(&headers, &params, &id).await?;
-    let pass = state.pass_in_query(viewer, &row);
+    let params = params.with_default("tag", source);
+    let (access, row) = Access::to_play(&state, &headers, &params, &id).await?;
+    let (viewer, pass) = (access.viewer, access.query());
     let unknown = || ApiError::not_found("unknown-file", "The video does not have this subtitle track.");
     let film = state.film(viewer, row).await?.ok_or_else(unknown)?;
     if name == "subtitles.m3u8" {

@@ -12,7 +12,7 @@ use horahora_protocol::manifest::Storyboard;
 use super::Film;
 use crate::http::{
     error::ApiError,
-    jellyfin::{query::Params, types::TrickplayInfo},
+    jellyfin::{access::Access, query::Params, types::TrickplayInfo},
     media::storyboard,
     state::Shared,
 };
@@ -44,8 +44,8 @@ pub(super) async fn file(
     params: Params,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let (viewer, row) = state.played_video(&headers, &params, &id).await?;
-    let pass = state.pass_in_query(viewer, &row);
+    let (access, row) = Access::to_play(&state, &headers, &params, &id).await?;
+    let (viewer, pass) = (access.viewer, access.query());
     let none = || ApiError::not_found("unknown-file", "The video has no preview images of this size.");
     let Film { cid, manifest, .. } = state.film(viewer, row).await?.ok_or_else(none)?;
     let board = manifest.storyboard.as_ref().filter(|board| board.width == width).ok_or_else(none)?;
