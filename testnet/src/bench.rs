@@ -1,9 +1,10 @@
 //! Benchmarks. Each compares a part of the program with a limit that is measured in the same run, and reports the ratio.
 
-mod app;
+pub mod app;
 mod claims;
 pub mod exchange;
 mod history;
+mod lists;
 mod media;
 mod page;
 pub(crate) mod process;
@@ -14,8 +15,9 @@ mod sync;
 
 pub use claims::{ClaimsFigures, ClaimsOptions, claims};
 pub use history::{HistoryFigures, HistoryOptions, history};
+pub use lists::{ListsFigures, ListsOptions, lists};
 pub use media::{MediaFigures, MediaOptions, media};
-pub use page::{PageFigures, PageOptions, page};
+pub use page::{PageFigures, PageOptions, large_node, page};
 pub use rest::{RestFigures, RestOptions, rest};
 pub use serve::{ServeFigures, ServeOptions, serve};
 pub use sides::{Side, SideArguments, side};

@@ -8,8 +8,8 @@ use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use horahora_testnet::{
     bench::{
-        ClaimsOptions, HistoryOptions, MediaOptions, PageOptions, RestOptions, ServeOptions, SideArguments,
-        SyncOptions, claims, exchange, history, media, page, rest, serve, side, sync,
+        ClaimsOptions, HistoryOptions, ListsOptions, MediaOptions, PageOptions, RestOptions, ServeOptions,
+        SideArguments, SyncOptions, claims, exchange, history, lists, media, page, rest, serve, side, sync,
     },
     chaos, chart,
     fixture::{Fixture, Media},
@@ -111,6 +111,8 @@ enum Bench {
     },
     /// Memory of a node that imports large watch histories
     History(HistoryOptions),
+    /// Memory for a Jellyfin app's list of all videos, compared with the size of the list
+    Lists(ListsOptions),
     /// Packaging and encoding of a video, compared with the plain commands
     Media(MediaOptions),
     /// Pages of a large archive, compared with an empty handler
@@ -202,6 +204,10 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
         Bench::History(options) => {
             let figures = history(&options).await?;
             Told::new("history", options.json, &figures, figures.to_string(), figures.panels())?
+        }
+        Bench::Lists(options) => {
+            let figures = lists(&options).await?;
+            Told::new("lists", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Media(options) => {
             let figures = media(&options).await?;

@@ -40,6 +40,8 @@ mod houses;
 mod import;
 mod inputs;
 mod jellyfin;
+mod jellyfin_access;
+mod jellyfin_lists;
 mod keeping;
 mod lan;
 mod languages;

@@ -1,7 +1,7 @@
-//! The requests with which a Jellyfin app opens its home screen and a page of videos.
+//! A Jellyfin app, and the requests with which it opens its home screen and a page of videos.
 
 use anyhow::{Context, Result, ensure};
-use reqwest::{Method, header::AUTHORIZATION};
+use reqwest::{Method, RequestBuilder, header::AUTHORIZATION};
 use serde_json::{Value, json};
 
 use crate::cluster::Node;
@@ -15,16 +15,32 @@ const SHOWN: &str =
 const WATCHED: usize = 2_000;
 
 /// A logged-in app.
-pub(super) struct App {
+#[derive(Debug)]
+pub struct App {
     /// The header with the app's token.
-    pub(super) authorization: String,
+    pub authorization: String,
     user: String,
     /// ID of the library with all videos.
     view: String,
 }
 
 impl App {
-    pub(super) async fn log_in(node: &Node, name: &str, password: &str) -> Result<Self> {
+    /// Creates an account on a node with open sign-up, and logs in.
+    ///
+    /// # Errors
+    /// When the node refuses.
+    pub async fn sign_up(node: &Node, name: &str, password: &str) -> Result<Self> {
+        let made =
+            node.ask(Method::POST, "/api/v1/people").json(&json!({ "name": name, "password": password }));
+        made.send().await?.error_for_status()?;
+        Self::log_in(node, name, password).await
+    }
+
+    /// Logs in with a password.
+    ///
+    /// # Errors
+    /// When the node refuses.
+    pub async fn log_in(node: &Node, name: &str, password: &str) -> Result<Self> {
         let asked = node.ask(Method::POST, "/Users/AuthenticateByName").header(AUTHORIZATION, CLIENT);
         let answer = asked.json(&json!({ "Username": name, "Pw": password })).send().await?;
         ensure!(answer.status().is_success(), "{}", answer.text().await?);
@@ -36,6 +52,19 @@ impl App {
         let views: Value = views.header(AUTHORIZATION, &authorization).send().await?.json().await?;
         let view = views["Items"][0]["Id"].as_str().context("a library")?.to_owned();
         Ok(Self { authorization, user, view })
+    }
+
+    /// A request with the app's token.
+    pub fn request(&self, node: &Node, method: Method, path: &str) -> RequestBuilder {
+        node.ask(method, path).header(AUTHORIZATION, &self.authorization)
+    }
+
+    /// The JSON at a path.
+    ///
+    /// # Errors
+    /// When the node refuses.
+    pub async fn get(&self, node: &Node, path: &str) -> Result<Value> {
+        Ok(self.request(node, Method::GET, path).send().await?.error_for_status()?.json().await?)
     }
 
     /// Adds a watch history for the user, and checks that the app gets complete pages.
@@ -50,8 +79,7 @@ impl App {
         let kept = kept.send().await?;
         ensure!(kept.status().is_success(), "{}", kept.text().await?);
         for (name, paths) in self.home_screen(&[0], limit) {
-            let asked = node.ask(Method::GET, &paths[0]).header(AUTHORIZATION, &self.authorization);
-            let answer: Value = asked.send().await?.json().await?;
+            let answer = self.get(node, &paths[0]).await?;
             let items = answer.as_array().or_else(|| answer["Items"].as_array()).map_or(0, Vec::len);
             ensure!(items > 0 || ["app: system info", "app: next up"].contains(&name), "{name}: {answer}");
         }

@@ -109,16 +109,7 @@ impl PageFigures {
 /// # Errors
 /// When a part cannot be completed.
 pub async fn page(options: &PageOptions) -> Result<PageFigures> {
-    let mut node = Node::start(&["--encoders", "0"]).await?;
-    let sample = sample(&node).await?;
-    node.stop().await?;
-    fill(&node.data().join("db"), &sample, options.videos)?;
-    let begun = clock::now();
-    node.restart().await?;
-    let all = async || Ok(node.own("/api/v1/search").await?["total"] == options.videos + 1);
-    node.until_within(INDEXED, "all videos are found", all).await?;
-    let indexed_s = clock::now().ms_since(begun) as f64 / 1000.0;
-
+    let (node, indexed_s) = large_node(options.videos).await?;
     let mut rng = Rng::with_seed(7);
     let encoded = |text: String| url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
     let paths: [(&'static str, Vec<String>); 7] = [
@@ -145,9 +136,7 @@ pub async fn page(options: &PageOptions) -> Result<PageFigures> {
     for (name, paths) in paths {
         kinds.push(kind(&node, name, paths, None, kinds.first(), options).await?);
     }
-    node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
-    sign_up(&node, "app").await?;
-    let app = App::log_in(&node, "app", PASSWORD).await?;
+    let app = App::sign_up(&node, "app", PASSWORD).await?;
     app.use_it(&node, PAGE).await?;
     let pages = (0..200).map(|_| zipf(&mut rng, (options.videos / PAGE).max(2)) * PAGE).collect::<Vec<_>>();
     for (name, paths) in app.home_screen(&pages, PAGE) {
@@ -157,6 +146,23 @@ pub async fn page(options: &PageOptions) -> Result<PageFigures> {
     let rss_mib = process::memory(node.pid(), "VmRSS:")? as f64 / MIB;
     let (videos, rate) = (options.videos, options.rate);
     Ok(PageFigures { videos, rate, kinds, comes_and_says_ms, indexed_s, rss_mib })
+}
+
+/// Starts a node with one real video and this many generated ones. Also returns the seconds until the search found them all.
+///
+/// # Errors
+/// When the node fails.
+pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
+    let mut node = Node::start(&["--encoders", "0"]).await?;
+    let sample = sample(&node).await?;
+    node.stop().await?;
+    fill(&node.data().join("db"), &sample, videos)?;
+    let begun = clock::now();
+    node.restart().await?;
+    let all = async || Ok(node.own("/api/v1/search").await?["total"] == videos + 1);
+    node.until_within(INDEXED, "all videos are found", all).await?;
+    node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
+    Ok((node, clock::now().ms_since(begun) as f64 / 1000.0))
 }
 
 /// Compares one type of page with the empty handler.
