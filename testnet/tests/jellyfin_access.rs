@@ -10,10 +10,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 
-use crate::{
-    people::{Browser, PASSWORD},
-    search::import,
-};
+use crate::people::{Browser, PASSWORD};
 
 const MOVIES: &str = "/Items?Recursive=true&IncludeItemTypes=Movie&SortBy=SortName";
 const QUEUE: &str = "/Jellyfin.Plugin.KodiSyncQueue/me/GetItems";
@@ -22,12 +19,13 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Starts a node with two videos: "a" is in a private group, and "b" is for all accounts.
 async fn node_with_private_videos() -> Node {
     fixture().await.unwrap();
-    let node = Node::start(&["--encoders", "0", "--with-privacy"]).await.unwrap();
+    let node = Node::start(&["--with-privacy"]).await.unwrap();
     node.say(&["group", "create", "family", "--private"]).await.unwrap();
-    for (name, sample, group) in [("a", "good.mp4", Some("family")), ("b", "mini.mp4", None)] {
+    for (name, sample, audience) in [("a", "good.mp4", "--group=family"), ("b", "mini.mp4", "--private")] {
         let dir = tempfile::tempdir().unwrap();
         fs::copy(samples().await.unwrap().join(sample), dir.path().join(format!("{name}.mp4"))).unwrap();
-        import(&node, dir.path(), group).await;
+        let output = node.cli(&["import", dir.path().to_str().unwrap(), audience]).await.unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
     node.until("the search has both videos", async || Ok(node.own("/api/v1/search").await?["total"] == 2))
         .await

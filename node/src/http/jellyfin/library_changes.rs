@@ -22,7 +22,7 @@ pub(super) struct LibraryChanges {
     pub(super) added: Vec<ItemId>,
     updated: Vec<ItemId>,
     pub(super) removed: Vec<ItemId>,
-    /// Creators of the added and updated videos.
+    /// Creators of all these videos.
     creators: BTreeSet<ItemId>,
 }
 
@@ -31,7 +31,7 @@ impl LibraryChanges {
         self.added.is_empty() && self.updated.is_empty() && self.removed.is_empty()
     }
 
-    /// Kodi adds a video to a collection only when the collection is updated.
+    /// Kodi changes the videos and the image of a creator's collection only when the collection is updated.
     pub(super) fn updated_with_creators(&self) -> Vec<ItemId> {
         self.updated.iter().chain(&self.creators).copied().collect()
     }
@@ -85,11 +85,13 @@ impl ChangeReader {
             let id = ItemId::of_video(&video);
             if listing.current.is_some_and(|current| current.visibility <= self.sees) {
                 if listing.added >= self.since { &mut changes.added } else { &mut changes.updated }.push(id);
-                let creator = state.catalogue.video(&video)?.as_ref().and_then(Creator::of);
-                changes.creators.extend(creator.map(|creator| creator.item_id()));
             } else if self.could_see(&listing) {
                 changes.removed.push(id);
+            } else {
+                continue;
             }
+            let creator = state.catalogue.video(&video)?.as_ref().and_then(Creator::of);
+            changes.creators.extend(creator.map(|creator| creator.item_id()));
         }
 
         Ok(Some(changes))
