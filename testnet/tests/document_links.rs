@@ -7,20 +7,14 @@ use std::{
 
 use crate::tidy::{keep, read, tracked};
 
-/// Headings that the first release, its alerts and other websites link to.
-const LINKED_FROM_OUTSIDE: [(&str, &str); 13] = [
+/// Headings that released programs, their alerts and other websites link to.
+const LINKED_FROM_OUTSIDE: [(&str, &str); 7] = [
     ("docs/API.md", "apiv1groupsgrouprules"),
     ("docs/API.md", "failure-codes"),
     ("docs/API.md", "metrics"),
     ("docs/API.md", "settings"),
     ("docs/API.md", "single-sites"),
     ("docs/CONTRIBUTING.md", "a-release"),
-    ("docs/OPERATIONS.md", "behind-a-router"),
-    ("docs/OPERATIONS.md", "broken-on-purpose"),
-    ("docs/OPERATIONS.md", "containers"),
-    ("docs/OPERATIONS.md", "health"),
-    ("docs/OPERATIONS.md", "more-than-a-disk-holds"),
-    ("docs/OPERATIONS.md", "ten-friends"),
     ("docs/SECURITY.md", "when-a-video-has-to-go"),
 ];
 
