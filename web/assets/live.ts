@@ -1,7 +1,7 @@
 // Keeps `#live` up to date. An event from the server loads the fragment again, at most twice per second, and the page is
 // changed in place, without moving the control under the pointer.
 
-import { change, expect, isPressed, startStill } from "./still";
+import { change, expect, expected, isPressed, startStill } from "./still";
 
 const GAP_MS = 500;
 /** Each job reports its progress several times per second. The page updates less often. */
@@ -98,6 +98,7 @@ async function update(live: HTMLElement, address: string): Promise<void> {
   for (const [name, value] of new URLSearchParams(location.search)) {
     if (!url.searchParams.has(name)) url.searchParams.set(name, value);
   }
+  const used = expected();
   let html: string;
   try {
     const answer = await fetch(url, { headers: { accept: "text/html" } });
@@ -115,7 +116,8 @@ async function update(live: HTMLElement, address: string): Promise<void> {
     if (place) change(place, part.content);
   }
   change(live, fresh);
-  expect(undefined);
+  // A fragment that was requested before a click does not show its result. The next one does.
+  if (expected() === used) expect(undefined);
   speak();
   document.dispatchEvent(new CustomEvent("horahora:live"));
 }

@@ -55,6 +55,11 @@ export function expect(control: Element | undefined): void {
   used = control;
 }
 
+/** The control that the next update may change. */
+export function expected(): Element | undefined {
+  return used;
+}
+
 /**
  * Updates a part of the page. If that would disturb the control under the pointer, only rows that keep their height change.
  * Returns whether everything changed.
