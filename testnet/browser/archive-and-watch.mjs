@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { archive, logIn } from "./archive.mjs";
 import { begin } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
-import { posterOf, watch } from "./watch.mjs";
+import { watch } from "./watch.mjs";
 
 const { options, at, person, finish } = await begin(["login", "source"]);
 const { page } = await person();
@@ -13,10 +13,11 @@ await logIn(page, options.login);
 const url = await archive(page, at("/"), options.source, options.deadlineMs);
 const watched = await watch(page, url, options.deadlineMs);
 assert(watched.moved, `the video did not play: ${JSON.stringify(watched)}`);
-if (!watched.poster) {
-  // The page was opened while the first preview images were being created.
-  await page.goto(url);
-  watched.poster = await posterOf(page);
+// A video is playable before its poster and its subtitles are stored.
+const giveUpAt = performance.now() + options.deadlineMs / 3;
+while ((!watched.poster || watched.tracks.length < options.subtitles) && performance.now() < giveUpAt) {
+  const { poster, tracks } = await watch(page, url, options.deadlineMs);
+  Object.assign(watched, { poster, tracks });
 }
 assert(watched.poster?.width > 0, `the poster is not there: ${JSON.stringify(watched.poster)}`);
 assert(watched.tracks.length >= options.subtitles, `${watched.tracks.length} text tracks instead of ${options.subtitles}`);

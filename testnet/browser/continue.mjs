@@ -19,6 +19,10 @@ async function device() {
 async function open(page) {
   await page.goto(at(options.path));
   await page.waitForSelector("section.player[data-state=ready]");
+  await page.waitForFunction(() => {
+    const video = document.querySelector("video");
+    return video.readyState >= video.HAVE_CURRENT_DATA && !video.seeking;
+  });
   return page.evaluate(() => {
     const video = document.querySelector("video");
     return video.currentTime / video.duration;
@@ -35,6 +39,11 @@ async function playFrom(page, part) {
     await new Promise((done) => video.addEventListener("seeked", done, { once: true }));
   }, part);
   await page.goto(at("/"));
+}
+
+/** Opens the home page as soon as it shows `selector`. A page that is left sends its position while the next one is already loading. */
+async function reloadHomeUntil(page, selector) {
+  while (!(await page.locator(selector).count())) await page.goto(at("/"));
 }
 
 // Without an account, the browser stores the position. After the login, the account has it.
@@ -61,7 +70,7 @@ await second.page.click("#continue .card h3 a");
 await second.page.waitForURL(at(options.path));
 const there = await open(second.page);
 await playFrom(second.page, 0.95);
-await second.page.waitForSelector(".card .watched");
+await reloadHomeUntil(second.page, ".card .watched");
 const left = await second.page.locator("#continue").count();
 
 // One click adds a video to “Watch later”, without leaving the page.

@@ -37,6 +37,9 @@ const everything = (await texts(".card.wide h2")).length;
 await page.goto(at("/search?q=" + encodeURIComponent("自動販売機")));
 await page.click(".card.wide h2 a");
 await page.waitForURL(/\/watch\//);
+// The script of the page starts in steps. Before that, the forms would load another page.
+await started(page);
+await page.waitForSelector("#dm:not([hidden])", { state: "attached" });
 await page.fill("#comment-text", "0:02 ここ伝説\n<b>二行目</b>");
 await page.click("#say-it button.go");
 // The page stays, so that the video keeps playing.
@@ -50,7 +53,6 @@ await page.waitForSelector(".cmt .cmt");
 await page.click("button[aria-label^='Vote up']");
 await page.waitForSelector("button[aria-label='Vote up, 1 vote'][aria-pressed=true]");
 const said = await texts(".cmt p.text");
-await started(page);
 await page.fill("#dm-text", "8888");
 await page.selectOption("#dm-place", "top");
 await page.click("#dm-say button");

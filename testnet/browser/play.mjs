@@ -23,6 +23,7 @@ const browser = await chromium.launch({
 const report = { problems: [] };
 try {
   const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
+  context.setDefaultTimeout(WAIT_MS);
   const page = await context.newPage();
   report.seen = await record(page);
   await logIn(page, options.login);
@@ -62,6 +63,17 @@ async function plays(page, what) {
   return moved;
 }
 
+/** The video keeps playing between the steps, so on a slow computer it would end before the last one. */
+async function rewindIfLate(page) {
+  const isLate = await page.evaluate(() => {
+    const video = document.querySelector("#video");
+    return video.currentTime > video.duration / 2;
+  });
+  if (!isLate) return;
+  await page.evaluate(jump, { part: 0, timeout: WAIT_MS });
+  await plays(page, "after rewinding");
+}
+
 async function seek(page) {
   const seen = [];
   // Seeks to the same positions in each run, in mixed order.
@@ -82,6 +94,7 @@ async function changeQuality(page) {
   const seen = [];
   // Seeks forwards, backwards, and over long distances.
   for (const height of [...heights].reverse().concat(heights, heights[0], heights.at(-1), 0)) {
+    await rewindIfLate(page);
     await page.locator(`#heights input[value="${height}"]`).check();
     const there = await page.waitForFunction((wanted) => wanted === 0 || document.querySelector("#video").videoHeight === wanted, height, { timeout: 2 * WAIT_MS }).then(() => true, () => false);
     expect(there, `${height}p is never shown`);
@@ -101,6 +114,7 @@ async function changeSound(page) {
   await menu.click();
   const seen = [];
   for (const at of [1, 0]) {
+    await rewindIfLate(page);
     await page.locator(`#sounds input[value="${at}"]`).check();
     const before = await page.evaluate(() => document.querySelector("#video").webkitAudioDecodedByteCount);
     await plays(page, `with sound ${at}`);
@@ -147,6 +161,9 @@ async function showDanmaku(page) {
 
 async function turnChapters(page) {
   const starts = await page.locator("#seek [data-title]").evaluateAll((marks) => marks.map((mark) => Number(mark.dataset.at)));
+  // A playing video would move on between the key and the reading of its position.
+  await page.evaluate(() => document.querySelector("#video").pause());
+  await page.evaluate(jump, { part: 0, timeout: WAIT_MS });
   await page.keyboard.press("]");
   const now = await page.evaluate(() => document.querySelector("#video").currentTime);
   expect(starts.some((at) => at > 0 && Math.abs(at - now) < 2), `] went to ${now} s, chapters begin at ${starts}`);
@@ -226,14 +243,17 @@ function watchStalls() {
     video.requestVideoFrameCallback((_, frame) => (window.__first = frame.mediaTime));
     let asked = true;
     let since = null;
+    let settling;
     video.addEventListener("seeking", () => {
+      clearTimeout(settling);
       asked = true;
       since = null;
     });
     video.addEventListener("playing", () => {
       if (since !== null) window.__stalls.push({ at: video.currentTime, waited: performance.now() - since, fetched });
       since = null;
-      setTimeout(() => (asked = false), 200);
+      clearTimeout(settling);
+      settling = setTimeout(() => (asked = false), 200);
     });
     video.addEventListener("waiting", () => {
       if (!asked) since = performance.now();
@@ -260,12 +280,15 @@ async function jump({ part, timeout }) {
 /** Whether the playback time advances and a new frame is shown, within this number of ms. */
 function goesOn(timeout) {
   const video = document.querySelector("#video");
-  const from = video.currentTime;
+  // An ended video starts again from its beginning.
+  const from = video.ended ? 0 : video.currentTime;
   video.play().catch(() => {});
   return new Promise((resolve) => {
     setTimeout(() => resolve(false), timeout);
+    // No frame follows the end.
+    video.addEventListener("ended", () => resolve(true), { once: true });
     const look = (_, frame) => {
-      if (frame.mediaTime > from + 0.2 || video.ended) resolve(true);
+      if (frame.mediaTime > from + 0.2) resolve(true);
       else video.requestVideoFrameCallback(look);
     };
     video.requestVideoFrameCallback(look);

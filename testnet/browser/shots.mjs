@@ -37,6 +37,8 @@ export async function takeShots(page, dir, pages) {
 
 /** Checks the current state of a page. */
 export async function shoot(page, dir, name) {
+  // After a click, the wanted element can exist before the style sheet is applied.
+  await page.waitForLoadState();
   if (dir) await page.screenshot({ path: join(dir, `${name}.png`), fullPage: true });
   const overflow = await page.evaluate(() => document.documentElement.scrollWidth > window.innerWidth);
   return { name, overflow, axe: await faults(page) };

@@ -19,11 +19,11 @@ export async function watch(page, url, timeout) {
 }
 
 /** The thumbnail that the player shows before playback, or null if the page has none. */
-export function posterOf(page) {
+function posterOf(page) {
   return page.evaluate(poster);
 }
 
-// A video that is still being archived may need another attempt.
+// A video that is still being archived may need another attempt. A player that is loading keeps its progress, however slow it is.
 async function openPlayer(page, url, timeout) {
   const end = performance.now() + timeout;
   await page.goto(url);
@@ -32,7 +32,7 @@ async function openPlayer(page, url, timeout) {
       const state = await page.locator("section.player").first().getAttribute("data-state", { timeout: 1000 }).catch(() => null);
       throw new Error(`the player at ${url} never became ready (data-state: ${state})`);
     }
-    await page.reload();
+    if (!(await page.locator("section.player[data-state=loading]").count())) await page.reload();
   }
 }
 
