@@ -19,25 +19,15 @@ WORKDIR /src
 COPY web/package.json web/package-lock.json web/
 RUN npm --prefix web ci --no-audit --no-fund
 COPY Cargo.toml Cargo.lock ./
-COPY protocol/Cargo.toml protocol/
-COPY web/Cargo.toml web/
-COPY node/Cargo.toml node/
-COPY node/engine/Cargo.toml node/engine/
-COPY node/server/Cargo.toml node/server/
-COPY testnet/Cargo.toml testnet/
-COPY testnet/sim/Cargo.toml testnet/sim/
-# Compiles all dependencies with empty crates of this workspace, so that Docker can reuse this layer until a Cargo.toml changes.
-RUN mkdir -p protocol/src web/src node/src/server testnet/src testnet/sim/src testnet/tests \
- && touch protocol/src/lib.rs web/src/lib.rs node/src/lib.rs node/src/engine.rs node/src/server/lib.rs testnet/src/lib.rs testnet/sim/src/lib.rs testnet/tests/integration.rs \
- && for file in web/build.rs node/src/main.rs testnet/src/main.rs; do echo 'fn main() {}' > "$file"; done \
- && cargo build --profile dist --locked --workspace
 COPY protocol protocol
 COPY web web
 COPY node node
 COPY testnet testnet
-# cargo and web/build.rs compare file times. The copied files may be older than the empty crates, so give them a new time.
-RUN touch web/node_modules/.package-lock.json web/build.rs ./*/src/lib.rs ./*/src/main.rs node/src/engine.rs node/src/server/lib.rs testnet/sim/src/lib.rs \
- && cargo build --profile dist --locked --workspace
+# The caches keep compiled dependencies between builds. cargo and web/build.rs compare file times, and the copied files may be older than the cache.
+RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
+    touch web/node_modules/.package-lock.json web/build.rs ./*/src/*.rs node/crates/*/src/lib.rs testnet/sim/src/lib.rs \
+ && cargo build --profile dist --locked --workspace \
+ && install -D --target-directory /out target/dist/horahora target/dist/testnet
 
 # The made-up video sites. They create their samples from a film that pip downloads.
 FROM base AS testnet
@@ -46,7 +36,7 @@ RUN apt-get update \
  && apt-get install --yes --no-install-recommends python3-pip \
  && rm -rf /var/lib/apt/lists/* \
  && install --directory --owner horahora --group horahora /samples
-COPY --from=build /src/target/dist/horahora /src/target/dist/testnet /usr/local/bin/
+COPY --from=build /out/horahora /out/testnet /usr/local/bin/
 RUN horahora tools --tools-dir /opt/horahora/tools \
  && ln -s /opt/horahora/tools/venv-*/lib/python3*/site-packages/imageio_ffmpeg/binaries/ffmpeg-* /usr/local/bin/ffmpeg
 USER 10001:10001
@@ -58,7 +48,7 @@ ENTRYPOINT ["testnet"]
 FROM base AS node
 RUN install --directory --owner horahora --group horahora /data /tools
 COPY LICENSE /usr/share/doc/horahora/
-COPY --from=build /src/target/dist/horahora /usr/local/bin/
+COPY --from=build /out/horahora /usr/local/bin/
 ENV HORAHORA_DATA_DIR=/data \
     HORAHORA_HTTP=0.0.0.0:8080
 USER 10001:10001

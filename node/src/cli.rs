@@ -8,18 +8,14 @@ use std::{
 
 use anyhow::Result;
 use clap::{Args, CommandFactory, Parser, Subcommand};
-
-use crate::{
-    config::{self, RunOptions},
-    net,
-    system::{
-        ownership,
-        process::{
-            confine::{self, ConfineArgs},
-            memory,
-        },
-        settings::written,
+use horahora_app::config::{self, RunOptions};
+use horahora_system::{
+    ownership,
+    process::{
+        confine::{self, ConfineArgs},
+        memory,
     },
+    settings::written,
 };
 
 mod approve;
@@ -241,7 +237,7 @@ enum Command {
         file: Option<PathBuf>,
         /// Address of a group member, as shown on its Nodes page. Members on the local network are found automatically
         #[arg(long, value_name = "MULTIADDR", conflicts_with = "file")]
-        from: Vec<net::Multiaddr>,
+        from: Vec<horahora_net::Multiaddr>,
     },
     /// Rebuild a lost or damaged database from the stored files (stop the node first)
     ///

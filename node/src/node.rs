@@ -3,64 +3,62 @@
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, ensure};
+use horahora_accounts::People;
+use horahora_app::{
+    comments::Community,
+    config::Config,
+    interest,
+    moderation::{Measures, Moderation},
+    uploads::{self, Uploads},
+};
+use horahora_archive::{
+    audience::Audience,
+    claims,
+    deletion::Gate,
+    jobs::{self, Jobs},
+    requests::Requests,
+    safety::Safety,
+    sharing::Sharing,
+};
+use horahora_http::{AppState, Auth, Popular, Replies, Services, Withheld};
+use horahora_ledger::{
+    announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
+    in_progress::CapturesInProgress,
+};
+use horahora_media::recipe::sample_args;
+use horahora_net::{
+    BlobProvider, FeedSync, Limits, Net, NetOptions, Peers, SyncDeps,
+    bandwidth::QuietHours,
+    claims::{Claims, Command},
+    fetch::Fetch,
+};
 use horahora_protocol::NodeKey;
+use horahora_replication::{
+    audit::{self, Audits},
+    handover::{self, Handovers},
+    mirror::{self, Mirror},
+    own_disk,
+    peer_backup::{self, Deposits},
+    preview,
+    recovery::Recovery,
+    rules,
+    scrub::Scrub,
+    statistics::History,
+};
+use horahora_search::Search;
+use horahora_sources::Ingest;
+use horahora_storage::{
+    blobs::{BlobError, Blobs},
+    data_usage::DataUsage,
+    db::Store,
+    tables::{Code, OWN_FEED, OWN_FEED_KEY},
+};
+use horahora_system::{
+    clock, disk::BLOBS, events::Events, identity, logs::Logs, mounts, notify::Notify, tasks::Tasks,
+    tools::Tools,
+};
 use tokio::{net::TcpListener, sync::mpsc};
 use tokio_util::sync::CancellationToken;
-
-use crate::{
-    archive::{
-        audience::Audience,
-        claims,
-        deletion::Gate,
-        jobs::{self, Jobs},
-        requests::Requests,
-        safety::Safety,
-        sharing::Sharing,
-        sources::Ingest,
-    },
-    config::Config,
-    http::{self, AppState, Auth, Popular, Replies, Services, Withheld},
-    ledger::{
-        announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
-        in_progress::CapturesInProgress,
-    },
-    media::recipe::sample_args,
-    net::{
-        self, BlobProvider, FeedSync, Limits, Net, NetOptions, Peers, SyncDeps,
-        bandwidth::{DataUsage, QuietHours},
-        claims::{Claims, Command},
-        fetch::Fetch,
-    },
-    replication::{
-        audit::{self, Audits},
-        handover::{self, Handovers},
-        mirror::{self, Mirror},
-        own_disk,
-        peer_backup::{self, Deposits},
-        preview,
-        recovery::Recovery,
-        rules,
-        scrub::Scrub,
-        statistics::History,
-    },
-    storage::{
-        blobs::{BlobError, Blobs},
-        db::Store,
-        tables::{Code, OWN_FEED, OWN_FEED_KEY},
-    },
-    system::{
-        clock, disk::BLOBS, events::Events, identity, logs::Logs, mounts, notify::Notify, tasks::Tasks,
-        tools::Tools,
-    },
-    users::{
-        accounts::People,
-        comments::Community,
-        interest,
-        moderation::{Measures, Moderation},
-        search::Search,
-        uploads::{self, Uploads},
-    },
-};
 
 mod restarts;
 
@@ -215,13 +213,13 @@ fn start_sync(
 /// Opens the database and the blobs, unless the disk with the blobs is missing.
 async fn open_storage(config: &Config) -> Result<(Store, Blobs)> {
     let dir = &config.data_dir;
-    crate::rebuild::ensure_database(dir)?;
+    horahora_app::rebuild::ensure_database(dir)?;
     if !dir.join("db").exists() {
         own_disk::check_videos(dir, None, config.bucket.is_some())?;
     }
     let store = Store::open(&dir.join("db"))?;
     own_disk::check_videos(dir, Some(&store), config.bucket.is_some())?;
-    crate::rebuild::mend_times(&store, clock::now())?;
+    horahora_app::rebuild::mend_times(&store, clock::now())?;
     let blobs = Blobs::open(&dir.join(BLOBS))?.within(config.space.clone());
     config.space.label().accept().map_err(BlobError::from)?;
     mounts::remember(dir);
@@ -383,8 +381,8 @@ async fn serve_web_interface(
     let login = format!("{page}/login?key={}", state.auth.login_key());
     let stop = tasks.stopping();
     let state = Arc::new(state);
-    http::notify(&state, tasks);
-    let serve = http::serve(listener, state, stop.clone());
+    horahora_http::notify(&state, tasks);
+    let serve = horahora_http::serve(listener, state, stop.clone());
     let file = dir.join(ADDRESS_FILE);
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
     announce(&page, &login);
@@ -530,7 +528,7 @@ fn report_tools(tools: &Tools, live: &Events, tasks: &Tasks) {
 
 /// Announces this node's videos to the network, and retries jobs when a node connects that may have the missing data.
 fn watch_network(announcer: &DhtAnnouncer, catalogue: &Catalogue, jobs: &Jobs, net: &Net, tasks: &Tasks) {
-    net::announce(announcer.clone(), net.clone(), tasks);
+    horahora_net::announce(announcer.clone(), net.clone(), tasks);
     let catalogue = catalogue.clone();
     tasks.spawn("provide-all", async move {
         if let Err(error) = catalogue.announce_all().await {

@@ -119,7 +119,7 @@ pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outco
     let names = if options.names.is_empty() { all } else { &options.names };
     let mut outcomes = Vec::new();
     for scenario in names.iter().copied() {
-        let (begun, mut figures) = (horahora_engine::system::clock::steady(), Figures::new());
+        let (begun, mut figures) = (horahora_system::clock::steady(), Figures::new());
         let chance = fastrand::Rng::with_seed(options.seed);
         let done = match scenario {
             Scenario::Kill => kill::run(chance, options.times, &mut figures).await,
@@ -141,7 +141,7 @@ pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outco
         let outcome = Outcome {
             scenario,
             broken: done.err().map(|error| format!("{error:#}")),
-            seconds: horahora_engine::system::clock::steady().ms_since(begun) as f64 / 1000.0,
+            seconds: horahora_system::clock::steady().ms_since(begun) as f64 / 1000.0,
             figures,
             again: format!(
                 "testnet chaos {name} --seed {}{times}{}{}",

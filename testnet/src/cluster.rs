@@ -86,9 +86,9 @@ fn target_dir() -> Result<PathBuf> {
 ///
 /// # Errors
 /// When they cannot be installed.
-pub async fn tools() -> Result<horahora_engine::system::tools::Toolset> {
+pub async fn tools() -> Result<horahora_system::tools::Toolset> {
     let dir = shared_dir()?.join("tools");
-    if let Some(found) = horahora_engine::system::tools::find(&dir) {
+    if let Some(found) = horahora_system::tools::find(&dir) {
         return Ok(found);
     }
     let node = Node::start(&[]).await?;
@@ -96,7 +96,7 @@ pub async fn tools() -> Result<horahora_engine::system::tools::Toolset> {
         Ok(node.get("/api/v1/node").await?["tools"]["ffprobe"].is_string())
     })
     .await?;
-    horahora_engine::system::tools::find(&dir).context("the node said that it installed the tools")
+    horahora_system::tools::find(&dir).context("the node said that it installed the tools")
 }
 
 /// Starts the made-up sites, and creates their samples if necessary.

@@ -180,7 +180,7 @@ async fn main() -> anyhow::Result<()> {
         Command::Chaos(options) => break_things(&options).await,
         Command::BenchSide(arguments) => {
             // The same memory settings as in a node.
-            horahora_engine::system::process::memory::configure();
+            horahora_system::process::memory::configure();
             side(arguments).await
         }
         Command::Up { dir, port } => up::up(dir, port).await,

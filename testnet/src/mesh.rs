@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::{

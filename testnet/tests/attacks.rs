@@ -3,15 +3,13 @@
 
 use std::{fs, io::Read, os::unix::fs::PermissionsExt as _, time::Duration};
 
-use horahora_engine::{
-    ledger::apply::comments::{Source, apply_said},
-    storage::db::{Batch, Store},
-};
+use horahora_ledger::apply::comments::{Source, apply_said};
 use horahora_protocol::{
     NodeKey, Timestamp, VideoId,
     community::{Act, Place, Said, What},
     entry::Body,
 };
+use horahora_storage::db::{Batch, Store};
 use horahora_testnet::cluster::{DEADLINE, Node, binary, fixture, samples};
 use reqwest::{Method, StatusCode, header, redirect};
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use horahora_engine::system::tools::Toolset;
+use horahora_system::tools::Toolset;
 use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::{Value, json};
 use tokio::process::Command;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use horahora_testnet::{
     chaos::done,
     cluster::{Node, fixture},

@@ -204,7 +204,7 @@ async fn tools_are_installed_by_command() {
     };
     let said: Value = serde_json::from_slice(&ask(&dir).stdout).unwrap();
     assert_eq!(said["dir"].as_str().map(Path::new), Some(dir.as_path()));
-    for tool in horahora_engine::system::tools::NAMES {
+    for tool in horahora_system::tools::NAMES {
         assert!(said["versions"][tool].is_string(), "{said}");
     }
     let refused = ask(Path::new("/dev/null/tools"));
@@ -255,7 +255,7 @@ pub(crate) fn environment(name: &str, list: &str) -> PathBuf {
     let mut pip = Command::new("python3");
     pip.args(["-m", "venv", "--clear"]).arg(&venv);
     // Using the pip of the nodes' tools is faster than creating another one.
-    if let Some(tools) = horahora_engine::system::tools::find(&shared_dir().unwrap().join("tools")) {
+    if let Some(tools) = horahora_system::tools::find(&shared_dir().unwrap().join("tools")) {
         run(pip.arg("--without-pip"));
         pip = Command::new(tools.python);
         pip.args(["-m", "pip", "--python"]).arg(&own);

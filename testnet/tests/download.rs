@@ -138,7 +138,7 @@ async fn the_list_of_undecodable_codecs_matches_ffmpeg() {
     });
     let mut undecodable: Vec<_> = undecodable.collect();
     undecodable.sort_unstable();
-    assert_eq!(undecodable, horahora_engine::media::probe::UNDECODABLE);
+    assert_eq!(undecodable, horahora_media::probe::UNDECODABLE);
 }
 
 #[tokio::test]

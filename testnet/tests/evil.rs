@@ -2,7 +2,7 @@
 
 use std::{fs, net::TcpListener, path::Path};
 
-use horahora_engine::system::tools::Toolset;
+use horahora_system::tools::Toolset;
 use horahora_testnet::{
     cluster::{self, Node, tools},
     zoo,

@@ -125,7 +125,7 @@ async fn tickets_that_do_not_work_say_why() {
     assert_eq!(refusal(&c, &once).await, (409, "ticket-refused".to_owned()), "used up");
     let soon = a.say(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
-    a.until("it has expired", async || Ok(horahora_engine::system::clock::now().0 > expires)).await.unwrap();
+    a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = soon["ticket"].as_str().unwrap();
     assert_eq!(refusal(&c, soon).await, (409, "ticket-expired".to_owned()));
     assert_eq!(refusal(&c, "hello").await, (400, "bad-ticket".to_owned()));

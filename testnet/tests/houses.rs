@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::future::join_all;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use horahora_testnet::{
     cluster::{Node, fixture},
     ports::fixed_address,

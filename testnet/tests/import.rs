@@ -87,7 +87,7 @@ async fn a_folder_is_imported(videos: usize) {
     let count = videos as u64 + 2;
     let limit = Duration::from_secs(180 + 10 * count);
     let (dir, mut node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
-    let began = horahora_engine::system::clock::steady();
+    let began = horahora_system::clock::steady();
     folder(dir.path(), videos).await;
     let before = state_of(dir.path());
     let asked = node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
@@ -107,7 +107,7 @@ async fn a_folder_is_imported(videos: usize) {
         "{request}"
     );
     assert_eq!(request["counts"]["done"], count, "{request}");
-    let took = horahora_engine::system::clock::steady().ms_since(began) / 1000;
+    let took = horahora_system::clock::steady().ms_since(began) / 1000;
     crate::mesh::note(&format!("a folder of {count} videos was imported in {took} s, a kill in between"));
     let mut played = 0;
     for video in request["videos"].as_array().unwrap() {

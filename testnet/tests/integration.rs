@@ -46,7 +46,7 @@ mod keeping;
 mod lan;
 mod languages;
 mod large_inputs;
-mod layers;
+
 mod library;
 mod lists;
 mod machines;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use horahora_testnet::{
     cluster::{fixture, shared_dir},
     mesh::{GROUP, Mesh},

@@ -172,11 +172,7 @@ async fn tickets_and_records_that_are_not_what_they_should_be_change_nothing() {
     group.a.until("it is known that they left", left).await.unwrap();
     let soon = group.a.say(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
-    group
-        .a
-        .until("it has expired", async || Ok(horahora_engine::system::clock::now().0 > expires))
-        .await
-        .unwrap();
+    group.a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = read(soon["ticket"].as_str().unwrap().to_owned());
     assert_eq!(ask(join(&soon)).await.unwrap(), Response::Refused(Refusal::Expired));
     assert!(refused(&group.a, "stale-ticket").await >= 2);

@@ -338,7 +338,7 @@ pub(crate) fn needed(route: &str) -> &'static str {
 
 /// Method and path of every route in the router.
 pub(crate) fn routes() -> Vec<String> {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/src/http.rs");
+    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates/http/src/lib.rs");
     let text: String = fs::read_to_string(file).unwrap().split_whitespace().collect();
     let mut all = Vec::new();
     for route in text.split(".route(\"").skip(1) {
@@ -373,7 +373,7 @@ async fn each_rank_may_do_what_it_may_and_no_more() {
             {
                 browser = Browser::invited(
                     &node,
-                    &format!("{rank} {}", horahora_engine::system::identity::token().get(..8).unwrap()),
+                    &format!("{rank} {}", horahora_system::identity::token().get(..8).unwrap()),
                     rank,
                 )
                 .await;

@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
-use horahora_engine::system::clock::steady;
 use horahora_protocol::Timestamp;
+use horahora_system::clock::steady;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,

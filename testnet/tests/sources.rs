@@ -2,12 +2,10 @@
 
 use std::path::Path;
 
-use horahora_engine::{
-    archive::sources::{Kind, inspect},
-    system::{
-        tasks::Tasks,
-        tools::ytdlp::{DRIVER, LoadedYtDlp, write_plugins},
-    },
+use horahora_sources::{Kind, inspect};
+use horahora_system::{
+    tasks::Tasks,
+    tools::ytdlp::{DRIVER, LoadedYtDlp, write_plugins},
 };
 use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::Value;

@@ -26,40 +26,33 @@ const PROTOCOL_DEPENDENCIES: [&str; 12] = [
     "unsigned-varint",
 ];
 
-/// Each crate, with the crates of this workspace that it can import.
-const ARROWS: [(&str, &[&str]); 7] = [
-    ("horahora-protocol", &[]),
-    ("horahora-web", &[]),
-    ("horahora-engine", &["horahora-protocol"]),
-    ("horahora-server", &[]),
-    ("horahora", &["horahora-engine", "horahora-protocol", "horahora-server", "horahora-web"]),
-    ("horahora-sim", &["horahora-protocol"]),
-    ("horahora-testnet", &["horahora-engine", "horahora-protocol", "horahora-server", "horahora-sim"]),
-];
-
-/// Folders of this workspace's crates.
-const CRATES: [&str; 7] = ["protocol", "node", "node/engine", "node/server", "web", "testnet", "testnet/sim"];
+/// Items of `protocol` that the crate `system` can import: values without a meaning of their own.
+const SYSTEM_IMPORTS: [&str; 3] = ["Timestamp", "NodeKey", "limits"];
 
 /// Paths that only some modules can use: the path, these modules (prefixes of files), and the module that others should use
 /// instead.
 const DOORS: [(&str, &[&str], &str); 13] = [
-    ("libp2p", &["node/src/net.rs", "node/src/net/", "testnet/src/hostile"], "ask net"),
-    ("sled", &["node/src/storage/db.rs", "node/src/storage/db/"], "ask storage::db"),
-    (
-        "axum",
-        &["node/src/http.rs", "node/src/http/", "node/src/server", "testnet/src/fixture"],
-        "answer in http",
-    ),
+    ("libp2p", &["node/crates/net/", "testnet/src/hostile"], "ask net"),
+    ("sled", &["node/crates/storage/src/db.rs", "node/crates/storage/src/db/"], "ask storage::db"),
+    ("axum", &["node/crates/http/", "node/crates/server/", "testnet/src/fixture"], "answer in http"),
     ("askama", &["web/src/"], "write a page of web"),
-    ("horahora_web", &["node/src/http.rs", "node/src/http/"], "show it from http"),
-    ("tokio::process", &["node/src/system/process", "testnet/"], "start it through system::process"),
-    ("std::process::Command", &["node/src/system/process", "testnet/"], "start it through system::process"),
-    ("tokio::spawn", &["node/src/system/tasks.rs", "testnet/"], "use Tasks::spawn of system::tasks"),
-    ("tokio::task::spawn", &["node/src/system/tasks.rs", "testnet/"], "use Tasks::spawn of system::tasks"),
-    ("std::time::SystemTime", &["node/src/system/clock.rs"], "ask system::clock"),
-    ("std::time::Instant", &["node/src/system/clock.rs"], "ask system::clock"),
-    ("SystemTime::now", &["node/src/system/clock.rs"], "ask system::clock"),
-    ("Instant::now", &["node/src/system/clock.rs"], "ask system::clock"),
+    ("horahora_web", &["node/crates/http/"], "show it from http"),
+    ("tokio::process", &["node/crates/system/src/process", "testnet/"], "start it through system::process"),
+    (
+        "std::process::Command",
+        &["node/crates/system/src/process", "testnet/"],
+        "start it through system::process",
+    ),
+    ("tokio::spawn", &["node/crates/system/src/tasks.rs", "testnet/"], "use Tasks::spawn of system::tasks"),
+    (
+        "tokio::task::spawn",
+        &["node/crates/system/src/tasks.rs", "testnet/"],
+        "use Tasks::spawn of system::tasks",
+    ),
+    ("std::time::SystemTime", &["node/crates/system/src/clock.rs"], "ask system::clock"),
+    ("std::time::Instant", &["node/crates/system/src/clock.rs"], "ask system::clock"),
+    ("SystemTime::now", &["node/crates/system/src/clock.rs"], "ask system::clock"),
+    ("Instant::now", &["node/crates/system/src/clock.rs"], "ask system::clock"),
 ];
 
 const LICENCES: [&str; 15] = [
@@ -163,13 +156,16 @@ fn protocol_decides_and_never_does() {
 }
 
 #[test]
-fn crates_know_only_those_below_them() {
-    let ours: BTreeSet<&str> = ARROWS.iter().map(|(name, _)| *name).collect();
+fn the_crate_system_imports_nothing_about_videos_groups_or_users() {
+    let files: Vec<_> =
+        sources().into_iter().filter(|file| file.starts_with("node/crates/system/")).collect();
+    assert!(!files.is_empty(), "the crate was not found");
     let mut broken = vec![];
-    for (name, may) in ARROWS {
-        for dependency in list(&member(name)["dependencies"]).map(|dependency| text(&dependency["name"])) {
-            if ours.contains(dependency) && !may.contains(&dependency) {
-                broken.push(format!("{name} may not know {dependency}; see docs/ARCHITECTURE.md"));
+    for file in files {
+        for (line, path) in paths_in(&file) {
+            let Some(item) = path.strip_prefix("horahora_protocol::") else { continue };
+            if !SYSTEM_IMPORTS.contains(&item.split("::").next().unwrap_or(item)) {
+                broken.push(format!("{file}:{line}: {path} has a meaning that only higher layers know"));
             }
         }
     }
@@ -215,15 +211,16 @@ fn every_route_is_documented() {
     let api = read("docs/API.md");
     let mut broken = vec![];
     // Jellyfin describes its own API. docs/JELLYFIN.md lists the parts that this node has.
-    let ours =
-        |file: &String| file.starts_with("node/src/http") && !file.starts_with("node/src/http/jellyfin/");
+    let ours = |file: &String| {
+        file.starts_with("node/crates/http/") && !file.starts_with("node/crates/http/src/jellyfin/")
+    };
     for file in sources().into_iter().filter(ours) {
         let text = read(&file);
         for (at, _) in text.match_indices(".route(") {
             let line = text[..at].lines().count();
             let route = text[at..].split('"').nth(1).expect("a route is a literal");
-            if file != "node/src/http.rs" {
-                broken.push(format!("{file}:{line}: {route}: every route is in node/src/http.rs"));
+            if file != "node/crates/http/src/lib.rs" {
+                broken.push(format!("{file}:{line}: {route}: every route is in node/crates/http/src/lib.rs"));
             } else if !stands_in(&api, route) {
                 broken.push(format!("{file}:{line}: {route} is not in docs/API.md; describe it there"));
             }
@@ -234,7 +231,7 @@ fn every_route_is_documented() {
 
 #[test]
 fn every_setting_is_documented() {
-    let (file, api) = ("node/src/config.rs", read("docs/CONFIGURATION.md"));
+    let (file, api) = ("node/crates/app/src/config.rs", read("docs/CONFIGURATION.md"));
     let source = read(file);
     let lines = source.lines().zip(1..).skip_while(|(line, _)| !line.starts_with("pub struct RunOptions"));
     let (mut broken, mut settings, mut env, mut skipped) = (vec![], 0, None, false);
@@ -408,7 +405,7 @@ fn dependencies_come_from_the_registry() {
     let mut broken = vec![];
     for package in list(&METADATA["packages"]) {
         let (name, source) = (text(&package["name"]), &package["source"]);
-        let member = ARROWS.iter().any(|(member, _)| *member == name);
+        let member = list(&METADATA["workspace_members"]).any(|id| *id == package["id"]);
         if source.is_null() != member
             || source.as_str().is_some_and(|source| !source.starts_with("registry+"))
         {
@@ -423,7 +420,7 @@ fn dependencies_come_from_the_registry() {
         if section.starts_with("[patch") || section.starts_with("[replace") {
             broken.push(format!("Cargo.toml:{number}: no patched dependencies"));
         }
-        let ours = CRATES.iter().any(|dir| line.ends_with(&format!("path = \"{dir}\" }}")));
+        let ours = crates().iter().any(|dir| line.ends_with(&format!("path = \"{dir}\" }}")));
         if section == "[workspace.dependencies]"
             && (line.contains("git = ") || line.contains("path = ") && !ours)
         {
@@ -431,7 +428,7 @@ fn dependencies_come_from_the_registry() {
         }
     }
     let sled =
-        list(&member("horahora-engine")["dependencies"]).find(|dependency| dependency["name"] == "sled");
+        list(&member("horahora-storage")["dependencies"]).find(|dependency| dependency["name"] == "sled");
     if sled.is_none_or(|sled| sled["req"] != "=0.34.7") {
         broken.push(
             "Cargo.toml: sled = \"=0.34.7\": its disk format is not promised between versions".to_owned(),
@@ -443,7 +440,7 @@ fn dependencies_come_from_the_registry() {
 #[test]
 fn every_crate_is_held_to_the_lints() {
     let mut broken = vec![];
-    for dir in CRATES {
+    for dir in crates() {
         let file = format!("{dir}/Cargo.toml");
         if !read(&file).contains("\n[lints]\nworkspace = true\n") {
             broken.push(format!("{file}: add [lints] workspace = true"));
@@ -510,12 +507,18 @@ fn is_rust(file: &str) -> bool {
     PathBuf::from(file).extension().is_some_and(|extension| extension == "rs")
 }
 
+/// The folders of this workspace's crates.
+fn crates() -> Vec<String> {
+    let root = format!("{}/", text(&METADATA["workspace_root"]));
+    let members = list(&METADATA["packages"]).filter(|package| package["source"].is_null());
+    let folder = |package| text(package).strip_prefix(&root)?.strip_suffix("/Cargo.toml").map(str::to_owned);
+    members.filter_map(|package| folder(&package["manifest_path"])).collect()
+}
+
 /// The Rust files in `src` of each crate.
 pub(crate) fn sources() -> Vec<String> {
-    let mut files = tracked();
-    files.retain(|file| {
-        is_rust(file) && (file.split('/').nth(1) == Some("src") || file.starts_with("testnet/sim/src/"))
-    });
+    let (mut files, crates) = (tracked(), crates());
+    files.retain(|file| is_rust(file) && crates.iter().any(|dir| file.starts_with(&format!("{dir}/src/"))));
     assert!(!files.is_empty(), "no sources found");
     files
 }

@@ -96,7 +96,7 @@ async fn a_newer_yt_dlp_is_used_once_it_passed_its_check() {
     let (went, said) = update(dir.path(), wheels.path()).await;
     assert!(!went && said.contains("yt-dlp 2099.1.1 did not pass its test"), "{said}");
     assert!(said.contains("changed"), "it says why: {said}");
-    assert_eq!(horahora_engine::system::tools::find(dir.path()).unwrap().versions["yt-dlp"], pinned);
+    assert_eq!(horahora_system::tools::find(dir.path()).unwrap().versions["yt-dlp"], pinned);
     for name in ["yt_dlp", "yt_dlp_ejs"] {
         std::fs::remove_file(wheels.path().join(format!("{name}-2099.1.1-py3-none-any.whl"))).unwrap();
     }

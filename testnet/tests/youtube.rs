@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use horahora_testnet::{
     cluster,
     fixture::youtube::{COOKIES, LogEntry, channel_id, watch_url},

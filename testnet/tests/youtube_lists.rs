@@ -1,6 +1,6 @@
 //! Lists and failures on YouTube, and followed sources that change over time.
 
-use horahora_engine::storage::{
+use horahora_storage::{
     db::{Batch, Store, Table},
     tables::{JOBS, JobRow, State},
 };

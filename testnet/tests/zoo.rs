@@ -3,8 +3,9 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use horahora_engine::{media::probe::Packets, system::tools::Toolset};
+use horahora_media::probe::Packets;
 use horahora_protocol::manifest::Manifest;
+use horahora_system::tools::Toolset;
 use horahora_testnet::{
     cluster::{Node, shared_dir, tools},
     zoo::{self, Animal, Expected},

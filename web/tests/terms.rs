@@ -240,7 +240,7 @@ fn english_text_is_plain() {
         wrong.extend(faults(&text).iter().map(|fault| format!("{key}: {fault}")));
     }
     let mut files: Vec<PathBuf> = vec![];
-    for folder in ["src", "../node/src", "../protocol/src"] {
+    for folder in ["src", "../node/src", "../node/crates", "../protocol/src"] {
         rust_files(&web().join(folder), &mut files);
     }
     files.sort();
@@ -283,9 +283,15 @@ fn is_translated_completely(message: &str) -> bool {
 #[test]
 fn reasons_of_the_node_can_be_translated() {
     let mut files: Vec<PathBuf> = vec![];
-    for folder in ["archive", "http", "ledger", "media", "net", "storage", "system", "users"] {
-        rust_files(&web().join("../node/src").join(folder), &mut files);
-    }
+    rust_files(&web().join("../node/crates"), &mut files);
+    // Only commands show the texts of these.
+    let is_for_commands = |path: &PathBuf| {
+        ["crates/replication/", "app/src/config", "app/src/rebuild"]
+            .iter()
+            .any(|part| path.to_string_lossy().contains(part))
+    };
+    files.retain(|path| !is_for_commands(path));
+    assert!(!files.is_empty(), "no sources found");
     let mut wrong: Vec<String> = vec![];
     for path in files.iter().filter(|path| !path.ends_with("tests.rs")) {
         let source: String = read(path);

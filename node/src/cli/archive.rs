@@ -10,6 +10,9 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use horahora_app::config::{Config, RunOptions};
+use horahora_import::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, read_link_file};
+use horahora_system::tools;
 use serde_json::{Value, json};
 
 use super::{
@@ -21,11 +24,6 @@ use super::{
     requests::Wish,
     sharing::Destination,
     show::{text, wait_for},
-};
-use crate::{
-    archive::sources::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, read_link_file},
-    config::{Config, RunOptions},
-    system::tools,
 };
 
 /// Maximum number of ignored lines that are shown with their text. Further ones are listed by line number only.

@@ -12,6 +12,7 @@ use horahora_protocol::{
     car::{MEDIA_TYPE, Part, Reader},
     manifest::Manifest,
 };
+use horahora_system::disk::size;
 use serde_json::json;
 
 use super::{
@@ -22,7 +23,6 @@ use super::{
     sharing::Destination,
     show::{in_query, text},
 };
-use crate::system::disk::size;
 
 /// The first key in the header of a CAR file. It is within the first bytes of the file.
 const ROOTS: &[u8] = b"roots";

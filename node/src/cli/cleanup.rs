@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
+use horahora_system::disk::size;
 use serde_json::{Value, json};
 
 use super::{Global, client::Client, number_of_videos, print};
-use crate::system::disk::size;
 
 #[derive(Debug, Args)]
 pub(super) struct Cleanup {

@@ -5,12 +5,14 @@ use std::{fs, io, ops::Range, path::Path, time::Duration};
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use futures::TryStreamExt;
+use horahora_app::config::SERVICE_DIR;
 use horahora_protocol::NodeKey;
+use horahora_system::identity;
 use serde_json::Value;
 use tokio_util::io::ReaderStream;
 
 use super::Global;
-use crate::{config::SERVICE_DIR, node::ADDRESS_FILE, system::identity};
+use crate::node::ADDRESS_FILE;
 
 /// Timeout for connecting. Requests have none: verifying takes as long as reading all stored data.
 const CONNECT: Duration = Duration::from_secs(5);

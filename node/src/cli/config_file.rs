@@ -5,13 +5,11 @@ use std::{fs, path::Path, process::ExitCode};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Command, Subcommand};
 use clap_complete::Shell;
+use horahora_app::config::{self, Config, RunOptions};
+use horahora_sources::check_cookies;
 use serde_json::json;
 
 use super::{Global, print};
-use crate::{
-    archive::sources::check_cookies,
-    config::{self, Config, RunOptions},
-};
 
 /// Subcommands of `horahora config`.
 #[derive(Debug, Subcommand)]

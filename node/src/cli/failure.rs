@@ -7,14 +7,11 @@ use std::{
     process::ExitCode,
 };
 
+use horahora_app::config::ConfigError;
+use horahora_net::ListenError;
+use horahora_storage::{blobs::BlobError, db::StoreError};
+use horahora_system::{disk::is_full, ownership};
 use thiserror::Error;
-
-use crate::{
-    config::ConfigError,
-    net::ListenError,
-    storage::{blobs::BlobError, db::StoreError},
-    system::{disk::is_full, ownership},
-};
 
 // Exit statuses as in `sysexits.h`. Wrong options end with 2, and everything else with 1.
 /// Something is in use or full. The same command can work later.

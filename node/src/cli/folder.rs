@@ -7,6 +7,11 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
+use horahora_app::config::{Config, RunOptions};
+use horahora_system::{
+    disk::{is_full, size},
+    tools,
+};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -16,13 +21,6 @@ use super::{
     import::unarchived,
     number_of_videos, print,
     show::{in_query, text},
-};
-use crate::{
-    config::{Config, RunOptions},
-    system::{
-        disk::{is_full, size},
-        tools,
-    },
 };
 use write::{Folder, Wanted, refused};
 

@@ -4,12 +4,16 @@ use std::{process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail};
 use clap::Subcommand;
+use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
+use horahora_system::disk::size;
 use serde_json::{Value, json};
 
-use super::handover::{Handover, confirm_join, depart, print_preview};
-use super::{Global, client::Client, number_of_videos, print};
-use crate::ledger::feeds::DEFAULT_EXTRA_COPIES;
-use crate::system::disk::size;
+use super::{
+    Global,
+    client::Client,
+    handover::{Handover, confirm_join, depart, print_preview},
+    number_of_videos, print,
+};
 
 const DONE: ExitCode = ExitCode::SUCCESS;
 /// Interval at which the node is asked again whether the ticket was accepted.

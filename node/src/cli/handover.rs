@@ -7,10 +7,10 @@ use std::{
 
 use anyhow::{Result, bail};
 use clap::Args;
+use horahora_system::disk::size;
 use serde_json::{Value, json};
 
 use super::{client::Client, number_of_videos, print, safety::print_videos};
-use crate::system::disk::size;
 
 /// Interval at which the node is asked for the progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

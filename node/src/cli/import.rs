@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, path::PathBuf, pin::pin, process::ExitCode};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use horahora_sources::to_text;
 use serde_json::{Value, json};
 
 use super::{
@@ -13,7 +14,6 @@ use super::{
     sharing::Destination,
     show::{end_progress, follow, in_query, progress, text},
 };
-use crate::archive::sources::to_text;
 
 /// States of videos that were not archived and will not be retried.
 const NOT_ARCHIVED: [&str; 4] = ["failed", "gone", "refused", "needs-operator"];

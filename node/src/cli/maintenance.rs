@@ -9,19 +9,17 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
+use horahora_app::config::{Config, RunOptions};
+use horahora_http::check_names::title_of;
+use horahora_net::Multiaddr;
+use horahora_replication::{backup, peer_backup};
+use horahora_system::{disk::size, file_system, identity};
 use serde_json::{Value, json};
 
 use super::{
     Global, POLL_INTERVAL,
     client::{Client, node_key, start},
     counted, number_of_videos, print,
-};
-use crate::{
-    config::{Config, RunOptions},
-    http::check_names::title_of,
-    net::Multiaddr,
-    replication::{backup, peer_backup},
-    system::{disk::size, file_system, identity},
 };
 
 /// Prints the result of the health checks. The exit code is a failure if one of them needs immediate attention.
@@ -208,7 +206,7 @@ pub(super) async fn scrub(global: &Global) -> Result<ExitCode> {
 /// Rebuilds the database from the stored blobs.
 pub(super) async fn rebuild(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let dir = global.data_dir();
-    let made = crate::rebuild::rebuild(&dir, Config::load(&dir, options)?.bucket).await?;
+    let made = horahora_app::rebuild::rebuild(&dir, Config::load(&dir, options)?.bucket).await?;
     if global.json {
         print(json!(made));
         return Ok(ExitCode::SUCCESS);

@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
+use horahora_system::disk::size;
 use serde_json::{Value, json};
 
 use super::{Global, POLL_INTERVAL, client::Client, number_of_videos, print};
-use crate::system::disk::size;
 
 pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCode> {
     let client = Client::new(global)?;

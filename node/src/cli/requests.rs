@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
+use horahora_system::clock;
 use serde_json::{Map, Value, json};
 
 use super::{Global, client::Client, print, show::state_of};
-use crate::system::clock;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RequestCommand {

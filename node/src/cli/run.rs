@@ -7,22 +7,20 @@ use std::{
 };
 
 use anyhow::{Context, Result};
+use horahora_app::config::{self, Config, RunOptions};
+use horahora_net::ListenError;
+use horahora_storage::db::StoreError;
+use horahora_system::{
+    logs::{Logs, names},
+    process::again,
+    traces::Traces,
+};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::{net::TcpListener, signal};
 use tracing_subscriber::{EnvFilter, Layer, fmt, layer::SubscriberExt, util::SubscriberInitExt};
 
 use super::{Global, client::Client, failure, print};
-use crate::{
-    config::{self, Config, RunOptions},
-    net::ListenError,
-    node::{self, ADDRESS_FILE, ExitAction},
-    storage::db::StoreError,
-    system::{
-        logs::{Logs, names},
-        process::again,
-        traces::Traces,
-    },
-};
+use crate::node::{self, ADDRESS_FILE, ExitAction};
 
 /// Default log filter. Kademlia warns when a node has no peers, which is not an error.
 const LOG: &str = "info,libp2p_mdns=warn,libp2p_kad=error";
@@ -38,7 +36,7 @@ pub(super) async fn run(global: &Global, options: RunOptions) -> Result<ExitCode
 async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     raise_file_limit();
     let data_dir = global.own_dir();
-    crate::replication::own_disk::check_data_folder(&data_dir)?;
+    horahora_replication::own_disk::check_data_folder(&data_dir)?;
     std::fs::create_dir_all(&data_dir)
         .with_context(|| format!("could not create the data folder {}", data_dir.display()))?;
     let data_dir = data_dir.canonicalize()?;

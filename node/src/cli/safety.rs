@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
+use horahora_replication::own_disk;
 use serde_json::{Value, json};
 
 use super::{Global, client::Client, number_of_videos, print};
-use crate::replication::own_disk;
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;

@@ -7,21 +7,19 @@ use std::{
 };
 
 use anyhow::Result;
+use horahora_app::config::{Config, RunOptions};
+use horahora_http::doing;
+use horahora_ledger::{announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups};
 use horahora_protocol::Timestamp;
+use horahora_replication::verify as check;
+use horahora_storage::{blobs::Blobs, db::Store};
+use horahora_system::{clock, disk::size, events::Events};
 use serde_json::{Value, json};
 
 use super::{
     Global, POLL_INTERVAL,
     client::{Client, node_key},
     counted, print,
-};
-use crate::{
-    config::{Config, RunOptions},
-    http::doing,
-    ledger::{announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups},
-    replication::verify as check,
-    storage::{blobs::Blobs, db::Store},
-    system::{clock, disk::size, events::Events},
 };
 
 const DONE: ExitCode = ExitCode::SUCCESS;
@@ -285,7 +283,7 @@ async fn verify_directly(global: &Global, video: Option<&str>, options: RunOptio
     let video = video.map(str::parse).transpose()?;
     let store = Store::open(&dir.join("db"))?;
     let bucket = Config::load(&dir, options)?.bucket;
-    crate::replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
+    horahora_replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
     let blobs = Blobs::open(&dir.join("blobs"))?.beside(bucket).await?;
     let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
     let groups = Groups::open(store.clone(), &key)?;

@@ -8,20 +8,17 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail};
+use horahora_app::config::{Config, RunOptions};
+use horahora_sources::{Ingest, SiteTest, TESTED_SITES};
+use horahora_storage::{data_usage::DataUsage, db::Store};
+use horahora_system::{
+    tasks::Tasks,
+    tools::{Tools, hardware::Choice},
+};
 use serde_json::json;
 use tokio::signal;
 
 use super::{Global, client::Client, print, tools::follow};
-use crate::{
-    archive::sources::{Ingest, SiteTest, TESTED_SITES},
-    config::{Config, RunOptions},
-    net::bandwidth::DataUsage,
-    storage::db::Store,
-    system::{
-        tasks::Tasks,
-        tools::{Tools, hardware::Choice},
-    },
-};
 
 /// Tests all sites. The exit code is a failure if one of them does not work.
 pub(super) async fn test_sites(global: &Global, options: RunOptions) -> Result<ExitCode> {

@@ -3,16 +3,14 @@
 use std::{io::Write, path::PathBuf, process::ExitCode};
 
 use anyhow::{Result, bail};
+use horahora_app::config::{Config, RunOptions};
+use horahora_system::{
+    tasks::Tasks,
+    tools::{self, NAMES, ToolStatus, Tools, hardware::Choice},
+};
 use tokio::{signal, sync::watch};
 
 use super::{Global, print};
-use crate::{
-    config::{Config, RunOptions},
-    system::{
-        tasks::Tasks,
-        tools::{self, NAMES, ToolStatus, Tools, hardware::Choice},
-    },
-};
 
 pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: bool) -> Result<ExitCode> {
     // Load the settings, so that `tools_dir` from config.toml applies.

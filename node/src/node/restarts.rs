@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{
-    http::AppState,
-    replication::own_disk,
-    system::{clock, tasks::Tasks},
-};
+use horahora_http::AppState;
+use horahora_replication::own_disk;
+use horahora_system::{clock, tasks::Tasks};
 
 /// Interval for checking whether a full disk has free space again.
 const DISK_CHECK: Duration = Duration::from_secs(5);

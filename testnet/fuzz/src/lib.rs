@@ -2,10 +2,8 @@
 //!
 //! The integration tests include this file, too, and give each decoder the corpus that the fuzzer found.
 
-use horahora_engine::{
-    config::RunOptions,
-    media::{codec, danmaku, split::Splitter},
-};
+use horahora_app::config::RunOptions;
+use horahora_media::{codec, split::Splitter};
 use horahora_protocol::{
     Cid, Codec, NodeId, Signed, VideoId, car,
     claim::{Claim, Granted},
@@ -23,6 +21,7 @@ use horahora_protocol::{
     message::{Answer, Gossip, Message, Presence, Request, Response, Want},
 };
 use horahora_server::byte_range;
+use horahora_subtitles::danmaku;
 
 /// What reads bytes.
 pub type Decoder = fn(&[u8]);
@@ -131,11 +130,8 @@ fn text(bytes: &[u8]) {
     }
     let _ = (text.parse::<NodeId>(), text.parse::<Ticket>(), text.parse::<Exception>());
     let _ = toml::from_str::<RunOptions>(text);
-    let _ = horahora_engine::archive::sources::last_expiry(text);
-    let _ = (
-        horahora_engine::archive::sources::read_links(bytes),
-        horahora_engine::archive::sources::read_history(bytes),
-    );
+    let _ = horahora_sources::last_expiry(text);
+    let _ = (horahora_import::read_links(bytes), horahora_import::read_history(bytes));
 }
 
 fn car(bytes: &[u8]) {
@@ -161,7 +157,7 @@ fn comments(bytes: &[u8]) {
     if let Some(comments) = danmaku::read(bytes) {
         let _ = danmaku::merge(vec![comments]);
     }
-    let _ = horahora_engine::media::replies::read(&[bytes.to_vec()]);
+    let _ = horahora_subtitles::replies::read(&[bytes.to_vec()]);
 }
 
 fn range(bytes: &[u8]) {

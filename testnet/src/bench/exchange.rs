@@ -11,8 +11,8 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use horahora_engine::storage::blobs::Blobs;
 use horahora_protocol::Codec;
+use horahora_storage::blobs::Blobs;
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncBufReadExt, BufReader, Lines},

@@ -3,7 +3,7 @@
 use std::{fmt, fs, path::PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use reqwest::{Method, header};
 use serde::Serialize;
 use serde_json::{Value, json};

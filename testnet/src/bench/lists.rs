@@ -3,7 +3,7 @@
 use std::{fmt, fs, time::Duration};
 
 use anyhow::{Context, Result};
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use reqwest::Method;
 use serde::Serialize;
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_engine::system::tools::Toolset;
+use horahora_system::tools::Toolset;
 use serde::Serialize;
 use serde_json::json;
 use tempfile::TempDir;

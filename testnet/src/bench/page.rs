@@ -6,14 +6,12 @@ use std::{fmt, path::Path, sync::Arc, time::Duration};
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use futures::future::join_all;
-use horahora_engine::{
-    storage::{
-        db::{Batch, Store},
-        tables::{CREATORS, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key},
-    },
-    system::clock,
-};
 use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::{
+    db::{Batch, Store},
+    tables::{CREATORS, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key},
+};
+use horahora_system::clock;
 use reqwest::{Client, Method, header::AUTHORIZATION};
 use serde::Serialize;
 use serde_json::json;

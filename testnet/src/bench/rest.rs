@@ -4,7 +4,7 @@
 use std::{fmt, path::PathBuf, time::Duration};
 
 use anyhow::{Context, Result};
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use serde::Serialize;
 use tempfile::TempDir;
 

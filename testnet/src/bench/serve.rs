@@ -4,11 +4,12 @@ use std::{fmt, fs, path::Path};
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use horahora_engine::{storage::blobs::Blobs, system::clock};
 use horahora_protocol::{
     Cid, Codec, car, codec,
     manifest::{Blob, Manifest, MediaKind, Recipe, Rendition, Segment},
 };
+use horahora_storage::blobs::Blobs;
+use horahora_system::clock;
 use reqwest::Method;
 use serde::Serialize;
 use serde_json::Value;

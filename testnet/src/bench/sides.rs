@@ -12,23 +12,23 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use futures::{StreamExt as _, stream};
-use horahora_engine::{
-    ledger::{announce::DhtAnnouncer, catalogue::Catalogue, groups::Groups, in_progress::CapturesInProgress},
-    net::{
-        BlobProvider, Limits, Net, NetEvents, NetOptions,
-        fetch::{Fetch, Source},
-    },
-    storage::{blobs::Blobs, db::Store},
-    system::{
-        clock,
-        events::Events,
-        settings::{LiveSettings, SettingValues},
-        tasks::Tasks,
-    },
+use horahora_ledger::{
+    announce::DhtAnnouncer, catalogue::Catalogue, groups::Groups, in_progress::CapturesInProgress,
+};
+use horahora_net::{
+    BlobProvider, Limits, Net, NetEvents, NetOptions,
+    fetch::{Fetch, Source},
 };
 use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp, VideoId,
     manifest::{Blob, File, Manifest, Meta},
+};
+use horahora_storage::{blobs::Blobs, db::Store};
+use horahora_system::{
+    clock,
+    events::Events,
+    settings::{LiveSettings, SettingValues},
+    tasks::Tasks,
 };
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},

@@ -5,13 +5,6 @@ use std::{fs, io::Write, path::Path, time::Duration};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use horahora_engine::{
-    storage::{
-        db::{Batch, Store},
-        tables::{Block, ENTRIES, OWN_FEED, OWN_FEED_KEY, OwnFeed, entry_key},
-    },
-    system::{clock, identity},
-};
 use horahora_protocol::{
     Cid, Codec, NodeKey, Signed, Timestamp, codec,
     entry::{Body, Entry, Request},
@@ -20,6 +13,11 @@ use horahora_protocol::{
     limits,
     message::EntryBlocks,
 };
+use horahora_storage::{
+    db::{Batch, Store},
+    tables::{Block, ENTRIES, OWN_FEED, OWN_FEED_KEY, OwnFeed, entry_key},
+};
+use horahora_system::{clock, identity};
 use serde::Serialize;
 use serde_bytes::ByteBuf;
 

@@ -12,8 +12,8 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_engine::system::clock;
 use horahora_protocol::limits;
+use horahora_system::clock;
 use reqwest::{Method, header};
 use serde_json::{Value, json};
 use tempfile::TempDir;

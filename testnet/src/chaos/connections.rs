@@ -4,7 +4,7 @@
 use std::{fs, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use tokio::{io::AsyncWriteExt, net::TcpStream};
 
 use super::Figures;

@@ -9,7 +9,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use fastrand::Rng;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use tempfile::TempDir;
 
 use self::{

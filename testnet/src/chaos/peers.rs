@@ -4,7 +4,7 @@ use std::{io, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum as _;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use tokio::time::timeout;
 
 use super::{Figures, ensure_whole};

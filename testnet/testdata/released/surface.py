@@ -98,8 +98,8 @@ def methods(node, path):
 
 def routes(node):
     """The routes in the source code of this repository, with their methods."""
-    source, found = os.path.dirname(os.path.abspath(__file__)) + '/../../../node/src', {}
-    for file in (f'{source}/http.rs', *glob.glob(f'{source}/http/**/*.rs', recursive=True)):
+    source, found = os.path.dirname(os.path.abspath(__file__)) + '/../../../node', {}
+    for file in glob.glob(f'{source}/**/*.rs', recursive=True):
         with open(file, encoding='utf-8') as text:
             found |= {path: methods(node, path) for path in re.findall(r'\.route\(\s*"([^"]+)"', text.read())}
     return {path: taken for path, taken in found.items() if taken}

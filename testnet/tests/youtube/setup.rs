@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use horahora_testnet::{
     cluster::{DEADLINE, Node, fixture},
     fixture::{

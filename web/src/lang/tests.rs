@@ -69,8 +69,8 @@ fn sources() -> Vec<(PathBuf, String)> {
         }
     }
     let web = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut all = vec![web.join("../node/src/http.rs")];
-    for folder in ["templates", "src", "../node/src/http"] {
+    let mut all = Vec::new();
+    for folder in ["templates", "src", "../node/crates/http/src"] {
         walk(&web.join(folder), &mut all);
     }
     all.into_iter().map(|path| (path.clone(), fs::read_to_string(&path).unwrap())).collect()

@@ -68,8 +68,9 @@ fn comments(xml: &str) -> Option<Vec<(String, Range<usize>)>> {
 
 #[cfg(test)]
 mod tests {
+    use horahora_subtitles::danmaku::read;
+
     use super::*;
-    use crate::media::danmaku::read;
 
     fn merged(days: &[&str]) -> Option<String> {
         let days: Vec<_> = days.iter().map(|day| day.as_bytes().to_vec()).collect();

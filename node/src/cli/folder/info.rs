@@ -5,9 +5,10 @@ use horahora_protocol::{
     VideoId,
     manifest::{Chapter, Manifest},
 };
+use horahora_sources::read_info;
+use horahora_subtitles::replies::with_earlier;
+use horahora_system::read_text;
 use serde_json::{Map, Value, json};
-
-use crate::{archive::sources::read_info, media::replies::with_earlier, system::read_text};
 
 /// Key of the video's ID in this archive. It is needed if `extractor_key` and `id` lead to a different one.
 const ID: &str = "horahora_id";

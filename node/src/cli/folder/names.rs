@@ -3,12 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use horahora_import::system_folder;
 use horahora_protocol::VideoId;
-
-use crate::{
-    archive::sources::system_folder,
-    system::file_name::{self, clean},
-};
+use horahora_system::file_name::{self, clean};
 
 /// Bytes reserved for the suffix, such as `.danmaku_segments.2026-01-31.json`.
 const ENDING_BYTES: usize = 60;

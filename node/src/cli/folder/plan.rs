@@ -3,17 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use horahora_import::is_media;
+use horahora_media::join;
 use horahora_protocol::{
     Cid,
     manifest::{File, Manifest, TextTrack},
 };
+use horahora_subtitles::texts;
+use horahora_system::file_name::clean;
 
 use super::{nfo::nfo, transfer::Remote};
-use crate::{
-    archive::sources::is_media,
-    media::{join, texts},
-    system::file_name::clean,
-};
 
 /// Extensions of images that media centres show.
 const PICTURES: [&str; 5] = ["jpg", "jpeg", "png", "webp", "gif"];

@@ -9,9 +9,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use horahora_system::read_text;
 use serde::{Deserialize, Serialize};
-
-use crate::system::read_text;
 
 /// The record of exported videos. It is not a hidden file, so that people copy it together with the folder.
 pub(super) const RECORD: &str = "horahora-export.jsonl";

@@ -9,7 +9,10 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail, ensure};
+use horahora_media::join;
 use horahora_protocol::{Cid, Codec, VideoId, manifest::Manifest};
+use horahora_storage::tables::{Code, Failure};
+use horahora_system::{file_system, tools::Toolset};
 
 use super::{
     danmaku,
@@ -19,14 +22,9 @@ use super::{
     record::{ARCHIVE, Exported, RECORD, Record, Written},
     transfer::Remote,
 };
-use crate::{
-    cli::{
-        client::{Client, Refused},
-        number_of_videos,
-    },
-    media::join,
-    storage::tables::{Code, Failure},
-    system::{file_system, tools::Toolset},
+use crate::cli::{
+    client::{Client, Refused},
+    number_of_videos,
 };
 
 /// The work folder. The next run reuses the files of an interrupted one.

@@ -8,7 +8,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_engine::system::{clock, tools::Toolset};
+use horahora_system::{clock, tools::Toolset};
 use serde::Serialize;
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -163,7 +163,7 @@ pub(crate) fn hash(path: &Path) -> Result<blake3::Hash> {
 mod tests {
     #[test]
     fn times_are_read_from_the_log() {
-        let log = "2026-11-27T07:51:25.500000Z  INFO task{name=\"worker\"}: horahora_engine::archive::jobs: job started job=\"capture/a\"\n";
+        let log = "2026-11-27T07:51:25.500000Z  INFO task{name=\"worker\"}: horahora_archive::jobs: job started job=\"capture/a\"\n";
         assert_eq!(super::logged(log, "started", "capture/"), Some(28_285.5));
         assert_eq!(super::logged(log, "done", "capture/"), None);
     }

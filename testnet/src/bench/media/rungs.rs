@@ -3,8 +3,8 @@
 use std::{fmt, path::Path};
 
 use anyhow::{Context, Result};
-use horahora_engine::system::tools::Toolset;
 use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
+use horahora_system::tools::Toolset;
 use serde::Serialize;
 
 use super::{LIMIT, ffmpeg, import, median, process::cpu, ready};

@@ -4,7 +4,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::Result;
-use horahora_engine::system::clock;
+use horahora_system::clock;
 use serde_json::Value;
 
 use super::{

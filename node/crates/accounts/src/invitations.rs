@@ -1,0 +1,86 @@
+//! Invitations to sign up. An admin creates a code and gives it to a new user.
+
+use horahora_protocol::{NodeId, Timestamp};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::session_key,
+};
+use horahora_system::{clock, identity};
+use serde::{Deserialize, Serialize};
+
+use super::{INVITATIONS, People, PeopleError, Rank, SignUp};
+
+/// Length of a code in characters, which is 80 bits.
+const CODE: usize = 20;
+
+/// A row of [`INVITATIONS`]: an invitation.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct InvitationRow {
+    /// Role of the new users.
+    pub rank: Rank,
+    /// Number of people who can still use it.
+    pub uses: u32,
+    /// Time at which it expires.
+    pub until: Timestamp,
+    /// The admin who created it. None for the operator without an account.
+    pub by: Option<NodeId>,
+}
+
+impl People {
+    /// Creates an invitation and returns its code.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn invite(&self, rank: Rank, uses: u32, days: u64, by: Option<NodeId>) -> Result<String, StoreError> {
+        let code = identity::token()[..CODE].to_owned();
+        let until = clock::now().plus_ms(days.saturating_mul(clock::DAY_MS));
+        let mut batch = Batch::default();
+        batch.put(&INVITATIONS, &session_key(&code), &InvitationRow { rank, uses, until, by });
+        self.store.write(batch)?;
+        Ok(code)
+    }
+
+    /// All valid invitations.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn invitations(&self) -> Result<Vec<InvitationRow>, StoreError> {
+        let all = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?;
+        let now = clock::now();
+        Ok(all.into_iter().map(|(_, row)| row).filter(|row| row.until > now).collect())
+    }
+
+    /// Checks an invitation code and returns the role it gives. The code can be empty if sign-up is open.
+    pub(super) fn admits(&self, code: &str) -> Result<Rank, PeopleError> {
+        self.redeem(code, &mut Batch::default())
+    }
+
+    /// Like [`Self::admits`], and uses the code once as part of the batch.
+    pub(super) fn redeem(&self, code: &str, batch: &mut Batch) -> Result<Rank, PeopleError> {
+        let (code, sign_up) = (code.trim().to_ascii_lowercase(), self.house()?.sign_up);
+        match sign_up {
+            SignUp::Closed => {
+                return Err(PeopleError::SignUpRefused(
+                    "Sign-up is closed on this node. Ask its admin for an account.",
+                ));
+            }
+            SignUp::Open if code.is_empty() => return Ok(Rank::Viewer),
+            SignUp::Invited if code.is_empty() => {
+                return Err(PeopleError::SignUpRefused(
+                    "You need an invitation to sign up on this node. Ask its admin for one.",
+                ));
+            }
+            SignUp::Open | SignUp::Invited => {}
+        }
+        let key = session_key(&code);
+        let row = self.store.get(&INVITATIONS, &key)?.filter(|row| row.until > clock::now() && row.uses > 0);
+        let row = row.ok_or(PeopleError::SignUpRefused(
+            "This invitation is invalid or has expired. Ask for a new one.",
+        ))?;
+        match row.uses {
+            1 => batch.remove(&INVITATIONS, &key),
+            uses => batch.put(&INVITATIONS, &key, &InvitationRow { uses: uses - 1, ..row.clone() }),
+        }
+        Ok(row.rank)
+    }
+}

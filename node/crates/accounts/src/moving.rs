@@ -1,0 +1,182 @@
+//! Imports accounts from other nodes, with the user's key, lists and favourites. The key keeps old comments connected to the
+//! user.
+
+use std::collections::BTreeMap;
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+use horahora_protocol::{Timestamp, VideoId};
+use serde::Deserialize;
+
+use super::{AccountSource, ListChange, People, PeopleError, PersonRow, Progress, SETTINGS_EACH, Shelf};
+
+/// Maximum number of searches and lists that are imported. No node allows more per user.
+const SEARCHES: usize = 1_000;
+const LISTS: usize = 100;
+
+/// The imported parts of an account that another node exported.
+#[derive(Deserialize)]
+pub struct AccountExport {
+    secret_key: Option<String>,
+    #[serde(default)]
+    shelves: Shelves,
+    #[serde(default)]
+    lists: Vec<List>,
+    #[serde(default)]
+    app_settings: BTreeMap<String, String>,
+}
+
+impl std::fmt::Debug for AccountExport {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "AccountExport({} lists)", self.lists.len())
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Shelves {
+    favourites: Vec<Item>,
+    later: Vec<Item>,
+    history: Vec<Item>,
+    history_paused: bool,
+    progress: Vec<Position>,
+    searches: Vec<String>,
+}
+
+#[derive(Deserialize)]
+struct Item {
+    video: VideoId,
+    #[serde(default)]
+    at: Timestamp,
+}
+
+#[derive(Deserialize)]
+struct Position {
+    video: VideoId,
+    #[serde(flatten)]
+    progress: Progress,
+}
+
+#[derive(Deserialize)]
+struct List {
+    name: String,
+    #[serde(default)]
+    about: String,
+    #[serde(default)]
+    public: bool,
+    #[serde(default)]
+    videos: Vec<VideoId>,
+}
+
+impl AccountExport {
+    /// Parses an exported account in JSON.
+    ///
+    /// # Errors
+    /// If the text is not an exported account.
+    pub fn read(json: &[u8]) -> Result<Self, PeopleError> {
+        serde_json::from_slice(json).map_err(|_| PeopleError::NotAnExport)
+    }
+
+    fn secret(&self) -> Result<[u8; 32], PeopleError> {
+        let secret = self.secret_key.as_ref().ok_or(PeopleError::NotAnExport)?;
+        let secret = HEXLOWER_PERMISSIVE.decode(secret.as_bytes()).map_err(|_| PeopleError::NotAnExport)?;
+        secret.try_into().map_err(|_| PeopleError::NotAnExport)
+    }
+}
+
+impl People {
+    /// Creates an account with the key, lists and favourites of an exported one.
+    ///
+    /// # Errors
+    /// The same as for a new account. Also if the account already exists.
+    pub async fn move_in(
+        &self,
+        name: &str,
+        password: &str,
+        door: AccountSource<'_>,
+        export: AccountExport,
+    ) -> Result<PersonRow, PeopleError> {
+        let person = self.create(name, password, door, export.secret()?).await?;
+        self.import(&person, export).await?;
+        Ok(person)
+    }
+
+    /// Imports lists, favourites and searches. Those above the limits of this node are skipped.
+    async fn import(&self, person: &PersonRow, export: AccountExport) -> Result<(), PeopleError> {
+        let fits = |done: Result<(), PeopleError>| match done {
+            Err(PeopleError::Store(error)) => Err(PeopleError::Store(error)),
+            Ok(()) | Err(_) => Ok(()),
+        };
+        let Shelves { favourites, later, history, history_paused, progress, searches } = export.shelves;
+        let shelves = [(Shelf::Favourites, favourites), (Shelf::Later, later), (Shelf::History, history)];
+        for (shelf, items) in shelves {
+            let items: Vec<_> = items.into_iter().map(|item| (item.video, item.at)).collect();
+            self.fill(&person.id, shelf, &items)?;
+        }
+        let progress: Vec<_> = progress.into_iter().map(|item| (item.video, item.progress)).collect();
+        {
+            let _changing = self.store.changing();
+            self.put_progress(&person.id, &progress)?;
+        }
+        self.set_paused(&person.id, history_paused)?;
+        for search in searches.into_iter().take(SEARCHES) {
+            fits(self.set_followed(&person.id, &search, true))?;
+        }
+        let lists = export.lists.into_iter().take(LISTS).collect::<Vec<_>>();
+        for List { name, about, public, videos } in lists.into_iter().rev() {
+            let (name, about, public, videos) = (Some(name), Some(about), Some(public), Some(videos));
+            let list = ListChange { name, about, public, videos, ..ListChange::default() };
+            fits(self.make_list(person, list).await.map(|_| ()))?;
+        }
+        for (name, text) in export.app_settings.iter().take(SETTINGS_EACH) {
+            self.set_app_settings(&person.id, name, text)?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_storage::db::Store;
+
+    use super::*;
+    use crate::Rank;
+
+    #[tokio::test]
+    async fn an_account_is_imported_once_with_its_key_and_lists() {
+        let dir = tempfile::tempdir().unwrap();
+        let people = People::new(Store::open(dir.path()).unwrap());
+        let secret = "07".repeat(32);
+        let export = format!(
+            r#"{{"id": "x", "secret_key": "{secret}", "rank": "admin",
+                 "shelves": {{"favourites": [{{"video": "niconico:sm2", "at": 2}}, {{"video": "niconico:sm1", "at": 1}}],
+                              "later": [{{"video": "niconico:sm3"}}], "history": [], "history_paused": true, "searches": ["q=piano"],
+                              "progress": [{{"video": "niconico:sm1", "position_ms": 40000, "duration_ms": 90000, "watched": true, "at": 3}}]}},
+                 "lists": [{{"name": "Kettles", "about": "", "public": true, "videos": ["niconico:sm1"]}}],
+                 "app_settings": {{"home": "[1]"}}}}"#
+        );
+        let enter = async |name: &str| {
+            let export = AccountExport::read(export.as_bytes()).unwrap();
+            people.move_in(name, "correct horse", AccountSource::Operator(Rank::Viewer), export).await
+        };
+        let ada = enter("ada").await.unwrap();
+        assert_eq!(
+            (ada.key().unwrap().secret(), ada.rank),
+            ([7; 32], Rank::Viewer),
+            "the role is decided by this node"
+        );
+        let favourites = people.shelf(&ada.id, Shelf::Favourites).unwrap();
+        assert_eq!(
+            favourites.iter().map(|(id, _)| id.as_str()).collect::<Vec<_>>(),
+            ["niconico:sm2", "niconico:sm1"]
+        );
+        assert_eq!(people.shelf(&ada.id, Shelf::Later).unwrap().len(), 1);
+        let (video, progress) = people.unfinished(&ada.id).unwrap().remove(0);
+        assert_eq!((video.as_str(), progress.position_ms, progress.watched), ("niconico:sm1", 40_000, true));
+        assert!(people.is_paused(&ada.id).unwrap());
+        assert!(people.follows(&ada.id, "q=piano").unwrap());
+        assert_eq!(people.lists(&ada.id).unwrap()[0].1.videos.len(), 1);
+        assert_eq!(people.app_settings(&ada.id, "home").unwrap().as_deref(), Some("[1]"));
+        assert!(matches!(enter("bob").await, Err(PeopleError::Here)));
+        assert!(matches!(AccountExport::read(b"[]"), Err(PeopleError::NotAnExport)));
+    }
+}

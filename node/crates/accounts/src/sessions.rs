@@ -1,0 +1,152 @@
+//! Login sessions. A cookie contains the secret; the database contains only its hash.
+
+use horahora_protocol::{NodeId, Timestamp};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::session_key,
+};
+use horahora_system::{clock, identity};
+use serde::{Deserialize, Serialize};
+
+use super::{People, PeopleError, PersonRow, SESSIONS};
+
+/// A session ends after a year: people should not have to log in to their own node every week.
+pub const SESSION_MS: u64 = 365 * clock::DAY_MS;
+/// Minimum time between two updates of a session's last use.
+const NOTED_MS: u64 = 3_600_000;
+/// Maximum number of sessions per user. A new one replaces the one that was not used for the longest time.
+const SESSIONS_EACH: usize = 50;
+const AGENT_BYTES: usize = 200;
+
+/// A row of [`SESSIONS`]: a login session.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SessionRow {
+    /// The user. None for the operator without an account.
+    pub person: Option<NodeId>,
+    /// Time of the login.
+    pub made: Timestamp,
+    /// Time of the last use, accurate to an hour.
+    pub seen: Timestamp,
+    /// The browser's user agent.
+    pub agent: String,
+}
+
+impl SessionRow {
+    pub(super) fn is_valid_at(&self, now: Timestamp) -> bool {
+        now.ms_since(self.made) < SESSION_MS
+    }
+}
+
+/// A session in the list that its user sees.
+#[derive(Debug, Clone)]
+pub struct SessionView {
+    /// ID for ending the session. It cannot be used to log in.
+    pub id: String,
+    /// Details of the session.
+    pub row: SessionRow,
+}
+
+impl People {
+    /// Starts a session and returns the secret for the cookie.
+    ///
+    /// # Errors
+    /// If the database fails, or if the account was deleted, locked or got a new password meanwhile.
+    pub async fn open_session(&self, person: Option<&PersonRow>, agent: &str) -> Result<String, PeopleError> {
+        let (secret, now) = (identity::token(), clock::now());
+        let agent = agent[..agent.floor_char_boundary(AGENT_BYTES)].to_owned();
+        {
+            let _changing = self.store.changing();
+            let mut batch = Batch::default();
+            if let Some(person) = person {
+                let same = |now: &PersonRow| now.password == person.password && now.allowed().is_some();
+                self.get(&person.id)?.filter(same).ok_or(PeopleError::Wrong)?;
+                let mut old = self.sessions(&person.id)?;
+                old.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
+                old.iter().skip(SESSIONS_EACH - 1).for_each(|(key, _)| batch.remove(&SESSIONS, key));
+            }
+            let person = person.map(|person| person.id);
+            batch.put(&SESSIONS, &session_key(&secret), &SessionRow { person, made: now, seen: now, agent });
+            self.store.write(batch)?;
+        }
+        self.store.durable().await?;
+        Ok(secret)
+    }
+
+    /// Returns the session for the secret of a cookie, unless it has expired.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn session(&self, secret: &str) -> Result<Option<SessionRow>, StoreError> {
+        let (key, now) = (session_key(secret), clock::now());
+        let row = self.store.get(&SESSIONS, &key)?;
+        let Some(row) = row.filter(|row| row.is_valid_at(now)) else { return Ok(None) };
+        if now.ms_since(row.seen) > NOTED_MS {
+            // Read the row again, because the session may have ended meanwhile.
+            let _changing = self.store.changing();
+            if let Some(row) = self.store.get(&SESSIONS, &key)? {
+                let mut batch = Batch::default();
+                batch.put(&SESSIONS, &key, &SessionRow { seen: now, ..row });
+                self.store.write(batch)?;
+            }
+        }
+        Ok(Some(row))
+    }
+
+    /// Ends the session for the secret of a cookie.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn end_session(&self, secret: &str) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        batch.remove(&SESSIONS, &session_key(secret));
+        self.store.write(batch)?;
+        self.store.durable().await
+    }
+
+    /// The sessions of a user, last used first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn sessions_of(&self, person: &NodeId) -> Result<Vec<SessionView>, StoreError> {
+        let mut all = self.sessions(person)?;
+        all.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
+        Ok(all.into_iter().map(|(key, row)| SessionView { id: name_of(&key), row }).collect())
+    }
+
+    /// The ID of the session for the secret of a cookie.
+    #[must_use]
+    pub fn session_id(secret: &str) -> String {
+        name_of(&session_key(secret))
+    }
+
+    /// Ends a session of a user by its ID.
+    ///
+    /// # Errors
+    /// If the user has no session with this ID.
+    pub async fn end_session_of(&self, person: &NodeId, id: &str) -> Result<(), PeopleError> {
+        let mut batch = Batch::default();
+        let all = self.sessions(person)?;
+        let (key, _) = all.iter().find(|(key, _)| name_of(key) == id).ok_or(PeopleError::Unknown)?;
+        batch.remove(&SESSIONS, key);
+        self.store.write(batch)?;
+        Ok(self.store.durable().await?)
+    }
+
+    /// Ends all sessions of a user.
+    pub(super) fn end_sessions(&self, person: &NodeId) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        self.sessions(person)?.iter().for_each(|(key, _)| batch.remove(&SESSIONS, key));
+        self.store.write(batch)
+    }
+
+    pub(super) fn sessions(&self, person: &NodeId) -> Result<Vec<(Vec<u8>, SessionRow)>, StoreError> {
+        let mut all = self.store.scan(&SESSIONS, b"", None, usize::MAX)?;
+        all.retain(|(_, row)| row.person == Some(*person));
+        Ok(all)
+    }
+}
+
+/// The public ID of a row: a hash of its key, which is itself a hash of the secret.
+pub(super) fn name_of(key: &[u8]) -> String {
+    blake3::hash(key).to_hex()[..16].to_owned()
+}

@@ -1,0 +1,249 @@
+//! API tokens that users create for their programs. Each has a name, limited rights and an expiry date. The database contains
+//! only a hash of the secret.
+
+use horahora_protocol::{NodeId, Timestamp};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::session_key,
+};
+use horahora_system::{clock, identity};
+use serde::{Deserialize, Serialize};
+
+use super::{People, PeopleError, PersonRow, Rank, TOKENS};
+
+/// Prefix of all secrets, so that scanners recognise leaked tokens.
+const MARK: &str = "hh_";
+/// Maximum number of tokens per user.
+const TOKENS_EACH: usize = 50;
+const NAME: usize = 60;
+/// Maximum lifetime of a token in days.
+pub const TOKEN_DAYS: u64 = 3_650;
+/// Text before the mark of a device at the end of a token's name, and the number of hex digits after it.
+const APP: &str = " #";
+const APP_DIGITS: usize = 6;
+/// Minimum time between two updates of a token's last use.
+const NOTED_MS: u64 = 3_600_000;
+
+/// The rights of a token. It never has more rights than its user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Scope {
+    /// Maximum role.
+    pub rank: Rank,
+    /// Whether it can only read.
+    pub reads: bool,
+}
+
+/// A row of [`TOKENS`]: an API token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TokenRow {
+    /// The user.
+    pub person: NodeId,
+    /// Name that the user chose.
+    pub name: String,
+    /// Rights.
+    pub scope: Scope,
+    /// Time of creation.
+    pub made: Timestamp,
+    /// Time at which it expires.
+    pub until: Timestamp,
+    /// Time of the last use, accurate to an hour.
+    pub seen: Option<Timestamp>,
+}
+
+impl People {
+    /// Creates a token and returns its secret, which is not stored.
+    ///
+    /// # Errors
+    /// If the name is missing, the lifetime is invalid, or the user has too many tokens.
+    pub async fn make_token(
+        &self,
+        person: &PersonRow,
+        name: &str,
+        scope: Scope,
+        days: u64,
+    ) -> Result<String, PeopleError> {
+        let name: String = name.trim().chars().filter(|letter| !letter.is_control()).take(NAME).collect();
+        if name.is_empty() || !(1..=TOKEN_DAYS).contains(&days) {
+            return Err(PeopleError::Token);
+        }
+        let secret = format!("{MARK}{}", identity::token());
+        {
+            let _changing = self.store.changing();
+            if self.tokens(&person.id)?.len() >= TOKENS_EACH {
+                return Err(PeopleError::ManyTokens(TOKENS_EACH));
+            }
+            let made = clock::now();
+            let until = made.plus_ms(days * clock::DAY_MS);
+            let row = TokenRow { person: person.id, name, scope, made, until, seen: None };
+            let mut batch = Batch::default();
+            batch.put(&TOKENS, &session_key(&secret), &row);
+            self.store.write(batch)?;
+        }
+        self.store.durable().await?;
+        Ok(secret)
+    }
+
+    /// Creates the token of an app in which the user logged in. It replaces the earlier one of the same device, and never has the
+    /// rights of a moderator: such devices are shared and get lost. `device` is the app's ID for the device.
+    ///
+    /// # Errors
+    /// If the account was deleted, locked or got a new password meanwhile.
+    pub async fn make_app_token(
+        &self,
+        person: &PersonRow,
+        name: &str,
+        device: &str,
+    ) -> Result<String, PeopleError> {
+        let mark = format!("{APP}{}", &blake3::hash(device.as_bytes()).to_hex()[..APP_DIGITS]);
+        let name = name.chars().filter(|letter| !letter.is_control());
+        let name: String = name.take(NAME - mark.len()).chain(mark.chars()).collect();
+        let (secret, made) = (format!("{MARK}{}", identity::token()), clock::now());
+        {
+            let _changing = self.store.changing();
+            let same = |now: &PersonRow| now.password == person.password && now.allowed().is_some();
+            self.get(&person.id)?.filter(same).ok_or(PeopleError::Wrong)?;
+            let mut batch = Batch::default();
+            let mut apps = self.tokens(&person.id)?;
+            let others = apps.iter().filter(|(_, row)| !is_app(row)).count();
+            apps.retain(|(key, row)| {
+                let replaced = row.name.ends_with(&mark);
+                if replaced {
+                    batch.remove(&TOKENS, key);
+                }
+                is_app(row) && !replaced
+            });
+            apps.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen.unwrap_or(row.made)));
+            // Replace the app that was not used for the longest time.
+            let room = TOKENS_EACH.saturating_sub(others + 1);
+            apps.iter().skip(room).for_each(|(key, _)| batch.remove(&TOKENS, key));
+            let scope = Scope { rank: Rank::Trusted, reads: false };
+            let until = made.plus_ms(TOKEN_DAYS * clock::DAY_MS);
+            let row = TokenRow { person: person.id, name, scope, made, until, seen: None };
+            batch.put(&TOKENS, &session_key(&secret), &row);
+            self.store.write(batch)?;
+        }
+        self.store.durable().await?;
+        Ok(secret)
+    }
+
+    /// Returns the token for a secret, if it is valid.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn token(&self, secret: &str) -> Result<Option<TokenRow>, StoreError> {
+        if !secret.starts_with(MARK) {
+            return Ok(None);
+        }
+        let (key, now) = (session_key(secret), clock::now());
+        let row = self.store.get(&TOKENS, &key)?;
+        let Some(row) = row.filter(|row| row.until > now) else { return Ok(None) };
+        if row.seen.is_none_or(|seen| now.ms_since(seen) > NOTED_MS) {
+            // Read the row again, because the token may have been revoked meanwhile.
+            let _changing = self.store.changing();
+            if let Some(row) = self.store.get(&TOKENS, &key)? {
+                let mut batch = Batch::default();
+                batch.put(&TOKENS, &key, &TokenRow { seen: Some(now), ..row });
+                self.store.write(batch)?;
+            }
+        }
+        Ok(Some(row))
+    }
+
+    /// The tokens of a user with their public IDs, newest first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn tokens_of(&self, person: &NodeId) -> Result<Vec<(String, TokenRow)>, StoreError> {
+        let mut all: Vec<_> = self
+            .tokens(person)?
+            .into_iter()
+            .map(|(key, row)| (super::sessions::name_of(&key), row))
+            .collect();
+        all.sort_by_key(|(_, row)| std::cmp::Reverse(row.made));
+        Ok(all)
+    }
+
+    /// Revokes a token of a user.
+    ///
+    /// # Errors
+    /// If the user has no token with this ID.
+    pub async fn end_token(&self, person: &NodeId, id: &str) -> Result<(), PeopleError> {
+        let all = self.tokens(person)?;
+        let found = all.iter().find(|(key, _)| super::sessions::name_of(key) == id);
+        let (key, _) = found.ok_or(PeopleError::UnknownToken)?;
+        let mut batch = Batch::default();
+        batch.remove(&TOKENS, key);
+        self.store.write(batch)?;
+        Ok(self.store.durable().await?)
+    }
+
+    /// Logs the user out of all apps.
+    pub(super) fn end_apps(&self, person: &NodeId) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        let apps = self.tokens(person)?.into_iter().filter(|(_, row)| is_app(row));
+        apps.for_each(|(key, _)| batch.remove(&TOKENS, &key));
+        self.store.write(batch)
+    }
+
+    pub(super) fn clear_tokens(&self, person: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
+        self.tokens(person)?.iter().for_each(|(key, _)| batch.remove(&TOKENS, key));
+        Ok(())
+    }
+
+    fn tokens(&self, person: &NodeId) -> Result<Vec<(Vec<u8>, TokenRow)>, StoreError> {
+        let mut all = self.store.scan(&TOKENS, b"", None, usize::MAX)?;
+        all.retain(|(_, row)| row.person == *person);
+        Ok(all)
+    }
+}
+
+/// Whether an app got this token at a login. Its name then ends with the mark of the device.
+fn is_app(row: &TokenRow) -> bool {
+    let mark = row.name.rsplit_once(APP).map_or("", |(_, mark)| mark);
+    mark.len() == APP_DIGITS && mark.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_storage::db::Store;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_token_works_until_it_is_revoked() {
+        let dir = tempfile::tempdir().unwrap();
+        let people = People::new(Store::open(dir.path()).unwrap());
+        let ada = people.make("ada", "correct horse", Rank::Admin).await.unwrap();
+        let bob = people.make("bob", "correct horse", Rank::Viewer).await.unwrap();
+        let scope = Scope { rank: Rank::Trusted, reads: false };
+        for (name, days) in [(" ", 7), ("x", 0), ("x", u64::MAX)] {
+            assert!(matches!(people.make_token(&ada, name, scope, days).await, Err(PeopleError::Token)));
+        }
+        let secret = people.make_token(&ada, "backup", scope, 7).await.unwrap();
+        let row = people.token(&secret).unwrap().unwrap();
+        assert_eq!((row.person, row.scope), (ada.id, scope));
+        for wrong in ["", "hh_", &secret[..secret.len() - 1], &secret[3..]] {
+            assert!(people.token(wrong).unwrap().is_none(), "{wrong}");
+        }
+        let (id, row) = people.tokens_of(&ada.id).unwrap().remove(0);
+        assert!(row.seen.is_some() && !secret.contains(&id));
+        assert!(matches!(people.end_token(&bob.id, &id).await, Err(PeopleError::UnknownToken)));
+        people.end_token(&ada.id, &id).await.unwrap();
+        assert!(people.token(&secret).unwrap().is_none());
+        let phone = people.make_app_token(&bob, "Findroid, phone", "1").await.unwrap();
+        let tablet = people.make_app_token(&bob, &"x".repeat(99), "2").await.unwrap();
+        let again = people.make_app_token(&bob, "Findroid, phone", "1").await.unwrap();
+        let works = |secret: &str| people.token(secret).unwrap().is_some();
+        assert_eq!([&phone, &tablet, &again].map(|secret| works(secret)), [false, true, true]);
+        let other = people.make_token(&bob, "script", scope, 7).await.unwrap();
+        people.set_password(&bob.id, "battery staple").await.unwrap();
+        assert_eq!([&tablet, &again, &other].map(|secret| works(secret)), [false, false, true]);
+        assert!(
+            matches!(people.make_app_token(&bob, "x", "1").await, Err(PeopleError::Wrong)),
+            "the old password"
+        );
+        let secret = people.make_token(&bob, "phone", scope, 7).await.unwrap();
+        people.remove(&bob.id).await.unwrap();
+        assert!(people.token(&secret).unwrap().is_none(), "tokens are deleted with the account");
+    }
+}

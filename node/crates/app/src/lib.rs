@@ -1,0 +1,10 @@
+//! The parts of a node that users act on directly: settings, comments, uploads, moderation, clean-up and rebuilding.
+
+pub mod cleanup;
+pub mod comments;
+pub mod config;
+pub mod history_import;
+pub mod interest;
+pub mod moderation;
+pub mod rebuild;
+pub mod uploads;

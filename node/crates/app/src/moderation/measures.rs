@@ -1,0 +1,297 @@
+//! Blocks and takedowns: those of this node's moderators, which are sent to other nodes, and those received from trusted nodes.
+
+use horahora_ledger::{
+    catalogue::Catalogue,
+    feeds::{Feeds, FeedsError},
+};
+use horahora_protocol::{
+    NodeId, VideoId,
+    entry::Body,
+    group::GroupId,
+    limits,
+    moderation::{Action, Measure, Target},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        MEASURES, MeasureRow, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow, VIDEOS, VideoRow, measure_key,
+    },
+};
+use horahora_system::{clock, events::Events, tasks::Tasks};
+use serde_json::json;
+use thiserror::Error;
+use tokio::sync::broadcast::error::RecvError;
+
+mod tags;
+
+/// Highest trust value of a list, and highest threshold.
+pub const MAX_TRUST: u32 = 100;
+/// Number of videos that are processed together.
+const BATCH: usize = 500;
+
+/// An error of a moderation action.
+#[derive(Debug, Error)]
+pub enum MeasureError {
+    /// The reason is missing or too long.
+    #[error("{0}")]
+    Reason(&'static str),
+    /// It is directed against this node itself.
+    #[error("A node cannot block itself.")]
+    Myself,
+    /// A number is out of range.
+    #[error("The trust must be from 0 to 100, and the threshold from 1 to 100.")]
+    Number,
+    /// It could not be published.
+    #[error(transparent)]
+    Feeds(#[from] FeedsError),
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// A decision of a moderator.
+#[derive(Debug, Clone)]
+pub struct Decision {
+    /// The subject: a video, creator, user or node.
+    pub target: Target,
+    /// The action.
+    pub action: Action,
+    /// The reason.
+    pub reason: String,
+    /// Name of the moderator.
+    pub by: String,
+    /// Whether it is sent to other nodes.
+    pub tell: bool,
+}
+
+/// The shared blocklist of a node.
+#[derive(Debug, Clone)]
+pub struct List {
+    /// The node.
+    pub node: NodeId,
+    /// Trust in the list on this node. 0 means that it is ignored.
+    pub weight: u32,
+    /// Number of entries in the list.
+    pub words: usize,
+}
+
+/// Handle to blocks and takedowns. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Measures {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    live: Events,
+}
+
+impl Measures {
+    /// Creates the handle.
+    #[must_use]
+    pub fn new(store: Store, feeds: Feeds, catalogue: Catalogue, live: Events) -> Self {
+        Self { store, feeds, catalogue, live }
+    }
+
+    /// Starts applying the measures that other nodes send.
+    pub fn start(&self, tasks: &Tasks) {
+        let (measures, mut told) = (self.clone(), self.feeds.applied());
+        tasks.spawn("measures", async move {
+            loop {
+                match told.recv().await {
+                    Ok(said) if !matches!(*said.body, Body::Measure(_)) => continue,
+                    Ok(_) | Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Closed) => return,
+                }
+                if let Err(error) = measures.apply().await {
+                    tracing::error!("could not apply blocks and takedowns from other nodes: {error}");
+                }
+            }
+        });
+    }
+
+    /// Applies a decision on this node, and sends it to other nodes if requested.
+    ///
+    /// # Errors
+    /// If the reason is missing, or the decision could not be published.
+    pub async fn decide(&self, decision: Decision) -> Result<(), MeasureError> {
+        let reason = super::cut(&decision.reason);
+        if decision.action > Action::Lift && reason.is_empty() {
+            return Err(MeasureError::Reason("Enter a reason. Anyone who opens the page will see it."));
+        }
+        if reason.len() > limits::REASON_BYTES {
+            return Err(MeasureError::Reason("The reason is too long. The limit is 1,024 bytes."));
+        }
+        let me = self.feeds.me();
+        if decision.target == Target::Node(me) {
+            return Err(MeasureError::Myself);
+        }
+        let key = measure_key(&decision.target, &me);
+        let known: Option<MeasureRow> = self.store.get(&MEASURES, &key)?;
+        // Nodes that received a measure must also receive its end.
+        let tell = decision.tell || known.is_some_and(|known| known.told && known.action > Action::Lift);
+        let (at, Decision { target, action, by, .. }) = (clock::now(), decision);
+        let row = MeasureRow {
+            node: me,
+            at,
+            target: target.clone(),
+            action,
+            reason: reason.clone(),
+            by: Some(by),
+            told: tell,
+        };
+        let groups = if tell { self.groups_of(&target).await? } else { Vec::new() };
+        let body = Body::Measure(Measure { v: 1, at, target, action, reason });
+        self.feeds.publish(&groups, body, |_, batch| batch.put(&MEASURES, &key, &row)).await?;
+        Ok(self.apply().await?)
+    }
+
+    /// The groups to which a measure is sent: those of the video, or all groups for other subjects.
+    async fn groups_of(&self, target: &Target) -> Result<Vec<GroupId>, StoreError> {
+        let Target::Video(id) = target else { return Ok(self.feeds.writable().await) };
+        let Some(video) = self.catalogue.video(id)? else { return Ok(vec![self.feeds.home()]) };
+        let (groups, public) = (self.catalogue.groups_of_video(&video)?, self.catalogue.is_public(&video)?);
+        Ok(self.feeds.places(groups, public).await)
+    }
+
+    /// The known blocklists, most trusted first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn lists(&self) -> Result<Vec<List>, StoreError> {
+        let mut words = std::collections::BTreeMap::<NodeId, usize>::new();
+        for (_, row) in self.store.scan(&MEASURES, b"", None, usize::MAX)? {
+            if row.told {
+                *words.entry(row.node).or_default() += usize::from(row.action > Action::Lift);
+            }
+        }
+        let mut lists = Vec::new();
+        for (node, words) in words {
+            lists.push(List { node, weight: self.weight(&node)?, words });
+        }
+        for (_, row) in self.store.scan(&TRUST, b"", None, usize::MAX)? {
+            if !lists.iter().any(|list| list.node == row.node) {
+                lists.push(List { node: row.node, weight: row.weight, words: 0 });
+            }
+        }
+        lists.sort_by_key(|list| std::cmp::Reverse((list.node == self.feeds.me(), list.weight, list.words)));
+        Ok(lists)
+    }
+
+    /// The entries of a node's blocklist, newest first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn words(&self, node: &NodeId, limit: usize) -> Result<Vec<MeasureRow>, StoreError> {
+        let rows = self.store.scan(&MEASURES, b"", None, usize::MAX)?.into_iter().map(|(_, row)| row);
+        let mut words: Vec<_> =
+            rows.filter(|row| row.node == *node && row.told && row.action > Action::Lift).collect();
+        words.sort_by_key(|row| std::cmp::Reverse(row.at));
+        words.truncate(limit);
+        Ok(words)
+    }
+
+    fn weight(&self, node: &NodeId) -> Result<u32, StoreError> {
+        let row: Option<TrustRow> = self.store.get(&TRUST, node.public_key())?;
+        Ok(row.map_or(0, |row| row.weight))
+    }
+
+    /// Sets the trust in a node's blocklist.
+    ///
+    /// # Errors
+    /// If the value is too high, or the database fails.
+    pub async fn set_weight(&self, node: NodeId, weight: u32) -> Result<(), MeasureError> {
+        if node == self.feeds.me() {
+            return Err(MeasureError::Myself);
+        }
+        if weight > MAX_TRUST {
+            return Err(MeasureError::Number);
+        }
+        let mut batch = Batch::default();
+        match weight {
+            0 => batch.remove(&TRUST, node.public_key()),
+            weight => batch.put(&TRUST, node.public_key(), &TrustRow { node, weight }),
+        }
+        self.store.write(batch)?;
+        self.store.durable().await?;
+        Ok(self.apply().await?)
+    }
+
+    /// Sets the threshold: the total trust of the lists that must agree before an entry applies.
+    ///
+    /// # Errors
+    /// If the number is out of range, or the database fails.
+    pub async fn set_threshold(&self, threshold: u32) -> Result<(), MeasureError> {
+        if !(1..=MAX_TRUST).contains(&threshold) {
+            return Err(MeasureError::Number);
+        }
+        let mut batch = Batch::default();
+        batch.put(&THRESHOLD, THRESHOLD_KEY, &threshold);
+        self.store.write(batch)?;
+        self.store.durable().await?;
+        Ok(self.apply().await?)
+    }
+
+    /// Recalculates which measures apply, and updates the affected videos.
+    async fn apply(&self) -> Result<(), StoreError> {
+        let measures = self.clone();
+        let applied = tokio::task::spawn_blocking(move || {
+            let changed = measures.catalogue.standings().refresh()?;
+            for target in &changed {
+                measures.notify_followers(target)?;
+            }
+            // Videos that were taken down do not count as copies.
+            if !changed.is_empty() {
+                measures.catalogue.recount()?;
+            }
+            Ok::<_, StoreError>(changed.len())
+        });
+        if applied.await.unwrap_or_else(|died| std::panic::resume_unwind(died.into_panic()))? > 0 {
+            self.live.tell("video", json!({}));
+            self.live.tell("said", json!({}));
+        }
+        Ok(())
+    }
+
+    /// Writes the affected videos again, so that the search and other followers of the table are notified.
+    fn notify_followers(&self, target: &Target) -> Result<(), StoreError> {
+        match target {
+            Target::Video(id) => self.rewrite_videos(std::iter::once(id.clone())),
+            Target::Creator { site, id } => {
+                let mut after: Option<Vec<u8>> = None;
+                loop {
+                    let rows = self.catalogue.creator_videos(site, id, after.as_deref(), BATCH)?;
+                    let Some((last, _)) = rows.last() else { return Ok(()) };
+                    after = Some(last.clone());
+                    self.rewrite_videos(rows.into_iter().map(|(_, row)| row.id))?;
+                }
+            }
+            Target::Node(node) => {
+                let mut after: Option<Vec<u8>> = None;
+                loop {
+                    let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
+                    let Some((last, _)) = rows.last() else { return Ok(()) };
+                    after = Some(last.clone());
+                    let mut theirs = Vec::new();
+                    for (_, row) in rows {
+                        let maker = row.capture.map(|capture| self.catalogue.maker(&capture)).transpose()?;
+                        theirs.extend((maker.flatten() == Some(*node)).then_some(row.id));
+                    }
+                    self.rewrite_videos(theirs.into_iter())?;
+                }
+            }
+            Target::Person(_) => Ok(()),
+        }
+    }
+
+    fn rewrite_videos(&self, ids: impl Iterator<Item = VideoId>) -> Result<(), StoreError> {
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        for id in ids {
+            let key = id.as_str().as_bytes();
+            if let Some(row) = self.store.get(&VIDEOS, key)? {
+                let row: VideoRow = row;
+                batch.put(&VIDEOS, key, &row);
+            }
+        }
+        self.store.write(batch)
+    }
+}

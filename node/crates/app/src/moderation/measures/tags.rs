@@ -1,0 +1,54 @@
+//! Changes the tags of videos, on this node and in their groups.
+
+use std::collections::BTreeMap;
+
+use horahora_protocol::{
+    VideoId,
+    entry::Body,
+    group::GroupId,
+    limits,
+    moderation::{Tags, Target},
+};
+use horahora_system::clock;
+
+use super::{MeasureError, Measures};
+
+impl Measures {
+    /// Adds and removes tags of videos. The change is sent to their groups.
+    ///
+    /// # Errors
+    /// If there are no tags, or too many or too long ones, or the change could not be published.
+    pub async fn retag(
+        &self,
+        videos: Vec<VideoId>,
+        add: Vec<String>,
+        remove: Vec<String>,
+    ) -> Result<(), MeasureError> {
+        let said = Tags { v: 1, videos: Vec::new(), add, remove };
+        if said.add.is_empty() && said.remove.is_empty() {
+            return Err(MeasureError::Reason("Enter a tag to add or remove."));
+        }
+        if !said.is_bounded() {
+            return Err(MeasureError::Reason(
+                "You can change at most 32 tags at once, each with at most 512 bytes.",
+            ));
+        }
+        let mut places = BTreeMap::<Vec<GroupId>, Vec<VideoId>>::new();
+        for id in videos {
+            places.entry(self.groups_of(&Target::Video(id.clone())).await?).or_default().push(id);
+        }
+        for (groups, videos) in places {
+            for videos in videos.chunks(limits::SUBJECTS) {
+                let (said, mut written) = (Tags { videos: videos.to_vec(), ..said.clone() }, Ok(()));
+                let (at, me) = (clock::now(), self.feeds.me());
+                let publish = self.feeds.publish(&groups, Body::Tags(said.clone()), |entry, batch| {
+                    let at = entry.map_or(at, |entry| entry.at);
+                    written = self.catalogue.apply_tags((at, me), None, &said, batch);
+                });
+                publish.await?;
+                written?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,177 @@
+//! Reports by users about videos and comments, and the answers of this node's moderators.
+
+use data_encoding::HEXLOWER;
+use horahora_accounts::PersonRow;
+use horahora_protocol::{Cid, NodeId, VideoId};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{AnswerRow, REPORTS, ReportRow},
+};
+use horahora_system::clock;
+use thiserror::Error;
+
+use super::{Moderation, cut};
+
+/// Types of reports with their descriptions.
+pub const KINDS: [(&str, &str); 6] = [
+    ("broken", "It does not play, or is the wrong video"),
+    ("rights", "I own the rights and do not want it here"),
+    ("harm", "It harms or threatens someone"),
+    ("unlawful", "It is illegal"),
+    ("spam", "It is advertising"),
+    ("other", "Something else"),
+];
+/// Maximum number of open reports per user.
+const OPEN: usize = 50;
+/// Number of answered reports that are kept.
+const ANSWERED: usize = 5_000;
+
+/// An error of a report.
+#[derive(Debug, Error)]
+pub enum ReportError {
+    /// The type is unknown.
+    #[error("Choose a reason for the report.")]
+    Kind,
+    /// The text is empty.
+    #[error("Describe the problem in a few words.")]
+    Text,
+    /// The user has too many open reports.
+    #[error("You have {OPEN} open reports, which is the limit. Wait until a moderator has answered them.")]
+    Many,
+    /// The report does not exist.
+    #[error("This report does not exist.")]
+    Unknown,
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// The subject of a report.
+#[derive(Debug, Clone)]
+pub struct About {
+    /// The video. For a comment, the video below which it was posted.
+    pub video: VideoId,
+    /// The comment, if the report is about one.
+    pub comment: Option<Cid>,
+}
+
+impl Moderation {
+    /// Stores a report and returns its ID. Each user has one report per subject. Reporting it again reopens the report.
+    ///
+    /// # Errors
+    /// If the text is missing, or the user has too many open reports.
+    pub async fn report(
+        &self,
+        by: &PersonRow,
+        about: About,
+        kind: &str,
+        text: &str,
+    ) -> Result<String, ReportError> {
+        if !KINDS.iter().any(|(known, _)| *known == kind) {
+            return Err(ReportError::Kind);
+        }
+        let text = cut(text);
+        if text.is_empty() && kind == "other" {
+            return Err(ReportError::Text);
+        }
+        let key = key_of(&by.id, &about);
+        {
+            let _changing = self.store.changing();
+            let all = self.reports()?;
+            let open = all.iter().filter(|(id, row)| *id != key && row.by == by.id && row.answer.is_none());
+            if open.count() >= OPEN {
+                return Err(ReportError::Many);
+            }
+            let mut batch = Batch::default();
+            for (id, _) in all.iter().filter(|(_, row)| row.answer.is_some()).skip(ANSWERED) {
+                batch.remove(&REPORTS, id.as_bytes());
+            }
+            let row = ReportRow {
+                at: clock::now(),
+                by: by.id,
+                by_name: by.name.clone(),
+                video: about.video,
+                comment: about.comment,
+                kind: kind.to_owned(),
+                text,
+                answer: None,
+            };
+            batch.put(&REPORTS, key.as_bytes(), &row);
+            self.store.write(batch)?;
+        }
+        self.store.durable().await?;
+        Ok(key)
+    }
+
+    /// All reports with their IDs: open ones first, then answered ones, each newest first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn reports(&self) -> Result<Vec<(String, ReportRow)>, StoreError> {
+        let rows = self.store.scan(&REPORTS, b"", None, usize::MAX)?;
+        let mut all: Vec<_> =
+            rows.into_iter().filter_map(|(key, row)| Some((String::from_utf8(key).ok()?, row))).collect();
+        all.sort_by_key(|(_, row)| (row.answer.is_some(), std::cmp::Reverse(row.at)));
+        Ok(all)
+    }
+
+    /// Answers a report.
+    ///
+    /// # Errors
+    /// If the report does not exist, or the text is empty.
+    pub async fn answer(&self, id: &str, by: &str, text: &str) -> Result<ReportRow, ReportError> {
+        let text = cut(text);
+        if text.is_empty() {
+            return Err(ReportError::Text);
+        }
+        let row = {
+            let _changing = self.store.changing();
+            let mut row = self.store.get(&REPORTS, id.as_bytes())?.ok_or(ReportError::Unknown)?;
+            row.answer = Some(AnswerRow { at: clock::now(), by: by.to_owned(), text });
+            let mut batch = Batch::default();
+            batch.put(&REPORTS, id.as_bytes(), &row);
+            self.store.write(batch)?;
+            row
+        };
+        self.store.durable().await?;
+        Ok(row)
+    }
+}
+
+fn key_of(by: &NodeId, about: &About) -> String {
+    let what = about.comment.map_or_else(|| about.video.to_string(), |comment| comment.to_string());
+    HEXLOWER.encode(&blake3::hash(format!("{by} {what}").as_bytes()).as_bytes()[..16])
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_accounts::{People, Rank};
+    use horahora_storage::db::Store;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn each_user_has_one_report_per_video_until_it_is_answered() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let people = People::new(store.clone());
+        let book = Moderation::new(store);
+        let ada = people.make("ada", "correct horse", Rank::Viewer).await.unwrap();
+        let about =
+            |number: usize| About { video: format!("niconico:sm{number}").parse().unwrap(), comment: None };
+        assert!(matches!(book.report(&ada, about(9), "nothing", "").await, Err(ReportError::Kind)));
+        assert!(matches!(book.report(&ada, about(9), "other", " ").await, Err(ReportError::Text)));
+        let id = book.report(&ada, about(9), "broken", "no sound").await.unwrap();
+        assert_eq!(book.report(&ada, about(9), "rights", "").await.unwrap(), id);
+        assert_eq!(book.reports().unwrap().len(), 1);
+        assert!(matches!(book.answer(&id, "bob", " ").await, Err(ReportError::Text)));
+        assert!(matches!(book.answer("x", "bob", "no").await, Err(ReportError::Unknown)));
+        book.answer(&id, "bob", "It was archived again.").await.unwrap();
+        for number in 10..10 + OPEN {
+            book.report(&ada, about(number), "spam", "").await.unwrap();
+        }
+        assert!(matches!(book.report(&ada, about(9), "spam", "").await, Err(ReportError::Many)));
+        let all = book.reports().unwrap();
+        assert_eq!(all.last().unwrap().1.answer.as_ref().unwrap().text, "It was archived again.");
+    }
+}

@@ -1,0 +1,110 @@
+//! Unfinished imports of local files: no feed has them, so they are copied from the old database.
+
+use horahora_ledger::apply::requests::is_local;
+use horahora_protocol::VideoId;
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        Block, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, State, VIDEOS, VIDEOS_BY_AGE,
+        VideoRow, aged_key,
+    },
+};
+
+/// Copies the requests for local folders and files, and continues the unfinished imports.
+pub(super) fn copy_imports(old: &Store, new: &Store) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    for (_, job) in old.readable(&JOBS)?.into_iter().filter(|(_, job)| is_local(&job.url)) {
+        match &job.key {
+            JobKey::Capture { video } if job.state != State::Done => {
+                if !restore_video(old, new, video, &mut batch)? {
+                    continue;
+                }
+            }
+            JobKey::List { .. } => {}
+            _ => continue,
+        }
+        requeue(job).put(&mut batch);
+    }
+    for (key, request) in old.readable(&REQUESTS)?.into_iter().filter(|(_, row)| is_local(&row.url)) {
+        let id = request.id.to_bytes();
+        for (place, video) in old.scan(&REQUEST_VIDEOS, &id, None, usize::MAX)? {
+            batch.put(&REQUEST_VIDEOS, &place, &video);
+            let name = video.as_str().as_bytes();
+            let row: Option<VideoRow> = new.get_after(&batch, &VIDEOS, name)?;
+            if let Some(mut row) = row.filter(|row| !row.requests.contains(&request.id)) {
+                row.requests.push(request.id);
+                batch.put(&VIDEOS, name, &row);
+            }
+        }
+        batch.put(&REQUEST_KEYS, &id, &Block(key.clone()));
+        batch.put(&REQUESTS, &key, &request);
+    }
+    new.write(batch)
+}
+
+/// Adds a video that is not archived yet to the batch, with its old state. Returns false if it is archived.
+fn restore_video(old: &Store, new: &Store, id: &VideoId, batch: &mut Batch) -> Result<bool, StoreError> {
+    let name = id.as_str().as_bytes();
+    let Some(before) = old.get(&VIDEOS, name)? else { return Ok(false) };
+    let known: Option<VideoRow> = new.get_after(batch, &VIDEOS, name)?;
+    if known.as_ref().is_some_and(|row| row.manifest.is_some()) {
+        return Ok(false);
+    }
+    if known.is_none() {
+        batch.put(&VIDEOS_BY_AGE, &aged_key(before.added, name), id);
+    }
+    let (state, code, reason) = match before.state {
+        state if state.ended() => (state, before.code, before.reason.clone()),
+        _ => (State::Queued, None, None),
+    };
+    // Unfinished data is gone, and captures of other nodes come back with their feeds.
+    let unmade = || VideoRow { capture: None, manifest: None, captures: Vec::new(), poster: false, ..before };
+    let row = VideoRow { state, code, reason, ..known.unwrap_or_else(unmade) };
+    batch.put(&VIDEOS, name, &row);
+    Ok(true)
+}
+
+fn requeue(job: JobRow) -> JobRow {
+    if job.state.ended() { job } else { JobRow { state: State::Queued, code: None, reason: None, ..job } }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{Cid, Codec, NodeKey, Timestamp, request::Options};
+    use horahora_storage::tables::{RequestRow, request_video_key};
+
+    use super::*;
+
+    #[test]
+    fn unfinished_imports_continue_and_other_videos_come_from_feeds() {
+        let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (old, new) = (Store::open(before.path()).unwrap(), Store::open(after.path()).unwrap());
+        let (request, at, me) =
+            (Cid::of(Codec::DagCbor, b"folder"), Timestamp(7), NodeKey::from_secret(&[7; 32]).node_id());
+        let mut batch = Batch::default();
+        let row = RequestRow::new(request, "file:///films/", at, request, me, Options::default());
+        batch.put(&REQUESTS, b"folder", &row);
+        for (number, (name, state)) in
+            (0..).zip([("a", State::Running), ("b", State::Failed), ("c", State::Done)])
+        {
+            let id: VideoId = format!("upload:{name}").parse().unwrap();
+            let video = VideoRow { state, ..VideoRow::queued(id.clone(), name.into(), "file:a".into(), at) };
+            batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+            batch.put(&REQUEST_VIDEOS, &request_video_key(&request, number), &id);
+            let key = JobKey::Capture { video: id.clone() };
+            let url = format!("file:///films/{name}.mp4");
+            JobRow { state, ..JobRow::queued(key, Some(id), url, name.into(), at) }.put(&mut batch);
+        }
+        old.write(batch).unwrap();
+        copy_imports(&old, &new).unwrap();
+        let states = |name: &str| {
+            let video: Option<VideoRow> = new.get(&VIDEOS, name.as_bytes()).unwrap();
+            let job: Option<JobRow> = new.get(&JOBS, format!("capture/{name}").as_bytes()).unwrap();
+            (video.map(|video| (video.state, video.requests)), job.map(|job| job.state))
+        };
+        assert_eq!(states("upload:a"), (Some((State::Queued, vec![request])), Some(State::Queued)));
+        assert_eq!(states("upload:b"), (Some((State::Failed, vec![request])), Some(State::Failed)));
+        assert_eq!(states("upload:c"), (None, None));
+        assert_eq!(new.readable(&REQUESTS).unwrap().len(), 1);
+    }
+}

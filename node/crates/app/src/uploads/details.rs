@@ -1,0 +1,142 @@
+//! Title and other details of uploads. They come from the file if the user enters none, and can be changed even after the
+//! file was added to the archive.
+
+use std::{fs, io, path::Path};
+
+use horahora_protocol::group::GroupId;
+use horahora_storage::tables::{UploadStand, Words};
+
+use super::{
+    Upload, UploadError, Uploads,
+    words::{PICTURE_BYTES, THUMBNAIL, check, picture, thumbnail, title_of},
+};
+
+/// File next to an upload whose details come from the file. A title that the user enters removes it.
+const FROM_FILE: &str = "details-from-file";
+/// File next to an upload whose details changed after it was added to the archive, until they are published.
+const CHANGED: &str = "details-changed";
+
+impl Uploads {
+    /// Sets the title and other details. The file is then added to the archive if it is complete and needs no approval.
+    /// If it is already there, the new details are published.
+    ///
+    /// # Errors
+    /// If the details are invalid, or a moderator has already decided.
+    pub async fn describe(&self, id: &str, words: Words) -> Result<Upload, UploadError> {
+        let words = check(words)?;
+        self.open_details(id)?;
+        remove(&self.folder(id).join(FROM_FILE))?;
+        self.set_words(id, words)?;
+        self.0.store.durable().await?;
+        if self.has_changed(id) {
+            self.publish_details(id).await?;
+        } else {
+            self.settle(id)?;
+        }
+        self.get(id)
+    }
+
+    /// Takes the details from the file: the title from its name, or from the tags in the file once it is complete.
+    ///
+    /// # Errors
+    /// If the upload does not exist, or the disk fails.
+    pub async fn describe_by_file(
+        &self,
+        id: &str,
+        name: &str,
+        group: Option<GroupId>,
+    ) -> Result<(), UploadError> {
+        let words = check(Words { title: title_of(name), group, ..Words::default() })?;
+        fs::write(self.folder(id).join(FROM_FILE), "")?;
+        self.set_words(id, words)?;
+        self.read_tags(id).await?;
+        self.0.store.durable().await?;
+        self.settle(id)
+    }
+
+    /// Takes the details from the tags in a complete file, unless the user entered some.
+    pub(super) async fn read_tags(&self, id: &str) -> Result<(), UploadError> {
+        let (upload, mark) = (self.get(id)?, self.folder(id).join(FROM_FILE));
+        if !upload.is_whole() || upload.row.stand != UploadStand::Open || !mark.exists() {
+            return Ok(());
+        }
+        let (title, description) = self.0.jobs.embedded_details(&self.file(&upload)).await;
+        // The user may have entered a title meanwhile.
+        if remove(&mark)?
+            && let Some(words) = upload.row.words
+        {
+            let title = if title.trim().is_empty() { words.title.clone() } else { title };
+            self.set_words(id, check(Words { title, description, ..words })?)?;
+        }
+        Ok(())
+    }
+
+    fn set_words(&self, id: &str, words: Words) -> Result<(), UploadError> {
+        self.touch(id, |row| {
+            let group = words.group.or_else(|| row.words.as_ref()?.group);
+            row.words = Some(Words { group, ..words });
+            Ok(())
+        })
+    }
+
+    /// Sets the thumbnail. After the file was added to the archive, it is published with the next change of the details.
+    ///
+    /// # Errors
+    /// If the image is not supported.
+    pub async fn set_thumbnail(&self, id: &str, bytes: &[u8]) -> Result<(), UploadError> {
+        let ending = picture(bytes).filter(|_| bytes.len() <= PICTURE_BYTES).ok_or(UploadError::Picture)?;
+        self.open_details(id)?;
+        let dir = self.folder(id);
+        if let Some(old) = thumbnail(&dir) {
+            fs::remove_file(old)?;
+        }
+        Ok(tokio::fs::write(dir.join(format!("{THUMBNAIL}.{ending}")), bytes).await?)
+    }
+
+    /// Checks that the details can still change, and marks those that have to be published again.
+    fn open_details(&self, id: &str) -> Result<(), UploadError> {
+        let row = self.get(id)?.row;
+        match row.stand {
+            UploadStand::Open => Ok(()),
+            // A moderator approved the details of other users, so they stay as they are.
+            UploadStand::Taken(_) if self.is_trusted(&row)? => {
+                let dir = self.folder(id);
+                fs::create_dir_all(&dir)?;
+                Ok(fs::write(dir.join(CHANGED), "")?)
+            }
+            _ => Err(UploadError::Settled),
+        }
+    }
+
+    /// Whether the details changed after the file was added to the archive, and are not published yet.
+    pub(super) fn has_changed(&self, id: &str) -> bool {
+        self.folder(id).join(CHANGED).exists()
+    }
+
+    /// Publishes changed details, once the video itself is published.
+    pub(super) async fn publish_details(&self, id: &str) -> Result<(), UploadError> {
+        let Some(_busy) = self.busy(id) else { return Ok(()) };
+        let row = self.get(id)?.row;
+        let (UploadStand::Taken(video), Some(words)) = (&row.stand, &row.words) else { return Ok(()) };
+        if !self.has_changed(id) || self.0.jobs.is_capturing(video)? {
+            return Ok(());
+        }
+        let dir = self.folder(id);
+        let published = self.0.jobs.describe(video, words, thumbnail(&dir).as_deref()).await;
+        published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;
+        // A later change is published next time.
+        if self.get(id)?.row == row {
+            remove(&dir.join(CHANGED))?;
+        }
+        Ok(())
+    }
+}
+
+/// Removes a file. Returns whether it existed.
+fn remove(file: &Path) -> io::Result<bool> {
+    match fs::remove_file(file) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error),
+    }
+}

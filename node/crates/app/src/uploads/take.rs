@@ -1,0 +1,146 @@
+//! Adds finished uploads to the archive, and deletes old ones.
+
+use std::{collections::BTreeSet, fs, io, time::Duration};
+
+use horahora_accounts::{PersonRow, Rank};
+use horahora_sources::Fetched;
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{UPLOADS, UploadRow, UploadStand},
+};
+use horahora_system::clock::{self, DAY_MS};
+use serde_json::json;
+
+use super::{
+    Upload, UploadError, Uploads,
+    words::{info_of, thumbnail},
+};
+
+/// Unfinished uploads are deleted after this time.
+pub(super) const ABANDONED_MS: u64 = 7 * DAY_MS;
+/// Time for which the result of an upload stays visible, and its user can change the details.
+const RESULT_VISIBLE_MS: u64 = 30 * DAY_MS;
+pub(super) const SWEEP: Duration = Duration::from_secs(15);
+
+impl Uploads {
+    pub(super) fn forget(&self, id: &str) -> Result<(), UploadError> {
+        let mut batch = Batch::default();
+        batch.remove(&UPLOADS, id.as_bytes());
+        self.0.store.write(batch)?;
+        self.remove_files(id)?;
+        self.0.live.tell("upload", json!({ "id": id }));
+        Ok(())
+    }
+
+    /// Adds an upload to the archive if it is complete and needs no approval. If it is already there, publishes changed
+    /// details.
+    pub(super) fn settle(&self, id: &str) -> Result<(), UploadError> {
+        let upload = self.get(id)?;
+        let known = upload.row.stand == UploadStand::Approved || self.is_trusted(&upload.row)?;
+        let is_ready = known && matches!(upload.state(), "waiting" | "reading");
+        if !is_ready && !self.has_changed(id) {
+            return Ok(());
+        }
+        let (uploads, id) = (self.clone(), id.to_owned());
+        self.0.tasks.spawn("upload", async move {
+            let done = if is_ready { uploads.take(&id).await } else { uploads.publish_details(&id).await };
+            if let Err(error) = done {
+                tracing::error!("could not add an upload or its details to the archive: {error}");
+            }
+        });
+        Ok(())
+    }
+
+    /// Whether the files of the user who sent this upload need no approval.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
+        let Some(by) = &row.by else { return Ok(true) };
+        let rank = self.0.people.get(by)?.as_ref().and_then(PersonRow::allowed);
+        Ok(rank >= Some(Rank::Trusted))
+    }
+
+    pub(super) async fn take(&self, id: &str) -> Result<(), UploadError> {
+        // If the upload is locked, the other request adds it.
+        let Some(_busy) = self.busy(id) else { return Ok(()) };
+        let upload = self.get(id)?;
+        let Some(words) =
+            upload.row.words.clone().filter(|_| matches!(upload.state(), "waiting" | "reading"))
+        else {
+            return Ok(());
+        };
+        let (dir, media) = (self.folder(id), self.file(&upload));
+        let info = dir.join("upload.info.json");
+        tokio::fs::write(&info, info_of(&upload.row, &words).to_string()).await?;
+        let files = Fetched {
+            media: vec![media],
+            info: Some(info),
+            thumbnail: thumbnail(&dir),
+            ..Fetched::default()
+        };
+        let stand = match self.0.jobs.take_file(&words.title, files, words.group).await {
+            Ok(video) => UploadStand::Taken(video),
+            Err(failure) => UploadStand::Failed(failure.reason),
+        };
+        self.touch(id, |row| {
+            row.stand = stand;
+            Ok(())
+        })?;
+        Ok(self.0.store.durable().await?)
+    }
+
+    /// Whether a job still reads the uploaded file.
+    pub(super) fn is_needed(&self, row: &UploadRow) -> Result<bool, StoreError> {
+        let UploadStand::Taken(video) = &row.stand else { return Ok(false) };
+        self.0.jobs.is_capturing(video)
+    }
+
+    /// Deletes abandoned uploads, and the uploaded files of archived ones. Continues all other uploads.
+    pub(super) fn sweep(&self) -> Result<(), UploadError> {
+        let now = clock::now();
+        let mut known = BTreeSet::new();
+        for Upload { id, row, .. } in self.all()? {
+            let age = now.0.saturating_sub(row.at.0);
+            let sender_left = match &row.by {
+                Some(by) => self.0.people.get(by)?.is_none(),
+                None => false,
+            };
+            let over = match &row.stand {
+                UploadStand::Taken(video) if !self.is_needed(&row)? => {
+                    let there = self.0.jobs.is_held(video)?;
+                    if there && !self.has_changed(&id) {
+                        self.remove_files(&id)?;
+                    }
+                    age > if there { RESULT_VISIBLE_MS } else { ABANDONED_MS }
+                }
+                UploadStand::Taken(_) => false,
+                _ => sender_left || age > ABANDONED_MS,
+            };
+            let lock = if over { self.busy(&id) } else { None };
+            if lock.is_some() {
+                self.forget(&id)?;
+                continue;
+            }
+            drop(lock);
+            self.settle(&id)?;
+            known.insert(id);
+        }
+        // A crash can leave a folder without a row. The lock makes sure that no new upload is being created.
+        for entry in fs::read_dir(&self.0.dir)?.flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let _changing = self.0.store.changing();
+            if !known.contains(&name) && self.0.store.get(&UPLOADS, name.as_bytes())?.is_none() {
+                fs::remove_dir_all(entry.path())?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn remove_files(&self, id: &str) -> io::Result<()> {
+        match fs::remove_dir_all(self.folder(id)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            done => done,
+        }
+    }
+}

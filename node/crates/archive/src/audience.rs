@@ -1,0 +1,296 @@
+//! Decides who gets a new video. Requests, imports, uploads and captures all get their groups from here.
+//!
+//! Content that a user sends to a group goes to that group. Without a choice, videos that are public on their site go to the node's
+//! own public group, unless the setting `publish` forbids it. Everything else goes to the local group and stays on this node.
+
+use std::sync::Arc;
+
+use horahora_ledger::{
+    apply::{requests, withdrawal},
+    catalogue::Catalogue,
+    feeds::{Feeds, FeedsError},
+    in_progress::CapturesInProgress,
+    withdrawals::Withdrawn,
+};
+use horahora_protocol::{
+    Cid, VideoId,
+    entry::Body,
+    group::GroupId,
+    withdrawal::{MAX_WITHDRAWN, Withdrawal},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::{CAPTURES, RequestRow, VIDEOS, VideoRow},
+};
+use horahora_system::{
+    secrets::has_secret,
+    settings::{LiveSettings, Publish},
+};
+use tokio::sync::{RwLock, RwLockReadGuard};
+
+/// The group that a user chose for the videos of a request, under the request's id. There is a row if that is the node's own
+/// public group, or if the request itself stays on this node because of its secret link.
+const CHOSEN: Table<GroupId> = Table::named("request_groups");
+
+/// The groups for a new request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Placement {
+    /// The group that gets the request.
+    pub group: GroupId,
+    /// The group that gets its videos even if they are personal.
+    chosen: Option<GroupId>,
+}
+
+impl Placement {
+    /// The group for one imported video.
+    #[must_use]
+    pub fn group_for(&self, audience: &Audience, video: &VideoId, url: &str) -> GroupId {
+        let is_unasked = self.group == audience.feeds.home() && self.chosen.is_none();
+        if is_unasked && !has_public_original(video, url) { audience.local() } else { self.group }
+    }
+}
+
+/// Whether a video comes from a site where everybody could see it, as far as its id and link show.
+#[must_use]
+pub fn has_public_original(video: &VideoId, url: &str) -> bool {
+    video.site() != "upload" && url.starts_with("http") && !has_secret(url)
+}
+
+/// Handle to the rules. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Audience {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    in_progress: CapturesInProgress,
+    settings: LiveSettings,
+    /// Held for reading while a capture is published, and for writing during a withdrawal.
+    publishing: Arc<RwLock<()>>,
+}
+
+impl Audience {
+    /// Creates the handle with these parts of the node.
+    #[must_use]
+    pub fn new(
+        store: Store,
+        feeds: Feeds,
+        catalogue: Catalogue,
+        in_progress: CapturesInProgress,
+        settings: LiveSettings,
+    ) -> Self {
+        Self { store, feeds, catalogue, in_progress, settings, publishing: Arc::default() }
+    }
+
+    /// The setting for the node's own public group.
+    #[must_use]
+    pub fn publishes(&self) -> Publish {
+        self.settings.now().publish
+    }
+
+    /// Id of the local group.
+    #[must_use]
+    pub fn local(&self) -> GroupId {
+        self.catalogue.groups().local()
+    }
+
+    /// Places a request for a link or for files. `chosen` is the group that the user named.
+    ///
+    /// # Errors
+    /// If this node may not write in that group, or the disk fails.
+    pub async fn place(&self, url: &str, chosen: Option<GroupId>) -> Result<Placement, FeedsError> {
+        let (home, local) = (self.feeds.home(), self.local());
+        let chosen = chosen.or_else(|| (self.publishes() == Publish::Everything).then_some(home));
+        let group = chosen.unwrap_or(if self.publishes() == Publish::Nothing { local } else { home });
+        if group != local && !self.feeds.writable().await.contains(&group) {
+            return Err(FeedsError::NotAMember);
+        }
+        // Everybody who reads a group can read the links of its requests.
+        if group == local || has_secret(url) {
+            let chosen = chosen.filter(|group| *group != local);
+            return Ok(Placement { group: self.feeds.local_group().await?, chosen });
+        }
+        Ok(Placement { group, chosen: chosen.filter(|group| *group == home) })
+    }
+
+    /// Adds the choice of the user for a request to the batch.
+    pub fn remember(request: &Cid, placement: Placement, batch: &mut Batch) {
+        match placement.chosen {
+            Some(group) => batch.put(&CHOSEN, &request.to_bytes(), &group),
+            None => batch.remove(&CHOSEN, &request.to_bytes()),
+        }
+    }
+
+    /// The placement of an existing request.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn placement_of(&self, request: &RequestRow) -> Result<Placement, StoreError> {
+        let group = request.group.unwrap_or_else(|| self.feeds.home());
+        Ok(Placement { group, chosen: self.store.get(&CHOSEN, &request.id.to_bytes())? })
+    }
+
+    /// The groups that users chose for a video through its requests.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn chosen_groups(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        let chosen = video.requests.iter().map(|request| self.store.get(&CHOSEN, &request.to_bytes()));
+        chosen.filter_map(Result::transpose).collect()
+    }
+
+    /// The links with secrets through which a video was requested.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn secret_links(&self, video: &VideoRow) -> Result<Vec<String>, StoreError> {
+        let (mut links, mut is_from_site) = (Vec::new(), false);
+        for request in &video.requests {
+            let Some((_, row)) = requests::find(&self.store, request)? else { continue };
+            is_from_site |= !requests::is_local(&row.url);
+            links.push(row.url);
+        }
+        // The link of an episode in a public feed is public, whatever it looks like.
+        links.extend((!is_from_site).then(|| video.url.clone()));
+        links.retain(|link| has_secret(link));
+        Ok(links)
+    }
+
+    /// Whether a video is personal: it has no public original, or was kept out of the node's own public group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_personal(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(video.id.site() == "upload"
+            || !video.url.starts_with("http")
+            || !self.secret_links(video)?.is_empty()
+            || self.withdrawn(&self.feeds.home()).has_video(&video.id)?)
+    }
+
+    /// Adds a video to a group, unless it was withdrawn from there. Returns whether it is new in the group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn add(&self, video: &mut VideoRow, group: GroupId) -> Result<bool, StoreError> {
+        let group = if self.withdrawn(&group).has_video(&video.id)? { self.local() } else { group };
+        let is_new = !video.groups.contains(&group);
+        video.groups.extend(is_new.then_some(group));
+        Ok(is_new)
+    }
+
+    /// Allows a withdrawn video in a group again, because a user chose so.
+    pub fn allow(&self, video: &VideoId, group: &GroupId, batch: &mut Batch) {
+        self.withdrawn(group).set_video(video, false, batch);
+    }
+
+    /// The groups of a capture by this node that is in the groups `current`. With `is_new`, it is published for the first time, or
+    /// a user has asked for another group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn groups_for(
+        &self,
+        video: &VideoRow,
+        current: &[GroupId],
+        is_new: bool,
+    ) -> Result<Vec<GroupId>, StoreError> {
+        let mut wanted = current.to_vec();
+        // Requests of other members must not pull a video off this node.
+        if is_new || current != [self.local()] {
+            wanted.extend(&video.groups);
+        }
+        if wanted.is_empty() {
+            // A rebuilt database knows only the groups of the captures.
+            wanted.extend(self.catalogue.own_captures(video)?.into_iter().flat_map(|(_, row)| row.groups));
+        }
+        if wanted.is_empty() {
+            wanted.push(self.feeds.home());
+        }
+        let mut allowed = VideoRow { groups: Vec::new(), ..video.clone() };
+        for group in wanted {
+            self.add(&mut allowed, group)?;
+        }
+        Ok(allowed.groups)
+    }
+
+    /// Prevents withdrawals until the guard is dropped. Hold it from [`Audience::groups_for`] until the entry is written.
+    pub async fn lock_groups(&self) -> RwLockReadGuard<'_, ()> {
+        self.publishing.read().await
+    }
+
+    /// Takes this node's captures of these videos out of a group, with the requests for only one of them, and `requests`.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn withdraw(
+        &self,
+        group: &GroupId,
+        videos: &[VideoId],
+        requests: &[Cid],
+    ) -> Result<(), FeedsError> {
+        self.feeds.local_group().await?;
+        let _publishing = self.publishing.write().await;
+        let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
+        for page in videos.chunks(MAX_WITHDRAWN) {
+            let _changing = self.store.changing();
+            let mut batch = Batch::default();
+            for id in page {
+                let Some(mut video) = self.catalogue.video(id)? else { continue };
+                captures.extend(self.captures_in(group, &video)?);
+                requests.extend(self.single_requests(group, &video)?);
+                withdrawal::keep_out(&self.catalogue, group, &mut video, &mut batch);
+                batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+            }
+            self.store.write(batch)?;
+        }
+        for capture in &captures {
+            self.in_progress.end(capture);
+        }
+        requests.sort_unstable();
+        requests.dedup();
+        let empty = Withdrawal { v: 1, captures: Vec::new(), requests: Vec::new() };
+        let of_captures = captures
+            .chunks(MAX_WITHDRAWN)
+            .map(|part| Withdrawal { captures: part.to_vec(), ..empty.clone() });
+        let of_requests = requests
+            .chunks(MAX_WITHDRAWN)
+            .map(|part| Withdrawal { requests: part.to_vec(), ..empty.clone() });
+        for body in of_captures.chain(of_requests).collect::<Vec<_>>() {
+            let (mut applied, groups) = (Ok(()), self.feeds.places(vec![*group], false).await);
+            let publish = self.feeds.publish(&groups, Body::Withdrawal(body.clone()), |_, batch| {
+                applied = withdrawal::apply(&self.catalogue, (group, &self.feeds.me()), &body, batch);
+            });
+            publish.await?;
+            applied?;
+        }
+        self.store.durable().await?;
+        if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.recount()?) }
+    }
+
+    /// This node's captures of a video in a group, including unfinished ones.
+    fn captures_in(&self, group: &GroupId, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
+        let mut found = Vec::new();
+        for capture in video.all_captures() {
+            let Some(row) = self.store.get(&CAPTURES, &capture.to_bytes())? else { continue };
+            let is_in = row.groups.contains(group) || (row.groups.is_empty() && *group == self.feeds.home());
+            found.extend((row.by.is_none() && is_in).then_some(capture));
+        }
+        Ok(found)
+    }
+
+    /// This node's requests in a group whose links name only this video.
+    fn single_requests(&self, group: &GroupId, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
+        let mut found = Vec::new();
+        for request in &video.requests {
+            let Some((_, row)) = requests::find(&self.store, request)? else { continue };
+            let is_own = row.by.is_none_or(|by| by == self.feeds.me());
+            if is_own && !row.is_list() && self.placement_of(&row)?.group == *group {
+                found.push(row.id);
+            }
+        }
+        Ok(found)
+    }
+
+    fn withdrawn(&self, group: &GroupId) -> Withdrawn<'_> {
+        Withdrawn::of(&self.store, group, &self.feeds.me())
+    }
+}

@@ -1,0 +1,75 @@
+//! Decides which member of a group does which job.
+//!
+//! Each group that this node writes to has a state machine from the protocol crate, which makes the decisions. One task, the
+//! `coordinator`, owns all of them. All other code uses it through a [`Claims`] handle. The modules connect the state machines
+//! to the node:
+//!
+//! - `group_claims` holds the state machine of one group and the names of its jobs.
+//! - `outputs` carries out what a state machine decides.
+//! - `witness` signs and checks the votes that members give to each other's claims.
+//! - `saved` stores claims, so that they survive a restart.
+//! - `facts` passes entries about jobs from the feeds to the state machines.
+//! - `check` verifies results that other members delivered.
+
+use std::sync::Arc;
+
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds, groups::Groups};
+use horahora_net::{
+    FeedSync,
+    claims::{Claims, Command},
+    fetch::Fetch,
+};
+use horahora_protocol::{NodeKey, Timestamp};
+use horahora_storage::db::Store;
+use horahora_system::{clock, events::Events, tasks::Tasks};
+use tokio::sync::mpsc;
+
+use super::jobs::Jobs;
+
+mod check;
+mod coordinator;
+mod facts;
+mod group_claims;
+mod outputs;
+mod saved;
+mod witness;
+
+/// Everything that the claims task needs from the rest of the node.
+#[derive(Debug)]
+pub struct Deps {
+    /// The node's key.
+    pub key: Arc<NodeKey>,
+    /// The database.
+    pub store: Store,
+    /// The feeds, whose entries report the results of jobs.
+    pub feeds: Feeds,
+    /// The members of each group.
+    pub groups: Groups,
+    /// The videos that each group has.
+    pub catalogue: Catalogue,
+    /// Fetches blobs of other nodes, to check their results.
+    pub fetch: Fetch,
+    /// The jobs of this node.
+    pub jobs: Jobs,
+    /// Exchanges claims with other members.
+    pub sync: FeedSync,
+    /// Events for open pages.
+    pub live: Events,
+    /// Background tasks.
+    pub tasks: Tasks,
+}
+
+/// Starts the claims task. It reads `commands`, which the handle `claims` sends.
+pub fn start(deps: Deps, claims: Claims, commands: mpsc::Receiver<Command>) {
+    let tasks = deps.tasks.clone();
+    tasks.keep("claims", coordinator::Coordinator::new(deps, claims).run(commands));
+}
+
+/// Converts a time of day to the steady clock. A time in the past becomes `now`.
+///
+/// Claims use two clocks. Everything called `now` is the steady clock, which nobody can change. The state machines,
+/// leases and timers depend on it. It restarts with each start of the node, so stored times use the time of day instead.
+/// Examples are database rows, and the pauses of jobs and sites.
+fn on_steady_clock(now: Timestamp, time_of_day: Timestamp) -> Timestamp {
+    now.plus_ms(time_of_day.ms_since(clock::now()))
+}

@@ -1,0 +1,229 @@
+//! The garbage collector: deletes blobs that nothing on this node needs any more.
+//!
+//! A blob is needed as long as it is named by one of these roots, or by a manifest that a root names:
+//!
+//! - captures: their start, their draft, and every revision of their manifest
+//! - videos from a CAR file whose capture is not published yet
+//! - segments of renditions that are being encoded
+//! - renditions from other members that are not in a manifest yet
+//! - this node's own feeds
+//! - the journals of unfinished jobs, whose blobs are not in the database yet
+//!
+//! The collector does not examine every blob. Candidates come from three modules:
+//!
+//! - `videos`: the blobs of deleted videos
+//! - `ended_work`: the journals of jobs that are over, at each start and once a day
+//! - `strays`: media files that no block links, for example after a power cut; checked after each scrub
+//!
+//! Jobs write blobs all the time, and may write a candidate again. The roots are therefore read twice. After the first
+//! pass, unneeded candidates are marked for deletion: they count as absent, and writing one again removes the mark. Then
+//! the journals and all rows that changed meanwhile are read. Blobs that are still marked and not needed are deleted.
+
+use std::{collections::BTreeSet, fs, path::PathBuf};
+
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_protocol::{
+    Cid, Codec,
+    manifest::{Manifest, Rendition},
+};
+use horahora_storage::{
+    blobs::{Blobs, journal},
+    db::{Store, StoreError},
+    tables::{BROUGHT, CAPTURES, CaptureRow, RENDERED, SEGMENTS, SegmentRow},
+};
+use thiserror::Error;
+use tokio::sync::{Mutex, MutexGuard};
+
+mod ended_work;
+mod strays;
+mod videos;
+
+pub use videos::VideoGarbage;
+
+/// Captures per database read.
+const PAGE: usize = 500;
+
+/// Deletes blobs that nothing on this node needs.
+#[derive(Debug)]
+pub struct GarbageCollector {
+    store: Store,
+    blobs: Blobs,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    /// The folder with one subfolder per unfinished job, which contains the job's journal.
+    work: PathBuf,
+    revisions: Mutex<()>,
+}
+
+/// The reason why nothing was deleted.
+#[derive(Debug, Error)]
+pub enum GarbageError {
+    /// Some data on this node cannot be read. It might link any blob.
+    #[error(
+        "Nothing was deleted, because some data on this node cannot be read: {0}. Run `horahora verify` for details."
+    )]
+    Unreadable(String),
+    /// The node is shutting down.
+    #[error("The node stopped before anything was deleted. Delete it again after the restart.")]
+    Stopped,
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl GarbageCollector {
+    /// Creates the collector. `work` is the folder that contains the folders of unfinished jobs.
+    #[must_use]
+    pub fn new(store: Store, blobs: Blobs, feeds: Feeds, catalogue: Catalogue, work: PathBuf) -> Self {
+        Self { store, blobs, feeds, catalogue, work, revisions: Mutex::default() }
+    }
+
+    /// Waits until no manifest is being changed and no blob deleted, and prevents both while the guard is held. Hold it
+    /// from reading the last revision of a manifest until the next one is written, because the new revision links the
+    /// same blobs.
+    pub async fn lock_revisions(&self) -> MutexGuard<'_, ()> {
+        self.revisions.lock().await
+    }
+
+    /// Deletes the candidates that nothing needs. Returns the number of bytes freed.
+    async fn collect(&self, candidates: BTreeSet<Cid>) -> Result<u64, GarbageError> {
+        // Reading the whole archive takes a while, so the lock is not held yet. Everything that changes meanwhile is read
+        // again later.
+        let mut read = BTreeSet::new();
+        let garbage = self.without_needed(candidates, &mut read).await?;
+        if garbage.is_empty() {
+            return Ok(0);
+        }
+        let _revisions = self.lock_revisions().await;
+        self.delete(garbage, &mut read).await
+    }
+
+    /// Deletes blobs, except those that became needed after the manifests in `read` were read. Returns the number of
+    /// bytes freed. The caller must hold the revisions lock.
+    async fn delete(
+        &self,
+        mut garbage: BTreeSet<Cid>,
+        read: &mut BTreeSet<Cid>,
+    ) -> Result<u64, GarbageError> {
+        self.blobs.mark_for_deletion(&garbage);
+        for folder in fs::read_dir(&self.work).into_iter().flatten().flatten() {
+            for cid in journal::read(&folder.path().join(journal::NAME)) {
+                if garbage.remove(&cid) {
+                    self.blobs.unmark(&cid);
+                }
+            }
+        }
+        let garbage = self.without_needed(garbage, read).await;
+        let freed = garbage.iter().flatten().map(|cid| self.blobs.delete_marked(cid)).sum();
+        self.blobs.unmark_all();
+        garbage.map(|_| freed)
+    }
+
+    /// Returns the candidates that no root needs; journals are not checked here. Manifests in `read` are skipped, and
+    /// newly read ones are added to it.
+    async fn without_needed(
+        &self,
+        mut candidates: BTreeSet<Cid>,
+        read: &mut BTreeSet<Cid>,
+    ) -> Result<BTreeSet<Cid>, GarbageError> {
+        if self.blobs.is_disk_missing() {
+            return Err(unreadable("the disk with the videos is missing"));
+        }
+        self.keep_captures(&mut candidates, read).await?;
+        self.keep_unpublished_imports(&mut candidates).await?;
+        self.keep_growing_renditions(&mut candidates)?;
+        self.keep_received_renditions(&mut candidates).await?;
+        for block in self.feeds.blocks().await? {
+            candidates.remove(&Cid::of(Codec::DagCbor, &block));
+        }
+        Ok(candidates)
+    }
+
+    async fn keep_captures(
+        &self,
+        candidates: &mut BTreeSet<Cid>,
+        read: &mut BTreeSet<Cid>,
+    ) -> Result<(), GarbageError> {
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let page: Vec<(Vec<u8>, CaptureRow)> = self.store.scan(&CAPTURES, b"", after.as_deref(), PAGE)?;
+            let Some((last, _)) = page.last() else { return Ok(()) };
+            after = Some(last.clone());
+            for (key, row) in page {
+                if let Ok(capture) = Cid::from_bytes(&key) {
+                    candidates.remove(&capture);
+                }
+                row.draft.iter().for_each(|draft| keep_blobs_of(draft, candidates));
+                for revision in row.revisions {
+                    candidates.remove(&revision);
+                    if candidates.is_empty() || read.contains(&revision) {
+                        continue;
+                    }
+                    // Videos from other nodes may be stored here only in part.
+                    let Some(manifest) = self.read_manifest(&revision, row.by.is_some()).await? else {
+                        continue;
+                    };
+                    read.insert(revision);
+                    manifest.adopted.iter().for_each(|copied| _ = candidates.remove(copied));
+                    keep_blobs_of(&manifest, candidates);
+                }
+            }
+            // Reading a large archive takes a while, so let other tasks run.
+            tokio::task::yield_now().await;
+        }
+    }
+
+    async fn keep_unpublished_imports(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
+        for (_, imported) in self.store.scan(&BROUGHT, b"", None, usize::MAX)? {
+            candidates.remove(&imported);
+            let manifest = self.read_manifest(&imported, false).await?;
+            manifest.iter().for_each(|manifest| keep_blobs_of(manifest, candidates));
+        }
+        Ok(())
+    }
+
+    fn keep_growing_renditions(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
+        for (_, growing) in self.store.scan(&SEGMENTS, b"", None, usize::MAX)? {
+            match growing {
+                SegmentRow::Head(rendition) => _ = candidates.remove(&rendition.init.cid),
+                SegmentRow::Segment(segment) => _ = candidates.remove(&segment.cid),
+            }
+        }
+        Ok(())
+    }
+
+    async fn keep_received_renditions(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
+        for (_, received) in self.store.scan(&RENDERED, b"", None, usize::MAX)? {
+            candidates.remove(&received.rendition);
+            if self.blobs.is_on_disk(&received.rendition) {
+                let block = self.blobs.read_verified(received.rendition).await.map_err(unreadable)?;
+                let rendition = Rendition::decode(&block).map_err(unreadable)?;
+                rendition.blobs().for_each(|blob| _ = candidates.remove(&blob.cid));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a manifest if it is on this node. Data from other nodes (`others`) may turn out not to be a manifest, and
+    /// then links nothing.
+    async fn read_manifest(&self, cid: &Cid, others: bool) -> Result<Option<Manifest>, GarbageError> {
+        if !self.blobs.is_on_disk(cid) {
+            return Ok(None);
+        }
+        let block = self.blobs.read_verified(*cid).await.map_err(unreadable)?;
+        match Manifest::decode(&block) {
+            Err(_) if others => Ok(None),
+            decoded => decoded.map(Some).map_err(unreadable),
+        }
+    }
+}
+
+fn keep_blobs_of(manifest: &Manifest, candidates: &mut BTreeSet<Cid>) {
+    for blob in manifest.blobs() {
+        candidates.remove(&blob.cid);
+    }
+}
+
+fn unreadable(error: impl std::fmt::Display) -> GarbageError {
+    GarbageError::Unreadable(error.to_string())
+}

@@ -1,0 +1,108 @@
+//! Garbage of deleted videos: blobs that only these videos needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_storage::{blobs::BlobError, db::Batch, tables::VideoRow};
+use tokio::sync::MutexGuard;
+
+use super::{GarbageCollector, GarbageError, unreadable};
+
+/// Blobs that only some videos need. While this exists, nothing else can write a manifest revision or delete blobs.
+#[derive(Debug)]
+pub struct VideoGarbage<'a> {
+    collector: &'a GarbageCollector,
+    /// The manifests of which some blobs are on this node, as counted in the catalogue.
+    counted: Vec<(Cid, Manifest)>,
+    blobs: BTreeSet<Cid>,
+    /// Every manifest that was read while searching for the blobs.
+    read: BTreeSet<Cid>,
+    _revisions: MutexGuard<'a, ()>,
+}
+
+impl GarbageCollector {
+    /// Finds the blobs that nothing needs once these videos are deleted.
+    ///
+    /// # Errors
+    /// If something cannot be read, because it might link any blob.
+    pub async fn find_garbage_of(&self, videos: &[VideoRow]) -> Result<VideoGarbage<'_>, GarbageError> {
+        loop {
+            let (manifests, candidates) = self.parts_of(videos).await?;
+            let mut read: BTreeSet<Cid> = manifests.keys().copied().collect();
+            let blobs = self.without_needed(candidates, &mut read).await?;
+            let revisions = self.lock_revisions().await;
+            // Reading the archive takes a while. If one of the videos got a new revision meanwhile, its blobs have to be
+            // deleted as well.
+            if self.parts_of(videos).await?.0.len() != manifests.len() {
+                continue;
+            }
+            let mut counted = Vec::new();
+            for (revision, manifest) in manifests {
+                if self.catalogue.holding(&revision)?.of_blobs > 0 {
+                    counted.push((revision, manifest));
+                }
+            }
+            return Ok(VideoGarbage { collector: self, counted, blobs, read, _revisions: revisions });
+        }
+    }
+
+    /// Moves damaged manifests of a video out of the way. An unreadable manifest might link any blob, so it blocks all
+    /// deletion, even that of its own video.
+    ///
+    /// # Errors
+    /// If the disk or the database fails.
+    pub async fn set_aside_damaged_manifests(&self, video: &VideoRow) -> Result<(), GarbageError> {
+        for (capture, row) in self.catalogue.captures(video)? {
+            for revision in row.revisions {
+                if let Err(BlobError::Damaged(_)) = self.blobs.read_verified(revision).await {
+                    self.blobs.set_aside(&revision).map_err(unreadable)?;
+                    self.catalogue.uncount([(revision, capture)])?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The manifests of these videos, and those of their blobs that are on this node.
+    async fn parts_of(
+        &self,
+        videos: &[VideoRow],
+    ) -> Result<(BTreeMap<Cid, Manifest>, BTreeSet<Cid>), GarbageError> {
+        let (mut manifests, mut blobs) = (BTreeMap::new(), BTreeSet::new());
+        for video in videos {
+            for (_, row) in self.catalogue.captures(video)? {
+                for revision in row.revisions {
+                    let Some(manifest) = self.read_manifest(&revision, row.by.is_some()).await? else {
+                        continue;
+                    };
+                    blobs.extend(manifest.blobs().into_iter().map(|blob| blob.cid));
+                    manifests.insert(revision, manifest);
+                }
+            }
+        }
+        blobs.retain(|cid| self.blobs.has_bytes(cid));
+        Ok((manifests, blobs))
+    }
+}
+
+impl VideoGarbage<'_> {
+    /// Deletes the blobs, after the database rows of the videos were removed. If that fails, `undo` restores the rows.
+    /// Returns the number of bytes freed.
+    ///
+    /// # Errors
+    /// If the database fails, or if something cannot be read, because that might link any blob.
+    pub async fn delete(mut self, undo: Batch) -> Result<u64, GarbageError> {
+        let GarbageCollector { catalogue, store, .. } = self.collector;
+        catalogue.uncount(self.counted.iter().map(|(revision, manifest)| (*revision, manifest.capture)))?;
+        store.durable().await?;
+        let freed = self.collector.delete(self.blobs, &mut self.read).await;
+        if freed.is_err() {
+            store.write(undo)?;
+        }
+        // Blobs that are shared with other videos are still on this node.
+        for (revision, manifest) in &self.counted {
+            catalogue.count(*revision, manifest)?;
+        }
+        freed
+    }
+}

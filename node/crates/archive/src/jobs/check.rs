@@ -1,0 +1,324 @@
+//! Quick checks of followed sources. A check reads only the start of a list, where sites show new videos, and adds them at
+//! once. The complete listings in between find the rest.
+//!
+//! A check has the name of the source's next listing. The members of a group therefore share the checks like other jobs,
+//! and members with an older version take part as witnesses. Afterwards the claim is given back, because the listing
+//! itself is still to come.
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use horahora_ledger::apply::requests::{find, options_of, videos_of};
+use horahora_net::claims::{Ended, JobView};
+use horahora_protocol::{Timestamp, VideoId, limits, request::Stand};
+use horahora_sources::{Item, ListRange, is_arranged};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{Code, Failure, JobKey, JobRow, RequestRow, State},
+};
+use horahora_system::clock;
+use url::Url;
+
+use super::{Inner, Jobs, disk, listing::Selection};
+
+/// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
+const PAGES: usize = 3;
+/// Number of videos to read again at the end of a list in which new videos are last.
+const OVERLAP: u64 = 50;
+/// Number of videos in which the channel behind a name is searched.
+const SAMPLE: usize = 20;
+
+/// Name of the next check of a source.
+pub(crate) fn check_key(row: &RequestRow) -> JobKey {
+    JobKey::List { request: row.id, n: row.listings }
+}
+
+impl Jobs {
+    /// Returns the claims of the members of all groups for these jobs.
+    pub async fn claims_of(&self, names: Vec<String>) -> BTreeMap<String, JobView> {
+        self.0.deps.claims.views(names).await
+    }
+
+    /// Number of members that share the checks of a source.
+    #[must_use]
+    pub fn members_for(&self, row: &RequestRow) -> usize {
+        let group = row.group.unwrap_or_else(|| self.0.deps.feeds.home());
+        self.0.deps.catalogue.members(&group)
+    }
+
+    /// Checks a source for new videos, unless a listing began meanwhile.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn check_source(&self, row: &RequestRow) -> Result<(), StoreError> {
+        self.put_check(row, State::Queued, clock::now())?;
+        self.wake();
+        Ok(())
+    }
+
+    /// Records that another member checked a source.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn note_check(&self, row: &RequestRow, at: Timestamp) -> Result<(), StoreError> {
+        self.put_check(row, State::Done, at)
+    }
+
+    fn put_check(&self, row: &RequestRow, state: State, at: Timestamp) -> Result<(), StoreError> {
+        let store = &self.0.deps.store;
+        let _changing = store.changing();
+        if find(store, &row.id)?.is_none_or(|(_, now)| now.listings != row.listings) {
+            return Ok(());
+        }
+        let title = row.title.clone().unwrap_or_else(|| row.url.clone());
+        let mut job = JobRow::queued(check_key(row), None, row.url.clone(), title, at);
+        let mut batch = Batch::default();
+        if let Some(known) = self.get(&job.key)? {
+            // A series of failed checks keeps the time of the first one.
+            if state == State::Queued && known.state.ended() && known.state != State::Done {
+                (job.created, job.attempts, job.code) = (known.created, 1, known.code);
+                job.reason.clone_from(&known.reason);
+            }
+            // The list of open jobs is sorted by age.
+            known.done(at).put(&mut batch);
+        }
+        JobRow { state, ..job }.put(&mut batch);
+        store.write(batch)
+    }
+
+    /// Ends the claim for a check, and leaves the listing of the same name to the group.
+    pub(super) async fn give_back_check(&self, job: &JobRow) {
+        let name = job.key.text();
+        if self.0.scheduler.unassign(&name) {
+            // Blocks the job on this node until the next check or listing adds it again.
+            let not_before = clock::now().plus_ms(365 * clock::DAY_MS);
+            let ended = Ended { job: name, state: State::Waiting, failure: None, not_before };
+            self.0.deps.claims.ended(ended).await;
+        }
+    }
+}
+
+impl Inner {
+    /// Whether a job is a quick check. The listing with its number has not begun.
+    pub(super) fn is_check(&self, key: &JobKey) -> Result<bool, StoreError> {
+        let JobKey::List { request, n } = key else { return Ok(false) };
+        Ok(find(&self.deps.store, request)?.is_some_and(|(_, row)| row.listings == *n))
+    }
+
+    /// Adds the new videos at the start of a followed source.
+    pub(super) async fn check(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
+        if row.stand != Stand::Active || !options_of(row).follow {
+            return Ok(());
+        }
+        self.deps.live.progress(&job.key.text(), 0.0, "asks the site what is new");
+        let found = match self.quick_list(row).map_err(disk)? {
+            // Not every source has such a list.
+            Some(url) => match self.find_new(&url, row).await {
+                Err(failure)
+                    if matches!(failure.code, Code::Gone | Code::Unsupported | Code::ExtractorBroken) =>
+                {
+                    self.find_new(&job.url, row).await?
+                }
+                found => found?,
+            },
+            None => self.find_new(&job.url, row).await?,
+        };
+        if found.is_empty() {
+            return Ok(());
+        }
+        tracing::info!(request = %row.id, videos = found.len(), "followed source has new videos");
+        self.add_found(key, row, &found).await?;
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        self.ask_for_details(&row.id, row.listings - 1, &group, &job.key.text()).await?;
+        self.deps.live.tell("request", serde_json::json!({ "id": row.id.to_string() }));
+        Ok(())
+    }
+
+    /// Returns the new videos of a list.
+    async fn find_new(&self, url: &str, row: &RequestRow) -> Result<Vec<Item>, Failure> {
+        let skip = if is_arranged(url) { row.count.saturating_sub(OVERLAP) } else { 0 };
+        match self.find_new_after(url, row, usize::try_from(skip).unwrap_or(0)).await? {
+            Some(found) => Ok(found),
+            None => Ok(self.find_new_after(url, row, 0).await?.unwrap_or_default()),
+        }
+    }
+
+    /// Reads a list until a page has known videos, or to its end if new videos are last. Returns `None` if the list has
+    /// become shorter, so that new videos may be among the skipped ones.
+    async fn find_new_after(
+        &self,
+        url: &str,
+        row: &RequestRow,
+        skip: usize,
+    ) -> Result<Option<Vec<Item>>, Failure> {
+        let (options, selection, arranged) = (options_of(row), Selection::of(self, row), is_arranged(url));
+        let wish = ListRange { skip, most: limits::LISTING_ITEMS, since: options.since };
+        // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
+        // ones.
+        let mut pages = if options.title.is_some() { 1 } else { PAGES };
+        let known = |id: &VideoId| self.is_listed(&row.id, id);
+        let (mut lister, mut found) = (self.deps.ingest.list(url, wish).await?, Vec::new());
+        let mut has_known = false;
+        loop {
+            let mut page = self.deps.ingest.next(&mut lister, |_| false).await?;
+            let length = page.len();
+            selection.identify(&mut page, &mut lister)?;
+            page.retain(|item| options.wants(None, item.published) && !known(&item.id));
+            has_known |= page.len() < length;
+            found.extend(selection.wanted(page, &mut lister).await?);
+            // A feed arrives in one response, and can have its new episodes at either end.
+            let may_stop = !arranged && lister.needs_request();
+            pages -= usize::from(may_stop);
+            if length == 0 || (may_stop && (has_known || pages == 0)) {
+                break;
+            }
+        }
+        if lister.skipped > 0 && !has_known && options.title.is_none() {
+            return Ok(None);
+        }
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        self.find_uploaded(&mut found, &group).map_err(disk)?;
+        found.retain(|item| !known(&item.id));
+        Ok(Some(found))
+    }
+
+    /// Returns a list that has the new videos of a source sooner or with fewer requests. YouTube's list of all uploads of a
+    /// channel takes one or two requests, while the channel's page takes one for each tab. Niconico's own search is
+    /// current, while complete listings use data that is up to a day old.
+    fn quick_list(&self, row: &RequestRow) -> Result<Option<String>, StoreError> {
+        if let Some(search) = recent_on_niconico(&row.url) {
+            return Ok(Some(search));
+        }
+        Ok(match channel_of(&row.url) {
+            Some(Channel::Id(id)) => Some(uploads(&id)),
+            Some(Channel::Name(name)) => self.id_of_channel(row, &name)?.map(|id| uploads(&id)),
+            None => None,
+        })
+    }
+
+    /// Finds the id behind the name of a channel among the creators of its archived videos.
+    fn id_of_channel(&self, row: &RequestRow, name: &str) -> Result<Option<String>, StoreError> {
+        let mut last = None;
+        for (_, video) in videos_of(&self.deps.store, &row.id, None, SAMPLE)? {
+            let video = self.deps.catalogue.video(&video)?;
+            let Some(id) = video.and_then(|video| video.creator_id).filter(|id| is_channel_id(id)) else {
+                continue;
+            };
+            if last.as_ref() == Some(&id) {
+                continue;
+            }
+            let names = self.deps.catalogue.creator_names("youtube", &id)?;
+            let is_same =
+                |url: &String| matches!(channel_of(url), Some(Channel::Name(known)) if known == name);
+            if names.iter().filter_map(|known| known.url.as_ref()).any(is_same) {
+                return Ok(Some(id));
+            }
+            last = Some(id);
+        }
+        Ok(None)
+    }
+}
+
+/// A whole channel on YouTube.
+#[derive(Debug, PartialEq, Eq)]
+enum Channel {
+    /// By its permanent id.
+    Id(String),
+    /// By its name, such as `@rabbit`, in lower case.
+    Name(String),
+}
+
+fn channel_of(url: &str) -> Option<Channel> {
+    let url = Url::parse(url).ok()?;
+    let host = url.host_str()?;
+    if !matches!(host, "youtube.com" | "www.youtube.com" | "m.youtube.com") {
+        return None;
+    }
+    let parts: Vec<_> = url.path_segments()?.filter(|part| !part.is_empty()).collect();
+    match parts.as_slice() {
+        ["channel", id] | ["channel", id, "featured"] if is_channel_id(id) => {
+            Some(Channel::Id((*id).to_owned()))
+        }
+        [name] | [name, "featured"] if name.starts_with('@') => Some(Channel::Name(name.to_lowercase())),
+        _ => None,
+    }
+}
+
+/// Returns the address of Niconico's search for the newest videos of a tag or search page. Other sort orders and filters are
+/// not supported.
+fn recent_on_niconico(url: &str) -> Option<String> {
+    let url = Url::parse(url).ok()?;
+    if !matches!(url.host_str()?, "nicovideo.jp" | "www.nicovideo.jp" | "sp.nicovideo.jp") {
+        return None;
+    }
+    let by_time = |(name, value): (Cow<str>, Cow<str>)| match &*name {
+        "sort" => value == "f" || value == "registeredAt",
+        "order" => value == "d" || value == "desc",
+        "start" | "end" => value.is_empty(),
+        _ => true,
+    };
+    let parts: Vec<_> = url.path_segments()?.collect();
+    let (kind, words) = match parts.as_slice() {
+        ["tag", words] => ("tag", words),
+        ["search", words] => ("keyword", words),
+        _ => return None,
+    };
+    if words.is_empty() || !url.query_pairs().all(by_time) {
+        return None;
+    }
+    // In these paths, + stands for a space, as in a query.
+    let pair = format!("{kind}={}", words.replace('&', "%26"));
+    let words = url::form_urlencoded::parse(pair.as_bytes()).next()?.1.into_owned();
+    let query = url::form_urlencoded::Serializer::new(String::new()).append_pair(kind, &words).finish();
+    Some(format!("https://nvapi.nicovideo.jp/v2/search/video?{query}"))
+}
+
+fn is_channel_id(id: &str) -> bool {
+    let fits = |letter: u8| letter.is_ascii_alphanumeric() || b"-_".contains(&letter);
+    id.len() == 24 && id.starts_with("UC") && id.bytes().all(fits)
+}
+
+fn uploads(channel: &str) -> String {
+    format!("https://www.youtube.com/playlist?list=UU{}", &channel[2..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tags_of_niconico_are_checked_with_the_current_search() {
+        let search = "https://nvapi.nicovideo.jp/v2/search/video?";
+        for (url, query) in [
+            ("https://www.nicovideo.jp/tag/%E9%9F%B3MAD", Some("tag=%E9%9F%B3MAD")),
+            ("https://www.nicovideo.jp/tag/a+b?sort=f&order=d&ref=x", Some("tag=a+b")),
+            ("https://www.nicovideo.jp/search/a%26b", Some("keyword=a%26b")),
+            ("https://www.nicovideo.jp/search/a&b", Some("keyword=a%26b")),
+            ("https://www.nicovideo.jp/tag/a?sort=v", None),
+            ("https://www.nicovideo.jp/tag/a?start=2020-01-01", None),
+            ("https://www.nicovideo.jp/user/4/video", None),
+            ("https://example.org/tag/a", None),
+        ] {
+            assert_eq!(recent_on_niconico(url), query.map(|query| format!("{search}{query}")), "{url}");
+        }
+    }
+
+    #[test]
+    fn only_whole_channels_are_checked_by_their_uploads() {
+        let id = "UCuAXFkgsw1L7xaCfnd5JJOw";
+        let channel = channel_of(&format!("https://www.youtube.com/channel/{id}/")).unwrap();
+        assert_eq!(channel, Channel::Id(id.to_owned()));
+        assert_eq!(uploads(id), "https://www.youtube.com/playlist?list=UUuAXFkgsw1L7xaCfnd5JJOw");
+        assert!(!is_arranged(&uploads(id)), "the newest video is first");
+        let name = Some(Channel::Name("@rabbit".to_owned()));
+        assert_eq!(channel_of("https://youtube.com/@Rabbit?si=x"), name);
+        for other in [
+            format!("https://www.youtube.com/channel/{id}/shorts"),
+            "https://www.youtube.com/@rabbit/videos".to_owned(),
+            "https://www.youtube.com/channel/UCshort".to_owned(),
+            format!("https://example.org/channel/{id}"),
+            "https://www.nicovideo.jp/user/1".to_owned(),
+        ] {
+            assert_eq!(channel_of(&other), None, "{other}");
+        }
+    }
+}

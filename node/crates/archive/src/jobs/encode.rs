@@ -1,0 +1,162 @@
+//! Encodes one rendition of a capture. Each segment gets a database row as soon as it is stored, so it can be watched at
+//! once.
+
+use horahora_media::{
+    encode::{Step, encode},
+    ladder::Rung,
+};
+use horahora_protocol::{Cid, manifest::Rendition};
+use horahora_storage::{
+    blobs::journal::Journal,
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, Code, Failure, SEGMENTS, SegmentRow, rung_prefix, segment_key},
+};
+use horahora_system::tools::Toolset;
+
+use super::{Inner, Jobs, disk, source_media::SourceMedia};
+
+impl Inner {
+    /// Makes one rendition of a capture, unless an earlier run completed it. `report` receives the progress, from 0 to 1.
+    pub(super) async fn make_rendition(
+        &self,
+        tools: &Toolset,
+        capture: Cid,
+        journal: &Journal,
+        sources: &SourceMedia,
+        rung: &Rung,
+        report: impl Fn(f64) + Send + Sync,
+    ) -> Result<Rendition, Failure> {
+        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes()).map_err(disk)?;
+        let draft = row.as_ref().and_then(|row| row.draft.as_ref());
+        if let Some(made) = draft.and_then(|draft| draft.renditions.iter().find(|r| r.id == rung.id))
+            && self.is_whole(made).await
+        {
+            return Ok(made.clone());
+        }
+        let in_hardware = tools.hardware.and_then(|hardware| rung.in_hardware(hardware));
+        let in_hardware = match &in_hardware {
+            Some(rung) => self.encode(tools, capture, journal, sources, rung, &report).await.map(Some),
+            None => Ok(None),
+        };
+        let made = match in_hardware {
+            Ok(Some(made)) if made.missing_ms == 0 => made,
+            Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => return Err(failure),
+            // Graphics cards do not support every size, and encode only a few videos at the same time.
+            Ok(Some(_)) | Err(_) => {
+                tracing::info!(
+                    rung = rung.id,
+                    "the graphics card could not encode the rendition; using x264 instead"
+                );
+                self.encode(tools, capture, journal, sources, rung, &report).await?
+            }
+            Ok(None) => self.encode(tools, capture, journal, sources, rung, &report).await?,
+        };
+        // A capture without a manifest keeps its complete renditions in its draft, for the next start.
+        if draft.is_some() {
+            self.note_made(&capture, &made).map_err(disk)?;
+        }
+        self.forget_segments(&capture, &rung.id).map_err(disk)?;
+        Ok(made)
+    }
+
+    /// Whether all blobs of a rendition are on the disk. A power cut may have damaged some.
+    async fn is_whole(&self, made: &Rendition) -> bool {
+        for cid in std::iter::once(made.init.cid).chain(made.segments.iter().map(|segment| segment.cid)) {
+            if self.deps.blobs.read_verified(cid).await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn note_made(&self, capture: &Cid, made: &Rendition) -> Result<(), StoreError> {
+        let _changing = self.deps.store.changing();
+        let mut batch = Batch::default();
+        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
+        if let Some(mut row) = row
+            && let Some(draft) = &mut row.draft
+        {
+            draft.renditions.retain(|known| known.id != made.id);
+            draft.renditions.push(made.clone());
+            batch.put(&CAPTURES, &capture.to_bytes(), &row);
+        }
+        self.deps.store.write(batch)
+    }
+
+    /// Runs the encoder, and stores a database row for each segment.
+    async fn encode(
+        &self,
+        tools: &Toolset,
+        capture: Cid,
+        journal: &Journal,
+        sources: &SourceMedia,
+        rung: &Rung,
+        report: &(impl Fn(f64) + Send + Sync),
+    ) -> Result<Rendition, Failure> {
+        self.forget_segments(&capture, &rung.id).map_err(disk)?;
+        let job = sources.encode_job(rung)?;
+        let mut seconds = 0.0;
+        let mut timescale = 1.0;
+        let total = if job.duration > 0.0 { job.duration } else { sources.duration.max(0.001) };
+        let told = |step: Step<'_>| {
+            let mut batch = Batch::default();
+            match step {
+                Step::Begun(head) => {
+                    timescale = f64::from(head.timescale);
+                    self.deps.growing.head(&capture, head);
+                    let key = segment_key(&capture, &rung.id, None);
+                    batch.put(&SEGMENTS, &key, &SegmentRow::Head(Box::new(head.clone())));
+                }
+                Step::Grown(n, segment) => {
+                    seconds += segment.duration as f64 / timescale;
+                    self.deps.growing.grown(&capture, &rung.id, segment);
+                    batch.put(
+                        &SEGMENTS,
+                        &segment_key(&capture, &rung.id, Some(n)),
+                        &SegmentRow::Segment(segment),
+                    );
+                    report((seconds / total).clamp(0.0, 1.0));
+                }
+                Step::At(at) => {
+                    report((at.max(seconds) / total).clamp(0.0, 1.0));
+                    return Ok(());
+                }
+            }
+            self.deps.store.write(batch).map_err(disk)
+        };
+        encode(tools, &self.deps.blobs, journal, &job, told).await
+    }
+
+    /// Deletes the segment rows of a rendition that is complete or about to be encoded again.
+    pub(super) fn forget_segments(&self, capture: &Cid, rung: &str) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        for (key, _) in self.deps.store.scan(&SEGMENTS, &rung_prefix(capture, rung), None, usize::MAX)? {
+            batch.remove(&SEGMENTS, &key);
+        }
+        self.deps.store.write(batch)
+    }
+}
+
+impl Jobs {
+    /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
+    /// encoded.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn growing(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
+        let row = self.0.deps.store.get(&CAPTURES, &capture.to_bytes())?;
+        let mut renditions = row.and_then(|row| row.draft).map_or_else(Vec::new, |draft| draft.renditions);
+        for (_, growing) in self.0.deps.store.scan(&SEGMENTS, &capture.to_bytes(), None, usize::MAX)? {
+            match growing {
+                SegmentRow::Head(head) if renditions.iter().any(|known| known.id == head.id) => {}
+                SegmentRow::Head(head) => renditions.push(*head),
+                SegmentRow::Segment(segment) => {
+                    if let Some(last) = renditions.last_mut() {
+                        last.segments.push(segment);
+                    }
+                }
+            }
+        }
+        Ok(renditions)
+    }
+}

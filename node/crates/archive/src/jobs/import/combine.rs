@@ -1,0 +1,192 @@
+//! Shares danmaku, subtitles and metadata between the copies of a video. Only one copy is shown, and an old download often has
+//! comments that a better copy lacks.
+
+use std::collections::BTreeSet;
+
+use horahora_protocol::{
+    Cid, VideoId,
+    manifest::{Manifest, Meta, TextTrack},
+};
+use horahora_storage::tables::{Failure, JobKey, JobRow};
+use horahora_subtitles::replies::with_earlier;
+use horahora_system::clock;
+use serde_json::Value;
+
+use super::{Inner, additions::replace_info, disk};
+use crate::jobs::{details::DETAILS, extras::Texts, later_files::rename};
+
+impl Inner {
+    /// Publishes each capture of this node again with what only the other captures of the video have. The import of a copy
+    /// does not depend on the result.
+    pub(super) async fn combine_copies(&self, video: &VideoId) {
+        if let Err(failure) = self.combine(video).await {
+            tracing::warn!(%video, "could not combine the details of a video's copies: {failure}");
+        }
+    }
+
+    async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
+        let mut all: Vec<(Cid, Manifest)> = Vec::new();
+        for (capture, row) in self.deps.catalogue.without_clips(&self.video(video)?).map_err(disk)? {
+            if row.by.is_none() {
+                all.push((capture, self.last_manifest(&row).await?));
+            }
+        }
+        for (capture, known) in &all {
+            let others: Vec<_> =
+                all.iter().filter(|(other, _)| other != capture).map(|(_, other)| other).collect();
+            let mut complete = known.clone();
+            let subtitles = fill(&mut complete, &others);
+            let comments = self.comments_of(&complete, &others).await;
+            if complete == *known && comments.is_none() {
+                continue;
+            }
+            let (dir, journal) = self.open_folder(capture)?;
+            let mut info = None;
+            if let Some(json) = comments {
+                let path = dir.join("media.info.json");
+                std::fs::write(&path, json.to_string()).map_err(disk)?;
+                info = Some(self.keep_file(&path, &journal).await?);
+            }
+            let mut made = Texts::default();
+            self.convert(&subtitles, &complete, &mut made, &journal).await?;
+            let key = JobKey::Rendition { capture: *capture, rung: DETAILS.to_owned() };
+            let (url, title) = (known.source_url.clone(), complete.meta.title.clone());
+            let job = JobRow::queued(key, Some(video.clone()), url, title, clock::now());
+            let change = |manifest: &mut Manifest| {
+                fill(manifest, &others);
+                if let Some(file) = info {
+                    replace_info(manifest, file);
+                }
+                made.add_to(manifest);
+            };
+            self.publish_changed(capture, &journal, &job, change).await?;
+            self.close_folder(&job);
+        }
+        Ok(())
+    }
+
+    /// Returns the info.json of a copy with the comments of all copies, if it lacks some of them.
+    async fn comments_of(&self, copy: &Manifest, others: &[&Manifest]) -> Option<Value> {
+        let mut infos = vec![self.read_json(copy.last_info()).await];
+        for other in others {
+            infos.push(self.read_json(other.last_info()).await);
+        }
+        let comments = with_earlier(&infos).filter(|_| infos[0].is_object())?;
+        let mut info = infos.swap_remove(0);
+        info["comments"] = comments;
+        Some(info)
+    }
+}
+
+/// Adds to a manifest what it lacks and other copies of the video have. Returns the new subtitles.
+fn fill(manifest: &mut Manifest, others: &[&Manifest]) -> Vec<TextTrack> {
+    let mut subtitles = Vec::new();
+    for other in others {
+        if !has_details(&manifest.meta) && has_details(&other.meta) {
+            manifest.meta = Meta { duration_ms: manifest.meta.duration_ms, ..other.meta.clone() };
+            manifest.info = other.last_info().cloned().or(manifest.info.take());
+        }
+        if manifest.chapters.is_empty() {
+            let is_inside = |at_ms: u64| at_ms < manifest.meta.duration_ms;
+            manifest.chapters =
+                other.chapters.iter().filter(|chapter| is_inside(chapter.at_ms)).cloned().collect();
+        }
+        if manifest.thumbnail.is_none() && other.thumbnail.is_some() {
+            manifest.thumbnail.clone_from(&other.thumbnail);
+            manifest.poster = other.poster.clone().or(manifest.poster.take());
+        }
+        for (_, track) in other.all_danmaku() {
+            if !manifest.all_danmaku().any(|(_, known)| known.file.chunks == track.file.chunks) {
+                manifest.danmaku.push(track.clone());
+            }
+        }
+        // Two copies in the same language mostly differ only in their format.
+        let known: BTreeSet<_> = manifest.subtitles.iter().map(|track| track.lang.clone()).collect();
+        let mut new: Vec<_> =
+            other.subtitles.iter().filter(|track| !known.contains(&track.lang)).cloned().collect();
+        rename(&mut new, &manifest.subtitles);
+        manifest.subtitles.extend(new.iter().cloned());
+        subtitles.extend(new);
+    }
+    subtitles
+}
+
+/// Whether the metadata comes from a site and not only from a file name.
+fn has_details(meta: &Meta) -> bool {
+    meta.creator.is_some() || meta.published_at.is_some() || !meta.description.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use horahora_protocol::{
+        Codec, Timestamp,
+        manifest::{Blob, Creator, File},
+    };
+
+    use super::*;
+
+    fn file(name: &str, content: &str) -> File {
+        let blob = Blob { cid: Cid::of(Codec::Raw, content.as_bytes()), bytes: content.len() as u64 };
+        File { name: name.to_owned(), media_type: String::new(), bytes: blob.bytes, chunks: vec![blob] }
+    }
+
+    fn track(lang: &str, format: &str, content: &str) -> TextTrack {
+        TextTrack {
+            lang: lang.to_owned(),
+            format: format.to_owned(),
+            file: file(&format!("{lang}.{format}"), content),
+        }
+    }
+
+    fn manifest(title: &str) -> Manifest {
+        Manifest {
+            v: 1,
+            capture: Cid::of(Codec::Raw, title.as_bytes()),
+            previous: None,
+            video: "niconico:sm9".parse().unwrap(),
+            source_url: String::new(),
+            fetched_at: Timestamp(1),
+            tools: BTreeMap::new(),
+            meta: Meta { title: title.to_owned(), duration_ms: 5_000, ..Meta::default() },
+            original: Vec::new(),
+            info: None,
+            thumbnail: None,
+            poster: None,
+            subtitles: Vec::new(),
+            danmaku: Vec::new(),
+            renditions: Vec::new(),
+            adopted: None,
+            chapters: Vec::new(),
+            storyboard: None,
+            looks: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn a_copy_gets_what_only_others_have() {
+        let mut old = manifest("新・豪血寺一族");
+        old.meta.creator = Some(Creator { name: "中の".to_owned(), id: None, url: None });
+        old.info = Some(file("a.info.json", "{}"));
+        old.thumbnail = Some(file("a.jpg", "image"));
+        old.danmaku = vec![track("comments", "json", "2010")];
+        old.subtitles =
+            vec![track("ja", "srt", "old"), track("en", "srt", "en"), track("en", "vtt", "webvtt")];
+        let mut new = manifest("sm9");
+        new.danmaku = vec![track("danmaku", "xml", "2020")];
+        new.subtitles = vec![track("ja", "vtt", "new")];
+        let added = fill(&mut new, &[&old]);
+        assert_eq!(added, old.subtitles[1..]);
+        assert_eq!((&new.meta, &new.info, &new.thumbnail), (&old.meta, &old.info, &old.thumbnail));
+        assert_eq!(
+            (new.danmaku.len(), new.subtitles.len(), &new.subtitles[0].file),
+            (2, 3, &file("ja.vtt", "new"))
+        );
+        // Nothing is added twice, and the other copy gets the newer comments.
+        let before = new.clone();
+        assert!(fill(&mut new, &[&old]).is_empty() && new == before);
+        assert!(fill(&mut old, &[&new]).is_empty() && old.danmaku.len() == 2);
+        assert_eq!(old.meta, new.meta);
+    }
+}

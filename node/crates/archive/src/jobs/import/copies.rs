@@ -1,0 +1,390 @@
+//! Copies of videos that wait to be imported. A video has only one capture job, so its copies are imported one after the
+//! other. When one is archived or given up, the next one starts in the same transaction.
+
+use std::path::{Path, PathBuf};
+
+use horahora_ledger::apply::{
+    admission::pause,
+    requests::{find, is_local},
+};
+use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::Stand};
+use horahora_storage::{
+    db::{Batch, StoreError, Table},
+    tables::{
+        BROUGHT, CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, OPEN_JOBS,
+        RequestRow, State, VIDEOS, VideoRow, open_job_key,
+    },
+};
+use horahora_system::clock;
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+use super::{
+    Fetched, Found, IMPORTS, Inner, disk, enlist,
+    identify::link_of,
+    known::{FileVersion, versions_of},
+    name, relative,
+};
+
+/// The copies that are still to be imported. The key is `video ‖ 0 ‖ hash of the first file's path`. The files of the
+/// copy that is being imported are also in [`IMPORTS`].
+const COPIES: Table<WaitingCopy> = Table::named("import_copies");
+
+/// A copy of a video on this computer.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct WaitingCopy {
+    pub(super) title: String,
+    files: Fetched,
+    /// Metadata as JSON, if it does not come from an info.json.
+    pub(super) described: Option<String>,
+    /// Versions of the media files when the folder was scanned.
+    pub(super) versions: Vec<FileVersion>,
+    /// The request that the copy is for.
+    pub(super) request: Option<Cid>,
+    /// Whether the import failed. It is retried when the folder is imported again.
+    failed: bool,
+}
+
+impl WaitingCopy {
+    fn new(found: Found, request: Option<Cid>) -> Self {
+        let Found { title, files, described, .. } = found;
+        let versions = versions_of(&files.media);
+        let described = described.map(|words| words.to_string());
+        Self { title, files, described, versions, request, failed: false }
+    }
+}
+
+/// The time at which a copy is imported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum StartTime {
+    /// Immediately. `continues` is true if an earlier run already started with the same data.
+    Now { continues: bool },
+    /// After another copy that is being imported or waits for a retry.
+    Later,
+}
+
+impl StartTime {
+    /// Decides when to import a copy. `current` contains the files of the video's job, `before` the earlier record of
+    /// this copy.
+    fn of(
+        copy: &WaitingCopy,
+        job: Option<&JobRow>,
+        current: Option<&Fetched>,
+        before: Option<&WaitingCopy>,
+    ) -> Self {
+        let Some(job) = job else { return Self::Now { continues: false } };
+        let is_of_this_copy =
+            is_local(&job.url) && current.is_some_and(|files| files.media == copy.files.media);
+        let is_of_other_copy = is_local(&job.url) && !job.state.ended() && !is_of_this_copy;
+        if job.state == State::Running || is_of_other_copy {
+            return Self::Later;
+        }
+        let same = before.is_some_and(|before| before.versions == copy.versions);
+        Self::Now { continues: is_of_this_copy && job.state != State::Done && same }
+    }
+}
+
+impl Inner {
+    /// Adds a local video to a group and a request. If the archive does not have these files yet, they are imported.
+    /// Returns whether the video is new in the group.
+    pub(super) fn note_copy(
+        &self,
+        id: &VideoId,
+        found: Found,
+        is_archived: bool,
+        (group, request): (&GroupId, Option<&mut RequestRow>),
+        batch: &mut Batch,
+    ) -> Result<bool, Failure> {
+        let first = found.files.media.first().cloned().unwrap_or_default();
+        let url = found.url.clone().unwrap_or_else(|| format!("file:{}", name(&first)));
+        let requested = request.as_ref().map(|row| row.id);
+        let (mut video, is_new_here) = enlist(self, id, (&found.title, url), group, request, batch)?;
+        self.note_name(id, found.id.as_ref(), batch);
+        if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
+            link.clone_into(&mut video.url);
+        }
+        if !is_archived {
+            let copy = WaitingCopy::new(found, requested);
+            self.plan_copy(&mut video, &copy, batch).map_err(disk)?;
+        }
+        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+        Ok(is_new_here)
+    }
+
+    fn plan_copy(
+        &self,
+        video: &mut VideoRow,
+        copy: &WaitingCopy,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        let place = place(&video.id, &copy.files.media);
+        let before: Option<WaitingCopy> = store.get_after(batch, &COPIES, &place)?;
+        let current: Option<Fetched> = store.get_after(batch, &IMPORTS, video.id.as_str().as_bytes())?;
+        let name = JobKey::Capture { video: video.id.clone() }.text();
+        let job: Option<JobRow> = store.get_after(batch, &JOBS, name.as_bytes())?;
+        batch.put(&COPIES, &place, copy);
+        match StartTime::of(copy, job.as_ref(), current.as_ref(), before.as_ref()) {
+            StartTime::Now { continues } => self.begin_copy(video, copy, job.as_ref(), continues, batch),
+            StartTime::Later => Ok(()),
+        }
+    }
+
+    /// Starts the import of this copy with the video's capture job. Unless an earlier run continues, this becomes a
+    /// separate capture, and the previous one stays.
+    fn begin_copy(
+        &self,
+        video: &mut VideoRow,
+        copy: &WaitingCopy,
+        before: Option<&JobRow>,
+        continues: bool,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let created = match before {
+            Some(job) if continues => job.created,
+            Some(job) => self.end_before(video, job, batch)?,
+            None => clock::now(),
+        };
+        let first = copy.files.media.first().cloned().unwrap_or_default();
+        let source = Url::from_file_path(&first).map_or_else(|()| "file:".to_owned(), String::from);
+        let key = JobKey::Capture { video: video.id.clone() };
+        let mut job = JobRow::queued(key, Some(video.id.clone()), source, copy.title.clone(), created);
+        if self.stand_of_copy(copy)? == Some(Stand::Paused) {
+            pause(&mut job);
+        }
+        (video.state, video.code, video.reason) = (job.state, job.code, job.reason.clone());
+        job.put(batch);
+        batch.put(&IMPORTS, video.id.as_str().as_bytes(), &copy.files);
+        // The video was deleted earlier, but is wanted again.
+        batch.remove(&DROPPED, video.id.as_str().as_bytes());
+        Ok(())
+    }
+
+    fn stand_of_copy(&self, copy: &WaitingCopy) -> Result<Option<Stand>, StoreError> {
+        let Some(request) = &copy.request else { return Ok(None) };
+        Ok(find(&self.deps.store, request)?.map(|(_, row)| row.stand))
+    }
+
+    /// Ends a job of a video, so that the next one makes a separate capture. Returns the time at which that one is created.
+    pub(in crate::jobs) fn end_before(
+        &self,
+        video: &mut VideoRow,
+        job: &JobRow,
+        batch: &mut Batch,
+    ) -> Result<Timestamp, StoreError> {
+        batch.remove(&OPEN_JOBS, &open_job_key(job));
+        self.forget_unpublished(video, job, batch)?;
+        Ok(clock::now().max(job.created.plus_ms(1)))
+    }
+
+    /// Removes the record of a job's capture, unless it is published.
+    pub(super) fn forget_unpublished(
+        &self,
+        video: &mut VideoRow,
+        job: &JobRow,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let capture = self.capture_id(job).0;
+        let row: Option<CaptureRow> = self.deps.store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
+        if row.is_some_and(|row| row.revisions.is_empty()) {
+            batch.remove(&CAPTURES, &capture.to_bytes());
+            video.capture = video.capture.filter(|shown| *shown != capture);
+        }
+        Ok(())
+    }
+
+    /// Adds the start of the next copy to the batch, after one was archived or given up. Returns whether there is a next
+    /// copy.
+    pub(in crate::jobs) fn next_copy(
+        &self,
+        video: &mut VideoRow,
+        ended: &JobRow,
+        batch: &mut Batch,
+    ) -> Result<bool, StoreError> {
+        if self.next_brought(video, ended, batch)? {
+            return Ok(true);
+        }
+        let (store, id) = (&self.deps.store, video.id.as_str().as_bytes().to_vec());
+        let copies = store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)?;
+        if copies.is_empty() {
+            return Ok(false);
+        }
+        let from_files = is_local(&ended.url) && store.get(&BROUGHT, &id)?.is_none();
+        let files: Option<Fetched> = if from_files { store.get(&IMPORTS, &id)? } else { None };
+        let ended_place = files.map(|files| place(&video.id, &files.media));
+        let mut next = None;
+        for (key, copy) in copies {
+            let unwanted = copy.failed || self.stand_of_copy(&copy)? == Some(Stand::Removed);
+            if unwanted || Some(&key) == ended_place.as_ref() {
+                batch.remove(&COPIES, &key);
+            } else if next.is_none() {
+                next = Some(copy);
+            }
+        }
+        let Some(copy) = next else { return Ok(false) };
+        self.begin_copy(video, &copy, Some(ended), false, batch)?;
+        Ok(true)
+    }
+
+    /// Starts waiting copies whose videos have no open job, for example after the database was rebuilt.
+    pub(in crate::jobs) fn resume_copies(&self) -> Result<(), StoreError> {
+        let _changing = self.deps.store.changing();
+        for (key, copy) in self.deps.store.readable(&COPIES)? {
+            let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
+            let mut batch = Batch::default();
+            match self.deps.store.get(&VIDEOS, id)? {
+                None => batch.remove(&COPIES, &key),
+                Some(_) if self.stand_of_copy(&copy)? == Some(Stand::Removed) => batch.remove(&COPIES, &key),
+                Some(_) if copy.failed => continue,
+                Some(mut video) => {
+                    let name = JobKey::Capture { video: video.id.clone() }.text();
+                    let job: Option<JobRow> = self.deps.store.get(&JOBS, name.as_bytes())?;
+                    if job.as_ref().is_some_and(|job| !job.state.ended()) {
+                        continue;
+                    }
+                    self.begin_copy(&mut video, &copy, job.as_ref(), false, &mut batch)?;
+                    batch.put(&VIDEOS, id, &video);
+                }
+            }
+            self.deps.store.write(batch)?;
+        }
+        Ok(())
+    }
+
+    /// Lists a file as skipped on the request that it was imported for. Without `request`, all folders with the video
+    /// list it.
+    pub(super) fn leave_out(
+        &self,
+        video: &VideoRow,
+        request: Option<Cid>,
+        file: &Path,
+        why: &str,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let requests = request.map_or_else(|| video.requests.clone(), |request| vec![request]);
+        for request in requests {
+            let Some((_, row)) = find(&self.deps.store, &request)? else { continue };
+            let Some(dir) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else {
+                continue;
+            };
+            let mut left =
+                self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
+            left.set(&relative(file, &dir), why);
+            batch.put(&LEFT_OUT, &request.to_bytes(), &left);
+        }
+        Ok(())
+    }
+
+    /// Returns the copy of a video with this first file. Jobs of older versions have none.
+    pub(super) fn copy_of(&self, video: &VideoId, media: &[PathBuf]) -> Result<Option<WaitingCopy>, Failure> {
+        self.deps.store.get(&COPIES, &place(video, media)).map_err(disk)
+    }
+
+    /// Whether another copy of a video waits to be imported.
+    pub(super) fn other_copies_wait(&self, video: &VideoId, media: &[PathBuf]) -> Result<bool, Failure> {
+        let place = place(video, media);
+        let copies = self.deps.store.scan(&COPIES, &prefix(video), None, usize::MAX).map_err(disk)?;
+        Ok(copies.iter().any(|(key, copy)| *key != place && !copy.failed))
+    }
+
+    /// Keeps the record of a failed copy, so that it can be retried.
+    pub(super) fn keep_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
+        let Some(copy) = self.copy_of(video, media)? else { return Ok(()) };
+        let mut batch = Batch::default();
+        batch.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy });
+        self.deps.store.write(batch).map_err(disk)
+    }
+
+    /// Adds to the batch that no further copies of a video are imported, and that requests no longer list its failed
+    /// copies. `undo` restores everything.
+    pub(in crate::jobs) fn forget_copies(
+        &self,
+        video: &VideoRow,
+        batch: &mut Batch,
+        undo: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        for (key, copy) in store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)? {
+            undo.put(&COPIES, &key, &copy);
+            batch.remove(&COPIES, &key);
+        }
+        for request in &video.requests {
+            let Some(mut left) = store.get(&LEFT_OUT, &request.to_bytes())? else { continue };
+            undo.put(&LEFT_OUT, &request.to_bytes(), &left);
+            left.forget(&about(&video.id));
+            batch.put(&LEFT_OUT, &request.to_bytes(), &left);
+        }
+        Ok(())
+    }
+}
+
+/// Prefix of every reason that concerns a single copy of a video. [`Inner::forget_copies`] finds stored reasons by this
+/// text.
+pub(super) fn about(video: &VideoId) -> String {
+    format!("a copy of {video}: ")
+}
+
+fn prefix(video: &VideoId) -> Vec<u8> {
+    [video.as_str().as_bytes(), &[0]].concat()
+}
+
+fn place(video: &VideoId, media: &[PathBuf]) -> Vec<u8> {
+    let first = media.first().cloned().unwrap_or_default();
+    let hash = blake3::hash(first.as_os_str().as_encoded_bytes());
+    [prefix(video).as_slice(), &hash.as_bytes()[..16]].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn copy(file: &str) -> WaitingCopy {
+        let files = Fetched { media: vec![file.into()], ..Fetched::default() };
+        let found = Found { id: None, title: "a".to_owned(), url: None, files, described: None };
+        WaitingCopy::new(found, None)
+    }
+
+    fn job(url: &str, state: State) -> JobRow {
+        let video: VideoId = "niconico:sm9".parse().unwrap();
+        let key = JobKey::Capture { video: video.clone() };
+        let queued = JobRow::queued(key, Some(video), url.to_owned(), String::new(), Timestamp(1));
+        JobRow { state, ..queued }
+    }
+
+    #[test]
+    fn copies_of_a_video_are_imported_one_after_the_other() {
+        let (first, second) = (copy("/srv/first.mp4"), copy("/srv/second.mp4"));
+        let turn = |copy: &WaitingCopy, url: &str, state| {
+            StartTime::of(copy, Some(&job(url, state)), Some(&first.files), Some(copy))
+        };
+        let (file, site) = ("file:///srv/first.mp4", "https://www.nicovideo.jp/watch/sm9");
+        let now = |continues| StartTime::Now { continues };
+        assert_eq!(StartTime::of(&first, None, None, None), now(false));
+        for state in [State::Queued, State::Waiting, State::Running] {
+            assert_eq!(turn(&second, file, state), StartTime::Later, "{state:?}");
+        }
+        for state in [State::Queued, State::Waiting, State::Failed, State::NeedsOperator] {
+            assert_eq!(turn(&first, file, state), now(true), "{state:?}");
+        }
+        assert_eq!(turn(&first, file, State::Done), now(false), "the file has new content");
+        assert_eq!(turn(&second, file, State::Failed), now(false));
+        assert_eq!(turn(&second, site, State::Queued), now(false), "the file need not be downloaded");
+        assert_eq!(turn(&second, site, State::Running), StartTime::Later);
+    }
+
+    #[test]
+    fn a_changed_file_is_not_mixed_with_data_of_an_earlier_run() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("a.mp4");
+        fs::write(&file, "half").unwrap();
+        let before = copy(file.to_str().unwrap());
+        fs::write(&file, "complete").unwrap();
+        let now = copy(file.to_str().unwrap());
+        let url = Url::from_file_path(&file).unwrap();
+        let turn =
+            StartTime::of(&now, Some(&job(url.as_str(), State::Failed)), Some(&before.files), Some(&before));
+        assert_eq!(turn, StartTime::Now { continues: false });
+    }
+}

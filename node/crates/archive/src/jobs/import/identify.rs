@@ -1,0 +1,261 @@
+//! Identifies the video in a file and checks whether it is already archived. The video is identified by its id, otherwise
+//! by its link, otherwise by its content.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    fs,
+    path::Path,
+    time::Duration,
+};
+
+use futures::{StreamExt, stream};
+use horahora_import::complete_link;
+use horahora_media::{cut_off::is_cut_off, probe};
+use horahora_protocol::{VideoId, group::GroupId};
+use horahora_storage::tables::Code;
+use horahora_system::{clock, tools::Toolset};
+use tokio::{task::spawn_blocking, time::sleep};
+
+use super::{
+    END_MISSING, Failure, Found, Inner, disk, info,
+    known::{FileVersion, versions_of},
+    same::Originals,
+    separate::Relation,
+    useless,
+};
+
+/// Number of files whose tags are read at the same time.
+pub(super) const PROBES: usize = 4;
+/// Time without changes after which a file counts as complete. Before that, a program may still be writing to it.
+const QUIET: Duration = Duration::from_secs(2);
+
+/// A video from a folder, with its id.
+pub(super) struct Identified {
+    pub(super) id: VideoId,
+    pub(super) found: Found,
+    /// Whether exactly these files are already archived, with everything that belongs to them.
+    pub(super) is_archived: bool,
+}
+
+/// Separates videos with complete files from those that another program is still writing.
+pub(super) async fn finished(found: Vec<Found>) -> Result<(Vec<Found>, Vec<Found>), Failure> {
+    let since = clock::now().0.saturating_sub(QUIET.as_millis() as u64);
+    let before = with_versions(found).await?;
+    let is_recent = |file: &FileVersion| file.modified_ms() >= since;
+    if !before.iter().flat_map(|(_, versions)| versions).any(is_recent) {
+        return Ok((before.into_iter().map(|(found, _)| found).collect(), Vec::new()));
+    }
+    sleep(QUIET).await;
+    let (found, before): (Vec<_>, Vec<_>) = before.into_iter().unzip();
+    let now = with_versions(found).await?;
+    let (done, unfinished): (Vec<_>, Vec<_>) =
+        now.into_iter().zip(before).partition(|((_, now), before)| now == before);
+    let videos = |all: Vec<((Found, _), _)>| all.into_iter().map(|((found, _), _)| found).collect();
+    Ok((videos(done), videos(unfinished)))
+}
+
+async fn with_versions(found: Vec<Found>) -> Result<Vec<(Found, Vec<FileVersion>)>, Failure> {
+    let read = |found: Found| {
+        let versions = versions_of(&found.files.media);
+        (found, versions)
+    };
+    spawn_blocking(move || found.into_iter().map(read).collect()).await.map_err(disk)
+}
+
+impl Inner {
+    /// Identifies the videos of a folder. `report` receives the number of finished ones, and `leave_out` each unreadable
+    /// file with the reason.
+    pub(super) async fn identify(
+        &self,
+        found: Vec<Found>,
+        group: &GroupId,
+        report: impl Fn(usize) + Send,
+        leave_out: &mut (impl FnMut(&Path, &str) + Send),
+    ) -> Result<Vec<Identified>, Failure> {
+        let mut found = readable(found, leave_out).await?;
+        self.name_by_links(&mut found).await?;
+        let (mut identified, mut originals) = (Vec::new(), Originals::default());
+        for (number, found) in found.into_iter().enumerate() {
+            report(number);
+            let mut found = found;
+            let mut result = self.identify_one(&found, group, &mut originals).await;
+            if let Ok((id, false)) = &result {
+                match self.separate_from(id, &mut found).await? {
+                    Relation::Copy => {}
+                    Relation::Whole(seconds) => {
+                        if let Err(failure) = self.separate_clips(id, seconds).await {
+                            tracing::warn!(video = %id, "could not make a clip a separate video: {failure}");
+                        }
+                    }
+                    Relation::Other => result = self.identify_one(&found, group, &mut originals).await,
+                }
+            }
+            match result {
+                Ok((id, is_archived)) => identified.push(Identified { id, found, is_archived }),
+                Err(failure) if failure.code == Code::Damaged => {
+                    found.files.media.iter().take(1).for_each(|file| leave_out(file, &failure.reason));
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(identified)
+    }
+
+    async fn identify_one(
+        &self,
+        found: &Found,
+        group: &GroupId,
+        originals: &mut Originals,
+    ) -> Result<(VideoId, bool), Failure> {
+        let media = &found.files.media;
+        let id = match self.id_in_archive(found, group, originals).await? {
+            Some(id) => id,
+            None => self.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
+        };
+        let Some(row) = self.deps.catalogue.video(&id).map_err(disk)? else { return Ok((id, false)) };
+        let is_archived = match self.original_of(&row, media, &[*group]).await? {
+            Some(capture) => {
+                self.additions(&capture, &found.files, link_of(found), &found.title).await?.is_empty()
+            }
+            None => false,
+        };
+        Ok((id, is_archived))
+    }
+
+    /// Identifies videos by the link in their metadata or in the file itself, if the link's site is known. This prevents
+    /// a followed list from downloading them again.
+    pub(super) async fn name_by_links(&self, found: &mut [Found]) -> Result<(), Failure> {
+        for found in found.iter_mut().filter(|found| found.id.is_none() && link_of(found).is_none()) {
+            let Some(file) = found.files.media.first() else { continue };
+            // The tags of a new video are still needed for its link and its title.
+            if let Some(id) = self.known_id(file)?
+                && self.deps.catalogue.video(&id).map_err(disk)?.is_some()
+            {
+                found.id = Some(id);
+            }
+        }
+        if found.iter().all(|found| found.id.is_some()) {
+            return Ok(());
+        }
+        let tools = self.deps.tools.ready().await;
+        let unnamed = found.iter_mut().filter(|found| found.id.is_none());
+        let reads: Vec<_> = unnamed.map(|found| read_tags(&tools, found)).collect();
+        stream::iter(reads).buffer_unordered(PROBES).collect::<Vec<()>>().await;
+        let with_link = |(number, found): (usize, &Found)| {
+            let link = link_of(found).filter(|_| found.id.is_none())?;
+            Some((number, link.to_owned()))
+        };
+        let links: Vec<_> = found.iter().enumerate().filter_map(with_link).collect();
+        if links.is_empty() {
+            return Ok(());
+        }
+        let urls: Vec<_> = links.iter().map(|(_, link)| link.as_str()).collect();
+        let ids = self.deps.ingest.video_ids(&urls).await?;
+        // Films with different titles only mention the video that they all link to.
+        let mut titles = HashMap::<VideoId, BTreeSet<String>>::new();
+        for ((number, _), id) in links.iter().zip(&ids) {
+            if let Some(id) = id {
+                titles.entry(id.clone()).or_default().insert(found[*number].title.clone());
+            }
+        }
+        let mut linked = Vec::new();
+        for ((number, link), id) in links.into_iter().zip(ids) {
+            let (Some(id), found) = (id, &mut found[number]) else { continue };
+            if titles.get(&id).is_some_and(|titles| titles.len() > 1) {
+                found.forget_id(true);
+                continue;
+            }
+            found.id = Some(id);
+            found.url.get_or_insert(link);
+            linked.push(number);
+        }
+        self.separate(found).await?;
+        for found in linked.into_iter().map(|number| &found[number]) {
+            if let Some((file, id)) = found.files.media.first().zip(found.id.as_ref()) {
+                self.remember_id(file, id)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the videos whose media files this node can open.
+pub(super) async fn readable(
+    found: Vec<Found>,
+    leave_out: &mut (impl FnMut(&Path, &str) + Send),
+) -> Result<Vec<Found>, Failure> {
+    let open = |found: Found| {
+        let media = &found.files.media;
+        let closed = media.iter().find_map(|file| Some((file.clone(), fs::File::open(file).err()?)));
+        let cut_off = media.iter().find(|file| is_cut_off(file).unwrap_or(false)).cloned();
+        let useless = useless(&found.files);
+        (found, useless, closed, cut_off)
+    };
+    let opened = spawn_blocking(move || found.into_iter().map(open).collect::<Vec<_>>());
+    let mut readable = Vec::new();
+    for (found, useless, closed, cut_off) in opened.await.map_err(disk)? {
+        useless.iter().for_each(|(file, why)| leave_out(file, why));
+        match closed {
+            Some((file, error)) => leave_out(&file, &format!("it cannot be read: {error}")),
+            None => {
+                cut_off.iter().for_each(|file| leave_out(file, END_MISSING));
+                readable.push(found);
+            }
+        }
+    }
+    Ok(readable)
+}
+
+/// The link to a video's page, from its metadata.
+pub(super) fn link_of(found: &Found) -> Option<&str> {
+    let told = found.described.as_ref().and_then(|words| words["webpage_url"].as_str());
+    found.url.as_deref().or(told).filter(|link| link.starts_with("http"))
+}
+
+/// Adds the tags that are embedded in a file to its metadata.
+async fn read_tags(tools: &Toolset, found: &mut Found) {
+    let Some(file) = found.files.media.first().filter(|_| found.files.info.is_none()) else { return };
+    let tags = probe::tags(tools, file).await;
+    found.described = info::describe(found.described.take(), &tags);
+    found.described.iter_mut().for_each(complete_link);
+    let title = found.described.as_ref().and_then(|words| words["title"].as_str());
+    if let Some(title) = title.map(str::to_owned) {
+        found.title = title;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_sources::Fetched;
+    use serde_json::json;
+
+    use super::*;
+
+    fn found(media: &Path) -> Found {
+        let files = Fetched { media: vec![media.to_owned()], ..Fetched::default() };
+        Found { id: None, title: "a".to_owned(), url: None, files, described: None }
+    }
+
+    #[tokio::test]
+    async fn unreadable_files_are_reported_and_the_others_stay() {
+        let dir = tempfile::tempdir().unwrap();
+        let (good, gone) = (dir.path().join("good.mp4"), dir.path().join("gone.mp4"));
+        fs::write(&good, "a").unwrap();
+        let mut left = Vec::new();
+        let mut leave_out = |file: &Path, why: &str| left.push((file.to_owned(), why.to_owned()));
+        let kept = readable(vec![found(&gone), found(&good)], &mut leave_out).await.unwrap();
+        assert_eq!(kept, [found(&good)]);
+        assert_eq!(left.len(), 1);
+        assert!(left[0].0 == gone && left[0].1.starts_with("it cannot be read: "), "{left:?}");
+    }
+
+    #[test]
+    fn the_link_comes_from_the_url_or_the_metadata() {
+        let mut found = found(Path::new("/a.mp4"));
+        assert_eq!(link_of(&found), None);
+        found.described = Some(json!({ "webpage_url": "https://a.example/1" }));
+        assert_eq!(link_of(&found), Some("https://a.example/1"));
+        found.url = Some("file:a.mp4".to_owned());
+        assert_eq!(link_of(&found), None);
+    }
+}

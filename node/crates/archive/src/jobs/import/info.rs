@@ -1,0 +1,214 @@
+//! Creates the metadata that is archived with an imported video: its info.json without secrets, or the same format made
+//! from other sources.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use horahora_import::of_record;
+use horahora_media::probe;
+use horahora_protocol::VideoId;
+use horahora_sources::check_link;
+use horahora_system::{damaged_json, read_text};
+use serde_json::{Map, Value, json};
+
+use super::{Failure, disk};
+
+/// Maximum size of an info.json.
+const INFO_BYTES: u64 = 256 << 20;
+/// Fields of an info.json that only the node's admin may see.
+const SECRETS: [&str; 3] = ["cookies", "http_headers", "authorization"];
+/// Fields with addresses of media files. Sites sign these for one computer, and some contain its IP address.
+const SIGNED: [&str; 4] = ["url", "manifest_url", "fragment_base_url", "fragments"];
+/// Site names of videos that do not come from a site.
+const NO_SITE: [&str; 2] = ["upload", "generic"];
+
+/// Reads an info.json without its secrets, because archived data is public. An error explains why the file cannot be used.
+pub(super) fn clean(info: &Path) -> Result<Value, String> {
+    let bytes =
+        read_text::read_bytes(info, INFO_BYTES).map_err(|error| format!("it cannot be read: {error}"))?;
+    // Damaged fields were reported when the folder was scanned.
+    let (fields, _) = damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
+    let mut json = Value::Object(fields);
+    remove_secrets(&mut json, true);
+    Ok(json)
+}
+
+/// Adds fields that a damaged info.json lacks and that are known from other files.
+pub(super) fn complete(mut info: Value, described: Option<&Value>) -> Value {
+    if let (Value::Object(fields), Some(Value::Object(others))) = (&mut info, described) {
+        for (name, value) in others {
+            fields.entry(name).or_insert_with(|| value.clone());
+        }
+    }
+    info
+}
+
+/// Whether an info.json names the video.
+pub(super) fn has_title(fields: &Map<String, Value>) -> bool {
+    ["title", "fulltitle"].iter().any(|name| match fields.get(*name) {
+        Some(Value::String(title)) => !title.trim().is_empty(),
+        Some(Value::Number(_) | Value::Array(_)) => true,
+        _ => false,
+    })
+}
+
+fn remove_secrets(json: &mut Value, signed: bool) {
+    match json {
+        Value::Object(fields) => {
+            fields.retain(|key, _| {
+                let key = key.to_lowercase();
+                !(SECRETS.contains(&key.as_str()) || signed && SIGNED.contains(&key.as_str()))
+            });
+            for (key, value) in fields {
+                remove_secrets(value, signed && key != "thumbnails");
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| remove_secrets(item, signed)),
+        _ => {}
+    }
+}
+
+/// Combines metadata and embedded tags in the format of an info.json. The metadata takes precedence. Returns `None` if
+/// nothing is known.
+pub(super) fn describe(described: Option<Value>, tags: &BTreeMap<String, String>) -> Option<Value> {
+    let mut words = of_tags(tags);
+    if let Some(Value::Object(fields)) = described {
+        words.extend(fields.into_iter().filter(|(_, value)| !value.is_null()));
+    }
+    (!words.is_empty()).then_some(Value::Object(words))
+}
+
+/// Converts embedded tags, as written by `yt-dlp --embed-metadata` and others, to the fields of an info.json.
+fn of_tags(tags: &BTreeMap<String, String>) -> Map<String, Value> {
+    let first = |names: &[&str]| names.iter().find_map(|name| tags.get(*name)).map(String::as_str);
+    let is_link = |text: &&str| !text.contains(char::is_whitespace) && check_link(text).is_ok();
+    // yt-dlp stores the link in the comment of MP4 files. Other programs may store any text there.
+    let comment = first(&["comment"]);
+    let link = first(&["purl"]).filter(is_link).or(comment.filter(is_link));
+    // BBDown stores the date of publication as the time of creation. For other programs, that is the time of recording.
+    let is_bilibili = link.is_some_and(|link| link.contains("bilibili.com/"));
+    let date = first(&["date"]).or_else(|| first(&["creation_time"]).filter(|_| is_bilibili));
+    let date: Option<String> = date.map(|date| {
+        date.split(['T', ' ']).next().unwrap_or_default().chars().filter(|letter| *letter != '-').collect()
+    });
+    let is_day = |date: &String| date.len() == 8 && date.bytes().all(|digit| digit.is_ascii_digit());
+    // Cameras and editors store titles such as "Untitled", which say less than the file's name.
+    let title = first(&["title"]).filter(|_| link.is_some() || first(&["artist"]).is_some());
+    let words = [
+        ("title", title.map(str::to_owned)),
+        ("uploader", first(&["artist"]).map(str::to_owned)),
+        ("upload_date", date.filter(is_day)),
+        (
+            "description",
+            probe::description(tags).or(comment.filter(|text| !is_link(text))).map(str::to_owned),
+        ),
+        ("webpage_url", link.map(str::to_owned)),
+    ];
+    let words = words.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
+    // Tube Archivist embeds all of its metadata as one record.
+    let record = tags.get("ta").and_then(|record| of_record(record)).unwrap_or_default();
+    words.chain(record).collect()
+}
+
+/// Writes an info.json into the folder of a job. Adds the video's id if it is missing.
+pub(super) fn write(mut info: Value, video: &VideoId, dir: &Path) -> Result<PathBuf, Failure> {
+    if let Value::Object(fields) = &mut info
+        && !NO_SITE.contains(&video.site())
+        && !fields.contains_key("id")
+    {
+        let id = video.as_str().split_once(':').map_or(video.as_str(), |(_, id)| id);
+        fields.insert("id".to_owned(), json!(id));
+        fields.entry("extractor_key").or_insert_with(|| json!(video.site()));
+    }
+    let file = dir.join("media.info.json");
+    fs::write(&file, serde_json::to_vec(&info).map_err(disk)?).map_err(disk)?;
+    Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_removed_wherever_they_are() {
+        let dir = tempfile::tempdir().unwrap();
+        let info = dir.path().join("a.info.json");
+        let json = r#"{"id":"a","cookies":"s","formats":[{"ext":"mp4","url":"https://a.example/?ip=192.0.2.1",
+            "http_headers":{"Authorization":"t"}}],"thumbnails":[{"url":"u","http_headers":{}}],"url":"v","webpage_url":"w"}"#;
+        fs::write(&info, json).unwrap();
+        let copy = write(clean(&info).unwrap(), &"youtube:a".parse().unwrap(), dir.path()).unwrap();
+        let kept = r#"{"formats":[{"ext":"mp4"}],"id":"a","thumbnails":[{"url":"u"}],"webpage_url":"w"}"#;
+        assert_eq!(fs::read_to_string(copy).unwrap(), kept);
+        assert_eq!(fs::read_to_string(info).unwrap(), json, "the folder is not changed");
+    }
+
+    #[test]
+    fn any_encoding_and_python_json_are_read_and_errors_have_a_reason() {
+        let dir = tempfile::tempdir().unwrap();
+        let info = dir.path().join("a.info.json");
+        let read = |bytes: &[u8]| {
+            fs::write(&info, bytes).unwrap();
+            clean(&info)
+        };
+        let python = "{\"title\":\"é\\ud83d\",\"fps\":NaN,\"Cookies\":\"s\"}";
+        let utf16: Vec<u8> = python.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [python.as_bytes(), &[b"\xef\xbb\xbf", python.as_bytes()].concat(), &utf16] {
+            assert_eq!(read(bytes).unwrap(), json!({ "title": "é�", "fps": null }));
+        }
+        assert!(read(b"{\"title\":\"half").unwrap_err().starts_with("it cannot be read: "));
+        assert_eq!(read(b"[]").unwrap_err(), "it cannot be read: it is not an object");
+        let cut = read(b"{\"id\":\"a\",\"title\":\"half").unwrap();
+        assert_eq!(cut, json!({ "id": "a" }));
+        let known = json!({ "id": "b", "description": "About it" });
+        assert_eq!(complete(cut, Some(&known)), json!({ "id": "a", "description": "About it" }));
+    }
+
+    #[test]
+    fn embedded_tags_fill_missing_metadata() {
+        let tags = |all: &[(&str, &str)]| -> BTreeMap<String, String> {
+            all.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+        };
+        let mp4 = tags(&[
+            ("title", "Embedded"),
+            ("artist", "うさぎP"),
+            ("date", "20091114"),
+            ("comment", "https://www.nicovideo.jp/watch/sm9"),
+            ("description", "About"),
+            ("synopsis", "About it"),
+            ("encoder", "Lavf61"),
+        ]);
+        let said = describe(Some(json!({ "title": "Told", "duration": null })), &mp4).unwrap();
+        let expected = json!({
+            "title": "Told", "uploader": "うさぎP", "upload_date": "20091114", "description": "About it",
+            "webpage_url": "https://www.nicovideo.jp/watch/sm9",
+        });
+        assert_eq!(said, expected);
+        let other =
+            tags(&[("comment", "http is a protocol"), ("date", "2009-11-14T01:02:03"), ("purl", "x")]);
+        let expected = json!({ "description": "http is a protocol", "upload_date": "20091114" });
+        assert_eq!(describe(None, &other).unwrap(), expected);
+        assert_eq!(describe(None, &tags(&[("encoder", "Lavf61"), ("date", "2009")])), None);
+        assert_eq!(describe(None, &tags(&[("title", "Untitled")])), None);
+        let link = "https://www.bilibili.com/video/BV1GJ411x7h7/";
+        let bbdown = tags(&[("comment", link), ("creation_time", "2020-01-05T04:00:00.000000Z")]);
+        assert_eq!(
+            describe(None, &bbdown).unwrap(),
+            json!({ "webpage_url": link, "upload_date": "20200105" })
+        );
+    }
+
+    #[test]
+    fn an_info_json_gets_the_id_under_which_the_video_is_archived() {
+        let dir = tempfile::tempdir().unwrap();
+        let written = |id: &str| {
+            let file = write(json!({ "title": "a" }), &id.parse().unwrap(), dir.path()).unwrap();
+            serde_json::from_slice::<Value>(&fs::read(file).unwrap()).unwrap()
+        };
+        let expected = json!({ "title": "a", "id": "av1:2", "extractor_key": "bilibili" });
+        assert_eq!(written("bilibili:av1:2"), expected);
+        assert_eq!(written("upload:abc"), json!({ "title": "a" }));
+    }
+}

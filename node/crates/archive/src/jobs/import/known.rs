@@ -1,0 +1,308 @@
+//! Recognises files that are already archived, by their content. The results are stored, so that importing a folder again
+//! does not read all of its files.
+
+use std::{
+    fs,
+    io::{self, Read},
+    os::unix::{ffi::OsStrExt, fs::MetadataExt},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use horahora_protocol::{
+    Cid, Codec, VideoId,
+    group::GroupId,
+    limits,
+    manifest::{File, Manifest},
+};
+use horahora_storage::{
+    db::{Batch, Table},
+    tables::{CaptureRow, Code, Failure, TOLD, VideoRow, told_key},
+};
+use serde::{Deserialize, Serialize};
+use tokio::{task::spawn_blocking, time::timeout};
+
+use super::{Fetched, IMPORTS, Inner, disk, name};
+
+/// Local files that were read before. The key is the hash of the path.
+const FILES: Table<KnownFile> = Table::named("import_files");
+/// Site name of videos that are identified only by their content.
+pub(super) const UPLOAD: &str = "upload";
+/// Maximum wait for a manifest from another node.
+const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A file and its version at the time when it was read.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct KnownFile {
+    version: FileVersion,
+    /// The id from the embedded link or the content, if it was needed.
+    id: Option<VideoId>,
+    /// The capture that contains this file as an original.
+    capture: Option<Cid>,
+}
+
+/// Size and modification time of a file, to detect changes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::jobs) struct FileVersion {
+    bytes: u64,
+    /// Seconds and nanoseconds since 1970.
+    modified: (i64, i64),
+}
+
+impl FileVersion {
+    pub(super) fn of(path: &Path) -> io::Result<Self> {
+        let found = fs::metadata(path)?;
+        Ok(Self { bytes: found.len(), modified: (found.mtime(), found.mtime_nsec()) })
+    }
+
+    /// Time of the last change, in milliseconds since 1970.
+    pub(super) fn modified_ms(&self) -> u64 {
+        let (seconds, nanoseconds) = self.modified;
+        u64::try_from(seconds.saturating_mul(1000).saturating_add(nanoseconds / 1_000_000)).unwrap_or(0)
+    }
+}
+
+/// Returns the versions of all files that exist.
+pub(in crate::jobs) fn versions_of(media: &[PathBuf]) -> Vec<FileVersion> {
+    media.iter().filter_map(|path| FileVersion::of(path).ok()).collect()
+}
+
+impl Inner {
+    /// Returns the id of a file without metadata, which is the hash of its content.
+    pub(super) async fn id_by_content(&self, path: &Path) -> Result<VideoId, Failure> {
+        if let Some(id) = self.known_id(path)? {
+            return Ok(id);
+        }
+        let id = hashed(path).await?;
+        self.remember_id(path, &id)?;
+        Ok(id)
+    }
+
+    /// Returns the id that was determined for a file earlier, unless the file has changed.
+    pub(super) fn known_id(&self, path: &Path) -> Result<Option<VideoId>, Failure> {
+        Ok(self.known_file(path)?.and_then(|known| known.id))
+    }
+
+    pub(super) fn remember_id(&self, path: &Path, id: &VideoId) -> Result<(), Failure> {
+        self.remember(&[path.to_owned()], |known| known.id = Some(id.clone()))
+    }
+
+    /// Returns the capture of a video that has these files as its originals. Only captures of this node and of these
+    /// groups count, and only if a complete copy exists.
+    pub(super) async fn original_of(
+        &self,
+        video: &VideoRow,
+        media: &[PathBuf],
+        groups: &[GroupId],
+    ) -> Result<Option<Cid>, Failure> {
+        let captures = self.captures_at_hand(video, groups)?;
+        if captures.is_empty() || media.is_empty() {
+            return Ok(None);
+        }
+        let known = media.iter().map(|path| self.known_file(path)).collect::<Result<Vec<_>, _>>()?;
+        let named_by_content = |id: &VideoId| id.site() == UPLOAD && *id == video.id;
+        let is_known = |capture: Cid| {
+            let has = |file: &KnownFile| {
+                file.capture == Some(capture) || file.id.as_ref().is_some_and(named_by_content)
+            };
+            known.iter().all(|file| file.as_ref().is_some_and(has))
+        };
+        if let Some((capture, _)) = captures.iter().find(|(capture, _)| is_known(*capture)) {
+            return Ok(Some(*capture));
+        }
+        let paths = media.to_vec();
+        let firsts = spawn_blocking(move || {
+            paths.iter().map(|path| first_chunk(path)).collect::<io::Result<Vec<_>>>()
+        });
+        let firsts = firsts.await.map_err(disk)?.map_err(|error| unreadable(&media[0], &error))?;
+        for (capture, row) in captures {
+            if self.has_original(video, (&capture, &row), media, &firsts).await? {
+                self.remember(media, |known| known.capture = Some(capture))?;
+                return Ok(Some(capture));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the captures of a video that this node made or that are in one of the groups, if a complete copy exists.
+    pub(super) fn captures_at_hand(
+        &self,
+        video: &VideoRow,
+        groups: &[GroupId],
+    ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
+        let mut found = Vec::new();
+        for (capture, row) in self.deps.catalogue.without_clips(video).map_err(disk)? {
+            let in_groups = row.by.is_none()
+                || row.groups.is_empty()
+                || row.groups.iter().any(|group| groups.contains(group));
+            if in_groups && !row.disputed && self.is_kept(video, &capture).map_err(disk)? {
+                found.push((capture, row));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Whether these files are the originals of a capture. `firsts` are the first chunks of the files.
+    async fn has_original(
+        &self,
+        video: &VideoRow,
+        (capture, row): (&Cid, &CaptureRow),
+        media: &[PathBuf],
+        firsts: &[Cid],
+    ) -> Result<bool, Failure> {
+        let Some(last) = row.revisions.last().copied() else { return Ok(false) };
+        let told = self.deps.store.get(&TOLD, &told_key(capture, &last)).map_err(disk)?;
+        // Most different files already differ in their first chunk. In that case the manifest is not needed.
+        let differs = told.is_some_and(|told| {
+            !told.original.is_empty() && !firsts.iter().all(|first| told.original.contains(first))
+        });
+        if differs {
+            return Ok(false);
+        }
+        let Ok(Ok(manifest)) = timeout(MANIFEST_TIMEOUT, self.deps.fetch.manifest(last)).await else {
+            return Ok(false);
+        };
+        let imported: Option<Fetched> =
+            self.deps.store.get(&IMPORTS, video.id.as_str().as_bytes()).map_err(disk)?;
+        // Older versions did not record which files they had read.
+        let began = row.started.0;
+        let was_imported = row.by.is_none() && imported.is_some_and(|files| files.media == media);
+        let paths = media.to_vec();
+        let compared = spawn_blocking(move || {
+            let unchanged = |path: &PathBuf| Ok(was_imported && FileVersion::of(path)?.modified_ms() < began);
+            contains(&manifest, &paths, unchanged)
+        });
+        compared.await.map_err(disk)?.map_err(|error| unreadable(&media[0], &error))
+    }
+
+    /// Records which capture has these files as its originals.
+    pub(super) fn remember_capture(&self, media: &[PathBuf], capture: Cid) -> Result<(), Failure> {
+        self.remember(media, |known| known.capture = Some(capture))
+    }
+
+    /// Returns the record of a file, unless the file has changed.
+    fn known_file(&self, path: &Path) -> Result<Option<KnownFile>, Failure> {
+        let known: Option<KnownFile> = self.deps.store.get(&FILES, &key(path)).map_err(disk)?;
+        Ok(known.filter(|known| FileVersion::of(path).is_ok_and(|version| version == known.version)))
+    }
+
+    fn remember(&self, media: &[PathBuf], change: impl Fn(&mut KnownFile)) -> Result<(), Failure> {
+        let mut batch = Batch::default();
+        for path in media {
+            // A deleted file will not be recognised later, which is harmless.
+            let Ok(version) = FileVersion::of(path) else { continue };
+            let known = self.known_file(path)?;
+            let mut known = known.unwrap_or(KnownFile { version, id: None, capture: None });
+            change(&mut known);
+            batch.put(&FILES, &key(path), &known);
+        }
+        self.deps.store.write(batch).map_err(disk)
+    }
+}
+
+fn key(path: &Path) -> [u8; 32] {
+    *blake3::hash(path.as_os_str().as_bytes()).as_bytes()
+}
+
+/// Returns the id of a video that is identified by its content.
+pub(super) async fn hashed(path: &Path) -> Result<VideoId, Failure> {
+    let file = path.to_owned();
+    let hash = spawn_blocking(move || {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update_reader(fs::File::open(&file)?)?;
+        Ok::<_, io::Error>(hasher.finalize())
+    });
+    let hash = hash.await.map_err(disk)?.map_err(|error| unreadable(path, &error))?;
+    VideoId::new(UPLOAD, &hash.to_hex()).map_err(disk)
+}
+
+/// Creates the failure for an unreadable file. It concerns this file, not the disk of the node, so the other files are
+/// still imported.
+pub(super) fn unreadable(path: &Path, error: &io::Error) -> Failure {
+    let why = format!("{} cannot be read: {error}. Make it readable, then import it again.", name(path));
+    Failure::new(Code::Damaged, why)
+}
+
+pub(super) fn first_chunk(path: &Path) -> io::Result<Cid> {
+    let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
+    fs::File::open(path)?.take(limits::CHUNK_BYTES as u64).read_to_end(&mut bytes)?;
+    Ok(Cid::of(Codec::Raw, &bytes))
+}
+
+/// Whether all files are among the originals of a manifest. Files of the right size that are `unchanged` since they were
+/// archived are not read.
+fn contains(
+    manifest: &Manifest,
+    media: &[PathBuf],
+    unchanged: impl Fn(&PathBuf) -> io::Result<bool>,
+) -> io::Result<bool> {
+    for path in media {
+        let bytes = fs::metadata(path)?.len();
+        let unchanged = unchanged(path)?;
+        let mut found = false;
+        for file in manifest.original.iter().filter(|file| file.bytes == bytes) {
+            found = found || unchanged || has_chunks(path, file)?;
+        }
+        if !found {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Whether a file consists of these chunks. Reading stops at the first difference.
+fn has_chunks(path: &Path, file: &File) -> io::Result<bool> {
+    let mut source = fs::File::open(path)?;
+    let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
+    for chunk in &file.chunks {
+        bytes.clear();
+        source.by_ref().take(chunk.bytes).read_to_end(&mut bytes)?;
+        if Cid::of(Codec::Raw, &bytes) != chunk.cid {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::manifest::Blob;
+
+    use super::*;
+
+    #[test]
+    fn a_file_is_recognised_by_its_content_alone() {
+        let dir = tempfile::tempdir().unwrap();
+        let put = |name: &str, bytes: &[u8]| {
+            let path = dir.path().join(name);
+            fs::write(&path, bytes).unwrap();
+            path
+        };
+        let bytes: Vec<u8> = (0..limits::CHUNK_BYTES + 5).map(|at| (at % 251) as u8).collect();
+        let mut other = bytes.clone();
+        *other.last_mut().unwrap() ^= 1;
+        let blob = |part: &[u8]| Blob { cid: Cid::of(Codec::Raw, part), bytes: part.len() as u64 };
+        let file = File {
+            name: "another name.mp4".to_owned(),
+            media_type: "video/mp4".to_owned(),
+            bytes: bytes.len() as u64,
+            chunks: bytes.chunks(limits::CHUNK_BYTES).map(blob).collect(),
+        };
+        let (same, other) = (put("same.mkv", &bytes), put("other.mp4", &other));
+        assert!(has_chunks(&same, &file).unwrap() && !has_chunks(&other, &file).unwrap());
+        assert_eq!(first_chunk(&same).unwrap(), file.chunks[0].cid);
+        assert_eq!(first_chunk(&other).unwrap(), file.chunks[0].cid);
+        assert!(has_chunks(&dir.path().join("none"), &file).is_err());
+    }
+
+    #[test]
+    fn writing_to_a_file_changes_its_version() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        fs::write(&path, "a").unwrap();
+        let before = FileVersion::of(&path).unwrap();
+        assert_eq!(FileVersion::of(&path).unwrap(), before);
+        fs::write(&path, "ab").unwrap();
+        assert_ne!(FileVersion::of(&path).unwrap(), before);
+    }
+}

@@ -1,0 +1,107 @@
+//! Adds a thumbnail, subtitles and danmaku to a capture that is already published.
+
+use std::path::{Path, PathBuf};
+
+use horahora_media::pictures;
+use horahora_protocol::{
+    Cid, Codec, limits,
+    manifest::{File, Manifest, TextTrack},
+};
+use horahora_storage::{blobs::journal::Journal, tables::Failure};
+
+use super::{Inner, capture::DANMAKU, extras::Texts};
+
+/// Stored files for the next revision of a manifest.
+#[derive(Default)]
+pub(super) struct LaterFiles {
+    /// The thumbnail, and the poster that was made from it.
+    pictures: Option<(File, Option<File>)>,
+    subtitles: Vec<TextTrack>,
+    pub(super) danmaku: Vec<TextTrack>,
+    converted: Texts,
+}
+
+impl LaterFiles {
+    /// Stores the files as blobs, and converts them for browsers. `last` is the latest revision.
+    pub(super) async fn store(
+        jobs: &Inner,
+        last: &Manifest,
+        thumbnail: Option<&Path>,
+        texts: &[(String, String, PathBuf)],
+        journal: &Journal,
+    ) -> Result<Self, Failure> {
+        let mut files = Self::default();
+        if let Some(path) = thumbnail {
+            let poster = match pictures::poster(&*jobs.deps.tools.ready().await, Some(path), None).await {
+                Some(jpeg) => Some(jobs.keep_bytes("poster.jpg", "image/jpeg", jpeg, journal).await?),
+                None => None,
+            };
+            // An error page must not replace an image.
+            if poster.is_some() || last.thumbnail.is_none() {
+                files.pictures = Some((jobs.keep_file(path, journal).await?, poster));
+            }
+        }
+        for (lang, format, path) in texts {
+            let track = jobs.keep_text(lang, format, path, journal).await?;
+            if DANMAKU.contains(&lang.as_str()) { &mut files.danmaku } else { &mut files.subtitles }
+                .push(track);
+        }
+        rename(&mut files.subtitles, &last.subtitles);
+        let all = [last.subtitles.as_slice(), &files.subtitles].concat();
+        jobs.convert(&all, last, &mut files.converted, journal).await?;
+        Ok(files)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.pictures.is_none() && self.subtitles.is_empty() && self.danmaku.is_empty()
+    }
+
+    /// Adds the files. An earlier thumbnail stays in the earlier revisions.
+    pub(super) fn add_to(self, manifest: &mut Manifest) {
+        if let Some((file, poster)) = self.pictures {
+            manifest.thumbnail = Some(file);
+            manifest.poster = poster.or(manifest.poster.take());
+        }
+        manifest.danmaku.extend(self.danmaku);
+        manifest.subtitles.extend(self.subtitles);
+        self.converted.add_to(manifest);
+    }
+}
+
+/// Whether one of the stored files has the same bytes as the file at `path`.
+pub(super) fn has_content<'a>(
+    stored: impl IntoIterator<Item = &'a File>,
+    path: &Path,
+) -> std::io::Result<bool> {
+    let bytes = std::fs::read(path)?;
+    let chunks: Vec<_> = bytes.chunks(limits::CHUNK_BYTES).map(|chunk| Cid::of(Codec::Raw, chunk)).collect();
+    Ok(stored.into_iter().any(|file| file.chunks.iter().map(|chunk| &chunk.cid).eq(&chunks)))
+}
+
+/// Gives new subtitles other names than the known ones have. Converted texts are assigned by name.
+pub(super) fn rename(new: &mut [TextTrack], known: &[TextTrack]) {
+    for track in new {
+        let name = track.file.name.clone();
+        let is_taken = |name: &str| known.iter().any(|track| track.file.name == name);
+        let names = (2..).map(|number| format!("{number}-{name}"));
+        track.file.name =
+            std::iter::once(name.clone()).chain(names).find(|name| !is_taken(name)).unwrap_or_default();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_subtitles_do_not_replace_others_with_the_same_name() {
+        let track = |name: &str| TextTrack {
+            lang: "ja".to_owned(),
+            format: "srt".to_owned(),
+            file: File { name: name.to_owned(), media_type: String::new(), bytes: 0, chunks: Vec::new() },
+        };
+        let mut new = [track("a.srt"), track("b.srt")];
+        rename(&mut new, &[track("a.srt"), track("2-a.srt")]);
+        assert_eq!(new.map(|track| track.file.name), ["3-a.srt", "b.srt"]);
+    }
+}

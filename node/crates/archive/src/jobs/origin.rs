@@ -1,0 +1,105 @@
+//! Checks whether archived videos still exist on their original site. Videos that their source no longer lists, or lists
+//! again, are looked up one by one: a list alone is no evidence.
+
+use horahora_ledger::apply;
+use horahora_protocol::{
+    Cid, VideoId,
+    entry::{Body, Origin},
+    group::GroupId,
+};
+use horahora_sources::{Kind, Lister};
+use horahora_storage::tables::{Code, Failure, VideoRow};
+
+use super::{Inner, disk};
+
+/// Maximum number of videos to look up after one listing. The others follow after the next listings.
+const MAX_LOOKUPS: usize = 50;
+/// Videos of a request per database read.
+const PAGE: usize = 1_000;
+
+/// Archived videos that their source no longer lists, and deleted ones that it lists again.
+#[derive(Debug, Default)]
+pub(super) struct Missed {
+    lost: Vec<VideoRow>,
+    back: Vec<VideoRow>,
+}
+
+impl Inner {
+    /// Looks up the videos that are no longer listed or listed again, and reports to the group which ones are gone or back.
+    pub(super) async fn ask_for_missed(
+        &self,
+        Missed { lost, back }: Missed,
+        group: &GroupId,
+        job: &str,
+    ) -> Result<(), Failure> {
+        let total = lost.len() + back.len();
+        for (number, video) in (1..).zip(lost.iter().chain(&back)) {
+            let doing = format!("asks for what is not listed any more, {number} of {total}");
+            self.deps.live.progress(job, 1.0, &doing);
+            match self.deps.ingest.ask(&video.url).await {
+                Err(failure) if failure.is_removal() && video.gone.is_none() => {
+                    self.publish_origin(group, video.id.clone(), true).await?;
+                }
+                Ok(Some(found)) if found.kind == Kind::Video && video.gone.is_some() => {
+                    self.publish_origin(group, video.id.clone(), false).await?;
+                }
+                // The site wants fewer requests. The next listing continues here.
+                Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
+                Ok(_) | Err(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares the archived videos of a request with a complete listing of its source.
+    pub(super) fn find_missed(&self, request: &Cid, lister: &Lister<'_>) -> Result<Missed, Failure> {
+        let (mut missed, mut after): (_, Option<Vec<u8>>) = (Missed::default(), None);
+        loop {
+            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)
+                .map_err(disk)?;
+            let Some((last, _)) = page.last() else { return Ok(missed) };
+            after = Some(last.clone());
+            for (_, id) in page {
+                let row = self.deps.catalogue.video(&id).map_err(disk)?;
+                let Some(row) = row.filter(|row| row.manifest.is_some()) else { continue };
+                match (lister.has_listed(&id), row.gone) {
+                    (true, Some(_)) if missed.back.len() < MAX_LOOKUPS => missed.back.push(row),
+                    (false, None) if missed.lost.len() < MAX_LOOKUPS => missed.lost.push(row),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    async fn publish_origin(&self, group: &GroupId, video: VideoId, gone: bool) -> Result<(), Failure> {
+        self.publish_origin_in(&[*group], video, gone).await
+    }
+
+    /// Tells groups whether a video still exists on its original site. Groups that this node has left are skipped.
+    pub(super) async fn publish_origin_in(
+        &self,
+        groups: &[GroupId],
+        video: VideoId,
+        gone: bool,
+    ) -> Result<(), Failure> {
+        // The stored URL of a file from a paid feed lacks its key, so the site's refusal is no evidence.
+        if gone
+            && video.site() == "generic"
+            && !self.deps.audience.secret_links(&self.video(&video)?).map_err(disk)?.is_empty()
+        {
+            return Ok(());
+        }
+        let writable = self.deps.feeds.writable().await;
+        let groups: Vec<_> = groups.iter().copied().filter(|group| writable.contains(group)).collect();
+        tracing::info!(%video, gone, "video availability on the original site changed");
+        let said = Origin { v: 1, video, gone };
+        let mut learned = Ok(());
+        let body = Body::Origin(said.clone());
+        let publish = self.deps.feeds.publish(&groups, body, |entry, batch| {
+            let Some(entry) = entry else { return };
+            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &said, batch);
+        });
+        publish.await.map_err(disk)?;
+        learned.map_err(disk)
+    }
+}

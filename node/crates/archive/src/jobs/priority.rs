@@ -1,0 +1,100 @@
+//! Priorities: how often a job is selected, compared to others, when the members of a group divide the work.
+
+use horahora_ledger::apply;
+use horahora_protocol::{Cid, group::GroupId};
+use horahora_storage::{
+    db::StoreError,
+    tables::{JobKey, JobRow, RequestRow, VIDEOS, VideoRow, picture},
+};
+
+use super::Jobs;
+
+/// Minimum time between a request and a video found for it, so that the video counts as fresh. The first listing of the largest
+/// sources takes about an hour.
+const FRESH_MS: u64 = 12 * 3_600_000;
+/// Factor by which fresh videos are selected more often than older ones.
+const FRESH_WEIGHT: u32 = 1_000;
+
+/// A set of jobs with the same priority: the videos of a request, or the fresh ones among them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PriorityClass {
+    /// Unique number of the class.
+    pub number: u32,
+    /// Relative frequency with which its jobs are selected.
+    pub weight: u32,
+}
+
+impl PriorityClass {
+    /// The default class.
+    pub const USUAL: Self = Self { number: 0, weight: 4 };
+}
+
+impl Jobs {
+    /// Returns the groups that a job is for, and its priority class.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
+        let home = self.0.deps.feeds.home();
+        let (groups, class) = match &job.key {
+            JobKey::List { request, .. } => {
+                let row = apply::requests::find(&self.0.deps.store, request)?;
+                (vec![row.and_then(|(_, row)| row.group).unwrap_or(home)], PriorityClass::USUAL)
+            }
+            JobKey::Capture { video } => {
+                let row: Option<VideoRow> = self.0.deps.store.get(&VIDEOS, video.as_str().as_bytes())?;
+                let class = row.as_ref().map(|row| self.class_of(row)).transpose()?;
+                (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::USUAL))
+            }
+            JobKey::Rendition { capture, rung } => {
+                (self.0.deps.catalogue.groups_of(capture)?, class_of_rung(rung))
+            }
+            JobKey::Keep { .. } | JobKey::Look { .. } => (Vec::new(), PriorityClass::USUAL),
+        };
+        Ok((if groups.is_empty() { vec![home] } else { groups }, class))
+    }
+
+    /// Returns the class of the video's request with the highest priority.
+    fn class_of(&self, video: &VideoRow) -> Result<PriorityClass, StoreError> {
+        let mut best = PriorityClass::USUAL;
+        for id in &video.requests {
+            let Some((_, row)) = apply::requests::find(&self.0.deps.store, id)? else { continue };
+            let weight = apply::requests::options_of(&row).priority.weight(row.wanted_by());
+            let fresh = row.is_list() && is_fresh(video, &row);
+            let weight = if fresh { weight.saturating_mul(FRESH_WEIGHT) } else { weight };
+            if best.weight < weight || best == PriorityClass::USUAL {
+                best = PriorityClass { number: class_number(&row.id, fresh), weight };
+            }
+        }
+        Ok(best)
+    }
+}
+
+/// Whether a video is new on the site, because it was published after the request or found when the source was checked
+/// again.
+fn is_fresh(video: &VideoRow, row: &RequestRow) -> bool {
+    let published = video.published_at.is_some_and(|at| at > row.at);
+    let first_listing = row.next_at.0.saturating_sub(row.interval_ms);
+    published
+        || match row.listings {
+            // Only a quick check finds videos after the first listing.
+            ..=1 => first_listing > 0 && video.added.0 > first_listing,
+            _ => video.added.ms_since(row.at) > FRESH_MS,
+        }
+}
+
+/// Returns the class of a rendition. Low resolutions come first, for all requests alike, and AV1 comes last. Each step of
+/// 60 lines halves the weight. The numbers never collide with those of [`class_number`].
+fn class_of_rung(rung: &str) -> PriorityClass {
+    let (lines, av1) = picture(rung).unwrap_or_default();
+    let steps = lines / 60 + if av1 { 20 } else { 0 };
+    PriorityClass { number: lines << 2 | u32::from(av1), weight: 1 << 24_u32.saturating_sub(steps) }
+}
+
+fn class_number(request: &Cid, fresh: bool) -> u32 {
+    let bytes = request.to_bytes();
+    let mut end = [0; 4];
+    end.copy_from_slice(&bytes[bytes.len() - 4..]);
+    // 0 is the number of the default class.
+    (u32::from_le_bytes(end) | 2) & !1 | u32::from(fresh)
+}

@@ -1,0 +1,313 @@
+//! Selects the next job of each worker.
+//!
+//! A job runs outside quiet hours, if no other worker is doing it and it belongs to this node:
+//!
+//! - Listings, captures and video renditions are divided among the members of a group. They run after the group has
+//!   assigned them to this node. The claims task first asks [`Scheduler::earliest_start`], so that jobs of a paused site
+//!   go to other members.
+//! - All other jobs belong to the node that created them. They run when their delay after a failure is over. A check of
+//!   an archived video also waits until no other job uses its site.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use horahora_ledger::apply::requests::is_local;
+use horahora_net::bandwidth::{QuietHours, QuietPeriod};
+use horahora_protocol::{Cid, Timestamp};
+use horahora_sources::{Closed, Ingest};
+use horahora_storage::{
+    db::{Store, StoreError, if_readable},
+    tables::{Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, picture},
+};
+use horahora_system::{clock, disk::Disk};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::room::{FULL_DISK_MS, Room};
+
+/// Maximum number of open jobs of a kind to search for a free worker. This is enough to look past four complete listings
+/// of a site that is paused.
+pub(super) const LOOK_AHEAD: usize = 20_000;
+/// Maximum time a worker waits if nothing is assigned to this node.
+const IDLE: Duration = Duration::from_secs(60);
+/// Time for which the result is reused when a site was checked for a pause.
+const SITE_KNOWN_MS: u64 = 500;
+/// Delay of a check of an archived video while another job uses its site.
+const SITE_BUSY_MS: u64 = 10_000;
+
+/// The kind of jobs that a worker does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum WorkerKind {
+    /// Listings and captures.
+    Fetch,
+    /// Renditions.
+    Encode,
+    /// Copies of other nodes' videos.
+    Keep,
+    /// Checks of archived videos for changes on the original site.
+    Look,
+    /// Imports of local files, which no other node can do.
+    Import,
+}
+
+/// The next action of a free worker.
+pub(super) enum Next {
+    /// Run this job. No other worker gets it until [`Scheduler::finished`].
+    Run(Box<JobRow>),
+    /// Wait until this time has passed or something changes.
+    Wait(Duration),
+}
+
+/// Decides which jobs run on this node now.
+#[derive(Debug)]
+pub(super) struct Scheduler {
+    store: Store,
+    ingest: Ingest,
+    quiet_hours: QuietHours,
+    room: Room,
+    changed: watch::Sender<()>,
+    /// Locked only briefly, and never during database reads or while taking another lock.
+    jobs: Mutex<KnownJobs>,
+}
+
+#[derive(Debug, Default)]
+struct KnownJobs {
+    /// Names of the running jobs.
+    running: BTreeSet<String>,
+    /// Names of the jobs that the group assigned to this node, each with its cancellation token.
+    assigned: BTreeMap<String, CancellationToken>,
+    /// Time when each site can be used again, by host. The first time is that of the check.
+    site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
+}
+
+impl Scheduler {
+    pub(super) fn new(store: Store, ingest: Ingest, quiet_hours: QuietHours, disk: Disk) -> Self {
+        let (room, changed) = (Room::new(disk), watch::Sender::new(()));
+        Self { store, ingest, quiet_hours, room, changed, jobs: Mutex::default() }
+    }
+
+    /// Returns the next job of a worker, or the time to wait.
+    pub(super) fn next(&self, worker: WorkerKind) -> Result<Next, StoreError> {
+        if let Some(rest) = self.quiet_hours.now() {
+            return Ok(Next::Wait(rest.wait(clock::now())));
+        }
+        match worker {
+            WorkerKind::Fetch => self.next_assigned(worker),
+            WorkerKind::Encode => match self.next_assigned(worker)? {
+                Next::Wait(_) => self.next_own(worker),
+                job @ Next::Run(_) => Ok(job),
+            },
+            WorkerKind::Keep | WorkerKind::Look | WorkerKind::Import => self.next_own(worker),
+        }
+    }
+
+    /// Reports that a worker has stopped working on a job. Another worker may then take it.
+    pub(super) fn finished(&self, name: &str) {
+        self.jobs().running.remove(name);
+        self.wake();
+    }
+
+    /// Returns the names of the running jobs.
+    pub(super) fn running(&self) -> BTreeSet<String> {
+        self.jobs().running.clone()
+    }
+
+    /// Whether a worker is making another rendition of the same capture.
+    pub(super) fn makes_other_rendition(&self, capture: &Cid, name: &str) -> bool {
+        let prefix = format!("rendition/{capture}/");
+        self.jobs().running.iter().any(|running| running.starts_with(&prefix) && running != name)
+    }
+
+    /// Records that the group assigned a job to this node. Returns whether that is new.
+    pub(super) fn assign(&self, name: String) -> bool {
+        let mut jobs = self.jobs();
+        let is_new = !jobs.assigned.contains_key(&name);
+        jobs.assigned.entry(name).or_default();
+        is_new
+    }
+
+    /// Records that the group withdrew a job from this node, and cancels it if it is running.
+    pub(super) fn revoke(&self, name: &str) {
+        let assigned = self.jobs().assigned.remove(name);
+        assigned.iter().for_each(CancellationToken::cancel);
+        self.wake();
+    }
+
+    /// Removes the assignment of a job that ended on this node. Returns whether there was one.
+    pub(super) fn unassign(&self, name: &str) -> bool {
+        self.jobs().assigned.remove(name).is_some()
+    }
+
+    /// Returns the token that is cancelled when the group withdraws a job. For this node's own jobs, it never is.
+    pub(super) fn cancellation(&self, name: &str) -> CancellationToken {
+        self.jobs().assigned.get(name).cloned().unwrap_or_default()
+    }
+
+    /// Returns the earliest start of a job, after its own delay and the quiet hours. If the job needs its site, the pause
+    /// of the site counts as well.
+    pub(super) fn earliest_start(&self, job: &JobRow) -> Timestamp {
+        let opens = match job.key {
+            JobKey::Rendition { .. } => {
+                let now = clock::now();
+                let rested = self.quiet_hours.now().map(|rest| rest.opens(now));
+                let room = self.room.check().err().map(|_| now.plus_ms(FULL_DISK_MS));
+                rested.max(room).unwrap_or_default()
+            }
+            _ => self.site_opens(&job.url),
+        };
+        self.own_start(job).max(opens)
+    }
+
+    /// Makes a job wait for free disk space.
+    pub(super) fn wait_for_room(&self, job: &JobRow, failure: &Failure) {
+        self.room.wait(job.key.text(), failure);
+    }
+
+    /// Returns the time when a job's own delay is over and there is enough disk space for it.
+    fn own_start(&self, job: &JobRow) -> Timestamp {
+        let lacked_room = job.code == Some(Code::DiskFull);
+        let room = lacked_room.then(|| self.room.opens(&job.key.text(), clock::now()));
+        job.not_before.max(room.unwrap_or_default())
+    }
+
+    /// Returns until when nothing is fetched from `url`, and why: quiet hours, a paused site or a full disk.
+    pub(super) fn closed(&self, url: &str) -> Option<Closed> {
+        let now = clock::now();
+        let rests = |rest: QuietPeriod| Closed {
+            until: rest.opens(now),
+            why: Failure::new(Code::Budget, rest.to_string()),
+        };
+        let full = |why| Closed { until: clock::now().plus_ms(FULL_DISK_MS), why };
+        let closed = self.quiet_hours.now().map(rests).or_else(|| self.ingest.closed(url));
+        closed.or_else(|| self.room.check().err().map(full))
+    }
+
+    /// Makes idle workers and the claims task check for new jobs.
+    pub(super) fn wake(&self) {
+        self.changed.send_replace(());
+    }
+
+    /// Returns a receiver that is notified by each [`Scheduler::wake`].
+    pub(super) fn wakeups(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    /// Returns the next job that the group assigned to this node.
+    fn next_assigned(&self, worker: WorkerKind) -> Result<Next, StoreError> {
+        let names: Vec<_> = self.jobs().assigned.keys().cloned().collect();
+        for name in names {
+            if self.jobs().running.contains(&name) {
+                continue;
+            }
+            let job: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
+            match job.filter(|job| !job.state.ended()) {
+                Some(job)
+                    if matches!(job.key, JobKey::Rendition { .. }) != (worker == WorkerKind::Encode) => {}
+                Some(job) => {
+                    if self.jobs().running.insert(name) {
+                        return Ok(Next::Run(Box::new(job)));
+                    }
+                }
+                None => _ = self.jobs().assigned.remove(&name),
+            }
+        }
+        Ok(Next::Wait(IDLE))
+    }
+
+    /// Returns the next job that belongs to this node alone.
+    fn next_own(&self, worker: WorkerKind) -> Result<Next, StoreError> {
+        let now = clock::now();
+        let mut next = now.plus_ms(60_000);
+        let mut waiting = Vec::new();
+        for kind in worker.own_kinds() {
+            waiting.extend(self.store.ends(&OPEN_JOBS, &[*kind], LOOK_AHEAD)?);
+        }
+        for (_, key) in waiting {
+            let waits =
+                worker == WorkerKind::Encode && (key.shared().is_some() || self.makes_sound_beside(&key));
+            if waits || self.jobs().running.contains(&key.text()) {
+                continue;
+            }
+            let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? else { continue };
+            if job.state.ended() || (worker == WorkerKind::Import && !is_local(&job.url)) {
+                continue;
+            }
+            let start = match worker {
+                WorkerKind::Look => self.earliest_look(&job, now)?,
+                _ => self.own_start(&job),
+            };
+            if start > now {
+                next = next.min(start);
+            } else if self.jobs().running.insert(key.text()) {
+                return Ok(Next::Run(Box::new(job)));
+            }
+        }
+        Ok(Next::Wait(Duration::from_millis(next.ms_since(now).max(10))))
+    }
+
+    /// Whether an audio track or the extras of the same capture are being made. The extras measure every audio track, so
+    /// they run after all of them.
+    fn makes_sound_beside(&self, key: &JobKey) -> bool {
+        let JobKey::Rendition { capture, .. } = key else { return false };
+        let prefix = format!("rendition/{capture}/");
+        let sound = |name: &String| name.strip_prefix(&prefix).is_some_and(|rung| picture(rung).is_none());
+        self.jobs().running.iter().any(sound)
+    }
+
+    /// Returns the earliest start of a check of an archived video. New videos of the same site take precedence.
+    fn earliest_look(&self, job: &JobRow, now: Timestamp) -> Result<Timestamp, StoreError> {
+        // Encoding does not use the site.
+        let asks = |name: &&String| !name.starts_with("rendition/");
+        let names: Vec<_> = self.jobs().assigned.keys().filter(asks).cloned().collect();
+        for name in names {
+            let other: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
+            if other.is_some_and(|other| host(&other.url) == host(&job.url)) {
+                return Ok(now.plus_ms(SITE_BUSY_MS));
+            }
+        }
+        let closed = self.ingest.closed(&job.url).map(|closed| closed.until);
+        Ok(closed.unwrap_or_default().max(self.own_start(job)))
+    }
+
+    /// Returns the time when the site of a link can be used again. Thousands of jobs ask for a few sites at the same
+    /// time, so the result is cached briefly.
+    fn site_opens(&self, url: &str) -> Timestamp {
+        let (host, now) = (host(url), clock::steady());
+        let is_known = |(asked, _): &(Timestamp, Timestamp)| now.ms_since(*asked) < SITE_KNOWN_MS;
+        let known = self.jobs().site_openings.get(host).copied();
+        if let Some((_, opens)) = known.filter(is_known) {
+            return opens;
+        }
+        let opens = self.closed(url).map(|closed| closed.until).unwrap_or_default();
+        let mut jobs = self.jobs();
+        jobs.site_openings.retain(|_, opening| is_known(opening));
+        jobs.site_openings.insert(host.to_owned(), (now, opens));
+        opens
+    }
+
+    fn jobs(&self) -> MutexGuard<'_, KnownJobs> {
+        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl WorkerKind {
+    /// Returns the first key bytes in [`OPEN_JOBS`] of the jobs that belong to this node alone. They are in order of
+    /// priority: a source is listed before its videos are fetched.
+    fn own_kinds(self) -> &'static [u8] {
+        match self {
+            Self::Fetch => &[],
+            // Groups leave some kinds of renditions to each node.
+            Self::Encode => &[2],
+            Self::Keep => &[JobKey::KEEP_LANE],
+            Self::Look => &[JobKey::LOOK_LANE],
+            Self::Import => &[0, 1],
+        }
+    }
+}
+
+fn host(url: &str) -> &str {
+    url.split('/').nth(2).unwrap_or_default()
+}

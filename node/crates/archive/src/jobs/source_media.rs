@@ -1,0 +1,211 @@
+//! Describes the files from a site: their video and audio streams, and the renditions to make of them.
+
+use std::path::{Path, PathBuf};
+
+use futures::future::{join_all, try_join_all};
+use horahora_media::{
+    encode::Job,
+    ladder::{How, Plan, Rung, copies_audio, plan},
+    pictures::Frame,
+    probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe, with_gaps},
+};
+use horahora_protocol::manifest::{Chapter, MediaKind, is_language};
+use horahora_storage::tables::{Code, Failure};
+use horahora_system::tools::Toolset;
+use serde_json::Value;
+
+/// Audio codecs for which the header of an MP4 file is enough to describe a copy. For others, the packets have to be read
+/// first.
+const DESCRIBED: [&str; 2] = ["aac", "opus"];
+
+/// The video and audio of a source, which may be in one file or in two.
+#[derive(Debug, Default)]
+pub(super) struct Probed {
+    video: Option<(PathBuf, Probe)>,
+    audio: Option<(PathBuf, Probe)>,
+    /// Files with the audio in further languages.
+    other_audio: Vec<(PathBuf, Probe)>,
+    /// Times of the video frames.
+    timing: Timing,
+}
+
+/// A source, and the renditions to make of it.
+#[derive(Debug, Default)]
+pub(super) struct SourceMedia {
+    probed: Probed,
+    /// The renditions to make.
+    pub(super) plan: Plan,
+    /// Length in seconds.
+    pub(super) duration: f64,
+}
+
+impl Probed {
+    /// Probes the files and reads the times of the video frames. Calls `known` as soon as it is clear that the files are
+    /// media.
+    pub(super) async fn of_files(
+        tools: &Toolset,
+        files: &[PathBuf],
+        known: impl FnOnce(),
+    ) -> Result<Self, Failure> {
+        let probes = async {
+            let found = try_join_all(files.iter().map(|file| probe(tools, file))).await?;
+            known();
+            Ok::<_, Failure>(found)
+        };
+        // The result of the packets is checked later, so that a file that is not media fails with the clearer error of
+        // `probe`.
+        let packets = async { Ok(join_all(files.iter().map(|file| Packets::of_file(tools, file))).await) };
+        let (found, packets) = tokio::try_join!(probes, packets)?;
+        let mut probed = Self::default();
+        for ((file, mut found), packets) in files.iter().zip(found).zip(packets) {
+            if let Some(language) = other_language(file) {
+                found.audio.iter_mut().for_each(|audio| audio.lang = Some(language.to_owned()));
+                probed.other_audio.push((file.clone(), found));
+                continue;
+            }
+            if probed.video.is_none() && found.video.is_some() {
+                probed.timing = packets?.timing(tools, file, &found).await?;
+                probed.video = Some((file.clone(), found.clone()));
+            }
+            if probed.audio.is_none() && !found.audio.is_empty() {
+                probed.audio = Some((file.clone(), with_gaps(tools, file, found, copies_audio).await));
+            }
+        }
+        Ok(probed)
+    }
+
+    /// Adds what only the site's info.json has: the language of the audio, and an aspect ratio that the creator has set.
+    pub(super) fn with_info(mut self, info: &Value) -> Self {
+        if let Some([audio]) = self.audio.as_mut().map(|(_, probe)| probe.audio.as_mut_slice()) {
+            // YouTube's files have a default language that need not be theirs.
+            let language = info["language"].as_str().filter(|language| is_language(language));
+            let is_reliable = info["extractor_key"] == "Youtube" || audio.lang.is_none();
+            audio.lang = language.filter(|_| is_reliable).map(str::to_owned).or(audio.lang.take());
+        }
+        let ratio = info["stretched_ratio"].as_f64().filter(|ratio| (0.2..5.0).contains(ratio));
+        let video = self.video.as_mut().and_then(|(_, probe)| probe.video.as_mut());
+        // Only YouTube's extractor means the ratio of the picture. Others mean that of a pixel.
+        if let (Some(ratio), Some(video), true) = (ratio, video, info["extractor_key"] == "Youtube") {
+            let width = (f64::from(video.height) * ratio / 2.0).round() as u32 * 2;
+            video.transformed |= width != video.width;
+            video.width = width;
+        }
+        self
+    }
+
+    /// Ignores changes of the aspect ratio within the video.
+    pub(super) fn in_one_shape(mut self) -> Self {
+        self.timing.canvas = None;
+        self
+    }
+
+    /// Plans the renditions.
+    pub(super) fn plan(self, av1: bool) -> SourceMedia {
+        let Self { video, audio, timing, .. } = &self;
+        let both = Probe {
+            video: video.as_ref().and_then(|(_, probe)| probe.video.clone()),
+            audio: self.audio_streams().map(|(.., stream)| stream.clone()).collect(),
+            duration: video.as_ref().or(audio.as_ref()).map_or(0.0, |(_, probe)| probe.duration),
+            ..Probe::default()
+        };
+        SourceMedia { plan: plan(&both, timing, av1), duration: both.duration, probed: self }
+    }
+
+    /// All audio streams with their files, in the order of their renditions.
+    fn audio_streams(&self) -> impl Iterator<Item = (&PathBuf, &Probe, &AudioStream)> {
+        let files = self.audio.iter().chain(&self.other_audio);
+        files.flat_map(|(file, probe)| probe.audio.iter().map(move |stream| (file, probe, stream)))
+    }
+
+    /// Returns the source of the poster: a frame of the video, or the cover of the audio file.
+    pub(super) fn picture(&self) -> Option<Frame> {
+        let light = |probe: &Probe| probe.video.as_ref().map_or(Light::Standard, |video| video.light);
+        let video = self.video.as_ref().map(|(file, probe)| {
+            // The first seconds are often a logo or an empty picture.
+            let later = self.timing.richest_key((probe.duration / 10.0).min(30.0));
+            let at = later.or_else(|| self.timing.richest_key(0.0));
+            Frame { file: file.clone(), at, light: light(probe) }
+        });
+        let cover = self.audio.as_ref().filter(|(_, probe)| probe.cover);
+        video
+            .or_else(|| cover.map(|(file, _)| Frame { file: file.clone(), at: None, light: Light::Standard }))
+    }
+}
+
+impl SourceMedia {
+    /// Probes the files and plans the renditions. `info` is their info.json.
+    pub(super) async fn of_files(
+        tools: &Toolset,
+        files: &[PathBuf],
+        info: &Value,
+        av1: bool,
+    ) -> Result<Self, Failure> {
+        Ok(Probed::of_files(tools, files, || ()).await?.with_info(info).plan(av1))
+    }
+
+    /// Times of the video frames.
+    pub(super) fn timing(&self) -> &Timing {
+        &self.probed.timing
+    }
+
+    /// The video stream and its file.
+    pub(super) fn video_stream(&self) -> Option<(&Path, &VideoStream)> {
+        self.probed.video.as_ref().and_then(|(file, probe)| Some((file.as_path(), probe.video.as_ref()?)))
+    }
+
+    /// The audio tracks to make.
+    pub(super) fn sounds(&self) -> impl Iterator<Item = &Rung> {
+        self.plan.all().filter(|rung| rung.kind == MediaKind::Audio)
+    }
+
+    fn both(&self) -> impl Iterator<Item = &(PathBuf, Probe)> {
+        self.probed.video.iter().chain(&self.probed.audio)
+    }
+
+    /// The first file with subtitles, and its subtitle streams.
+    pub(super) fn texts(&self) -> Option<(&Path, &[TextStream])> {
+        let (file, probe) = self.both().find(|(_, probe)| !probe.texts.is_empty())?;
+        Some((file, &probe.texts))
+    }
+
+    /// The chapters of the first file that has any.
+    pub(super) fn chapters(&self) -> Vec<Chapter> {
+        let (_, probe) =
+            self.both().find(|(_, probe)| !probe.chapters.is_empty()).cloned().unwrap_or_default();
+        probe.chapters
+    }
+
+    pub(super) fn encode_job<'a>(&'a self, rung: &'a Rung) -> Result<Job<'a>, Failure> {
+        let (source, frame_rate, start, duration, described) = match rung.kind {
+            MediaKind::Video => self.probed.video.as_ref().and_then(|(file, probe)| {
+                let video = probe.video.as_ref()?;
+                let length = if video.duration > 0.0 { video.duration } else { probe.duration };
+                Some((file, video.frame_rate, probe.start, length, false))
+            }),
+            // If the container does not report the length of the audio, the track may end with silence.
+            MediaKind::Audio => self
+                .probed
+                .audio_streams()
+                .find(|(.., audio)| audio.index == rung.stream && audio.lang == rung.lang)
+                .map(|(file, probe, audio)| {
+                    // For these codecs, the header of an MP4 file contains the same description as that of a copy. For FLAC
+                    // it does not.
+                    let described =
+                        matches!(rung.how, How::Copy { .. }) && DESCRIBED.contains(&audio.codec.as_str());
+                    (file, (0, 1), probe.start, audio.duration, described)
+                }),
+        }
+        .ok_or_else(|| {
+            Failure::new(
+                Code::ToolBroken,
+                "The encoding plan names a missing stream. Please report this bug.",
+            )
+        })?;
+        Ok(Job { source, rung, frame_rate, start, duration, described })
+    }
+}
+
+/// The language of a further audio file. The driver names it `media.audio-LANGUAGE.EXTENSION`.
+fn other_language(file: &Path) -> Option<&str> {
+    file.file_stem()?.to_str()?.strip_prefix("media.audio-").filter(|language| is_language(language))
+}

@@ -1,0 +1,299 @@
+//! The states of jobs: what happens after a failure, which jobs are retried, and which state a video gets from its jobs.
+
+use horahora_ledger::apply;
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::{
+    db::{Batch, StoreError, Table, if_readable},
+    tables::{Code, Failure, JOBS, JobKey, JobRow, Reaction, State, VIDEOS, VideoRow},
+};
+use horahora_system::{clock, secrets, tasks::Tasks};
+use serde_json::json;
+
+use super::{Inner, Jobs, disk, scheduler::LOOK_AHEAD};
+
+/// Maximum delay between two attempts.
+const LONGEST_PAUSE_MS: u64 = 8 * 3600 * 1000;
+/// Shortest pause after the announced time of a video has passed.
+const LATE_START_MS: u64 = 2 * 60_000;
+/// The version of yt-dlp for which the failed jobs were last retried.
+const RETRIED_WITH: Table<String> = Table::named("meta");
+const RETRIED_WITH_KEY: &[u8] = b"retried_with_ytdlp";
+/// Jobs per database read.
+const PAGE: usize = 1_000;
+
+impl Jobs {
+    /// Retries an ended or waiting job now.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
+        let Some(mut job) = self.get(key)? else { return Ok(()) };
+        if matches!(job.state, State::Running | State::Done) {
+            return Ok(());
+        }
+        self.0.deps.ingest.reopen(&job.url);
+        (job.state, job.code, job.reason) = (State::Queued, None, None);
+        (job.attempts, job.not_before) = (0, Timestamp::default());
+        self.set(job)?;
+        self.wake();
+        Ok(())
+    }
+
+    /// Immediately retries waiting jobs that failed for one of these reasons, because the cause may be gone.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
+        for mut job in self.open_jobs(LOOK_AHEAD)? {
+            let waits = job.state == State::Waiting;
+            if waits && job.code.is_some_and(|code| causes.contains(&code)) {
+                (job.state, job.not_before) = (State::Queued, Timestamp::default());
+                self.set(job)?;
+            }
+        }
+        self.wake();
+        Ok(())
+    }
+
+    /// Immediately retries jobs that failed because of a tool, whenever the tools change.
+    pub(super) fn follow_tools(&self, tasks: &Tasks) {
+        let (jobs, mut changed) = (self.clone(), self.0.deps.tools.changed());
+        tasks.spawn("tools-mended", async move {
+            while changed.changed().await.is_ok() {
+                let Some(tools) = changed.borrow_and_update().clone() else { continue };
+                let (jobs, version) =
+                    (jobs.clone(), tools.versions.get("yt-dlp").cloned().unwrap_or_default());
+                let retry = move || {
+                    jobs.try_again(&[Code::ToolBroken, Code::ExtractorBroken])?;
+                    jobs.retry_after_update(&version)
+                };
+                if let Ok(Err(error)) = tokio::task::spawn_blocking(retry).await {
+                    tracing::error!("could not retry the jobs that wait for a tool: {error}");
+                }
+            }
+        });
+    }
+
+    /// Gives each job that failed with another version of yt-dlp one more attempt, even if the job had ended.
+    fn retry_after_update(&self, version: &String) -> Result<(), StoreError> {
+        let store = &self.0.deps.store;
+        if store.get(&RETRIED_WITH, RETRIED_WITH_KEY)?.as_ref() == Some(version) {
+            return Ok(());
+        }
+        let mut names = store.keys(&JOBS, None, PAGE)?;
+        while let Some(last) = names.last().cloned() {
+            for name in names {
+                let _changing = store.changing();
+                let is_stuck = |job: &JobRow| {
+                    job.code == Some(Code::ExtractorBroken)
+                        && matches!(job.state, State::Failed | State::Waiting)
+                };
+                let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
+                if self.0.is_still_needed(&job)? {
+                    let mut batch = Batch::default();
+                    let job = JobRow { state: State::Queued, not_before: Timestamp::default(), ..job };
+                    self.0.put_job(&mut batch, job)?;
+                    store.write(batch)?;
+                }
+            }
+            names = store.keys(&JOBS, Some(&last), PAGE)?;
+        }
+        let mut batch = Batch::default();
+        batch.put(&RETRIED_WITH, RETRIED_WITH_KEY, version);
+        store.write(batch)?;
+        self.wake();
+        Ok(())
+    }
+
+    /// Stores the new state of a job, and updates its video.
+    pub(super) fn set(&self, job: JobRow) -> Result<(), StoreError> {
+        let _changing = self.0.deps.store.changing();
+        let mut batch = Batch::default();
+        self.0.put_job(&mut batch, job)?;
+        self.0.deps.store.write(batch)
+    }
+
+    /// Stores the end of a job, unless a new job with the same name was requested meanwhile.
+    pub(super) fn end(&self, job: &JobRow) -> Result<(), StoreError> {
+        let _changing = self.0.deps.store.changing();
+        if self.get(&job.key)?.is_some_and(|known| known.created != job.created) {
+            return Ok(());
+        }
+        let mut batch = Batch::default();
+        self.0.put_job(&mut batch, job.clone())?;
+        self.0.deps.store.write(batch)
+    }
+}
+
+impl Inner {
+    /// Handles the failure of a job: schedules the next attempt or gives the job up.
+    pub(super) fn fail(&self, job: &mut JobRow, failure: &Failure) -> Result<(), StoreError> {
+        let _changing = self.deps.store.changing();
+        let now = clock::now();
+        // If the disk is full, report that instead of the failed write, because the solution is to free up space.
+        let full = self.has_room(0).err().filter(|_| failure.code == Code::LocalIo);
+        let failure = full.as_ref().unwrap_or(failure);
+        match failure.code {
+            Code::ToolBroken => self.deps.tools.broken(),
+            Code::ExtractorBroken => self.deps.tools.outdated(),
+            _ => {}
+        }
+        tracing::warn!(job = job.key.text(), code = ?failure.code, "{failure}");
+        // Reasons are shown to visitors and published to groups.
+        let reason = secrets::hide(&failure.reason).into_owned();
+        (job.code, job.reason, job.updated) = (Some(failure.code), Some(reason), now);
+        if failure.went_on {
+            job.attempts = 0;
+        }
+        job.state = match self.reaction(job, failure)? {
+            Reaction::Stop(state) => state,
+            Reaction::Retry { tries, then, .. } if job.attempts + 1 >= tries => then,
+            Reaction::Retry { .. } if failure.announced.is_some() => {
+                let at = failure.announced.unwrap_or(now);
+                job.not_before = attempt_for(at, now, job.attempts);
+                job.attempts += u32::from(at <= now);
+                State::Waiting
+            }
+            // The pause applies to the whole site, not only to this job.
+            Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
+                job.attempts += u32::from(failure.code == Code::RateLimited);
+                let closed = self.deps.ingest.closed(&job.url).map(|closed| closed.until);
+                job.not_before = closed.unwrap_or_else(|| now.plus_ms(pause_ms));
+                State::Waiting
+            }
+            // The job does not run again until there is enough space. See `room`.
+            Reaction::Retry { pause_ms, .. } if failure.code == Code::DiskFull => {
+                self.scheduler.wait_for_room(job, failure);
+                job.not_before = now.plus_ms(pause_ms);
+                State::Waiting
+            }
+            Reaction::Retry { pause_ms, .. } => {
+                // Retry sooner the first time, because the URL of the file may simply have expired.
+                let first = failure.code == Code::ExtractorBroken && job.attempts == 0;
+                let pause_ms = if first { 300_000 } else { pause_ms };
+                let pause = pause_ms.saturating_mul(1 << job.attempts.min(16)).min(LONGEST_PAUSE_MS);
+                job.attempts = job.attempts.saturating_add(1);
+                job.not_before = now.plus_ms(clock::jittered(pause));
+                State::Waiting
+            }
+        };
+        let mut batch = Batch::default();
+        self.put_job(&mut batch, job.clone())?;
+        self.deps.store.write(batch)
+    }
+
+    fn reaction(&self, job: &JobRow, failure: &Failure) -> Result<Reaction, StoreError> {
+        // The next complete listing of a followed source is days away, and sites answer 404 by mistake.
+        if let (JobKey::List { request, n }, Code::Gone) = (&job.key, failure.code)
+            && let Some((_, row)) = apply::requests::find(&self.deps.store, request)?
+            && row.by_itself
+            && *n < row.listings
+        {
+            return Ok(Reaction::Retry { pause_ms: 60_000, tries: 5, then: State::Gone });
+        }
+        Ok(failure.reaction())
+    }
+
+    /// Whether neither a later listing nor a capture of another member has replaced a job.
+    fn is_still_needed(&self, job: &JobRow) -> Result<bool, StoreError> {
+        Ok(match &job.key {
+            JobKey::List { request, n } => apply::requests::find(&self.deps.store, request)?
+                .is_some_and(|(_, row)| n.saturating_add(1) >= row.listings),
+            JobKey::Capture { video } => {
+                let video = self.deps.catalogue.video(video)?;
+                job.state == State::Waiting || video.is_some_and(|video| video.manifest.is_none())
+            }
+            _ => true,
+        })
+    }
+
+    /// Adds a job and the resulting state of its video to the batch, and updates open pages.
+    pub(super) fn put_job(&self, batch: &mut Batch, job: JobRow) -> Result<(), StoreError> {
+        let job = apply::admission::admit(&self.deps.store, self.deps.catalogue.approvals(), job)?;
+        job.put(batch);
+        if let Some(id) = &job.video
+            && !matches!(job.key, JobKey::Keep { .. } | JobKey::Look { .. })
+            && let Some(mut video) = self.deps.store.get(&VIDEOS, id.as_str().as_bytes())?
+        {
+            self.update_state(&mut video, &job)?;
+            batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+            self.notify_pages(&video);
+        }
+        self.deps.live.tell("job", json!({ "id": job.key.text(), "state": job.state, "video": job.video }));
+        Ok(())
+    }
+
+    /// Derives the state of a video from its jobs: first from the capture, and after that from the renditions.
+    pub(super) fn update_state(&self, video: &mut VideoRow, changed: &JobRow) -> Result<(), StoreError> {
+        let capture_key = JobKey::Capture { video: video.id.clone() };
+        let state_of = |key: &JobKey| -> Result<Option<JobRow>, StoreError> {
+            if *key == changed.key {
+                Ok(Some(changed.clone()))
+            } else {
+                self.deps.store.get(&JOBS, key.text().as_bytes())
+            }
+        };
+        let Some(mut capture) = state_of(&capture_key)? else { return Ok(()) };
+        // If another node made the shown capture, a failure of this node's own capture job does not matter.
+        let others =
+            video.capture.map(|shown| self.is_from_other_node(&shown)).transpose()?.unwrap_or_default();
+        if others && capture.state.ended() && changed.key != capture_key {
+            (capture.state, capture.code, capture.reason) = (State::Done, None, None);
+        }
+        (video.state, video.code, video.reason) = (capture.state, capture.code, capture.reason);
+        if capture.state != State::Done {
+            return Ok(());
+        }
+        if video.audio_only {
+            video.reason = Some("The source contains only audio.".to_owned());
+        }
+        for key in self.rendition_jobs(video)? {
+            let Some(rung) = state_of(&key)? else { continue };
+            if !rung.state.ended() {
+                (video.state, video.code, video.reason) = (State::Running, None, None);
+                return Ok(());
+            }
+            if rung.state != State::Done {
+                let why = rung.reason.unwrap_or_default();
+                video.reason =
+                    Some(format!("The video plays, but one lower resolution could not be made. {why}"));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn notify_pages(&self, video: &VideoRow) {
+        let data = json!({ "id": video.id, "state": video.state, "manifest": video.manifest.map(|cid| cid.to_string()) });
+        self.deps.live.tell("video", data);
+    }
+
+    pub(super) fn video(&self, id: &VideoId) -> Result<VideoRow, Failure> {
+        let row = self.deps.store.get(&VIDEOS, id.as_str().as_bytes()).map_err(disk)?;
+        row.ok_or_else(|| Failure::new(Code::ToolBroken, "The database has no entry for this video."))
+    }
+}
+
+/// Time of the next attempt for a video that is announced for `at`. Creators can move that time, so it is read again daily.
+/// Once it has passed, pauses stay short for a day, because some creators delete a stream soon after its end.
+fn attempt_for(at: Timestamp, now: Timestamp, attempts: u32) -> Timestamp {
+    if at > now {
+        at.min(now.plus_ms(clock::DAY_MS))
+    } else {
+        let longest = if now.ms_since(at) < clock::DAY_MS { 3_600_000 } else { LONGEST_PAUSE_MS };
+        now.plus_ms((LATE_START_MS << attempts.min(16)).min(longest))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_announced_video_is_tried_at_its_time_and_soon_after() {
+        let minutes = |at: u64, now: u64, attempts| {
+            attempt_for(Timestamp(at * 60_000), Timestamp(now * 60_000), attempts).0 / 60_000
+        };
+        assert_eq!([minutes(10, 0, 0), minutes(5_000, 0, 0)], [10, 1_440]);
+        assert_eq!([minutes(10, 10, 0), minutes(10, 200, 9), minutes(0, 5_000, 40)], [12, 260, 5_480]);
+    }
+}

@@ -1,0 +1,11 @@
+//! The archive: requests, the division of jobs among group members, the jobs themselves, the sites they download from,
+//! and the garbage collector.
+
+pub mod audience;
+pub mod claims;
+pub mod deletion;
+pub mod gc;
+pub mod jobs;
+pub mod requests;
+pub mod safety;
+pub mod sharing;

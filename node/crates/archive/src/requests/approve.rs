@@ -1,0 +1,269 @@
+//! Approval: lists the videos that wait for it, publishes the verdicts of members, and applies them to jobs and videos.
+
+use std::collections::BTreeMap;
+
+use horahora_ledger::{
+    apply::admission::{apply_verdict, update_video, update_visibility},
+    approval::Approvals,
+    feeds::AppliedEntry,
+};
+use horahora_protocol::{
+    Timestamp,
+    approval::{Approve, Ruling, Step, Subject, Verdict},
+    entry::Body,
+    group::GroupId,
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, Code, JOBS, JobKey, JobRow, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+};
+use horahora_system::tasks::Tasks;
+use tokio::sync::broadcast::error::RecvError;
+
+use super::{RequestError, Requests};
+
+/// Maximum number of open jobs or videos to search. A longer queue would not help anyone to decide.
+const MAX_SCANNED: usize = 20_000;
+/// Rows per database read. Nothing else can change them while they are updated.
+const PAGE: usize = 200;
+/// Maximum number of creators, and of tags, in a queue's overview.
+const MAX_COUNTED: usize = 30;
+
+/// Selects some of the waiting videos.
+#[derive(Debug, Clone, Default)]
+pub struct Filter {
+    /// Only this category. An empty text selects videos without a category.
+    pub category: Option<String>,
+    /// Only videos with all of these words in the title, creator or tags. Case does not matter.
+    pub words: String,
+}
+
+/// Videos of a group that wait for approval. Those that wait for the download are sorted oldest first, those that wait to
+/// be shown newest first.
+#[derive(Debug, Clone, Default)]
+pub struct Queue {
+    /// The selected videos, each with its category.
+    pub videos: Vec<(VideoRow, Option<String>)>,
+    /// Number of videos that match the filter.
+    pub found: u64,
+    /// Number of waiting videos, as far as the search went.
+    pub waiting: u64,
+    /// Time since when the oldest video waits.
+    pub since: Option<Timestamp>,
+    /// Whether the search stopped early, so that more videos may wait.
+    pub more: bool,
+    /// Number of videos per category. `None` counts those without a category.
+    pub categories: BTreeMap<Option<String>, u64>,
+    /// The creators with the most matching videos: one video of each, and their number.
+    pub creators: Vec<(VideoRow, u64)>,
+    /// The most frequent tags of the matching videos.
+    pub tags: Vec<(String, u64)>,
+}
+
+/// A page of database keys, each with its video if that waits for approval.
+type WaitingPage = Vec<(Vec<u8>, Option<VideoRow>)>;
+
+impl Filter {
+    fn fits(&self, video: &VideoRow, category: Option<&str>) -> bool {
+        let sort = self.category.as_ref().is_none_or(|wanted| category.unwrap_or_default() == wanted);
+        let text = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()]
+            .into_iter()
+            .chain(video.tags.iter().map(String::as_str))
+            .collect::<Vec<_>>()
+            .join("\n")
+            .to_lowercase();
+        sort && self.words.to_lowercase().split_whitespace().all(|word| text.contains(word))
+    }
+}
+
+impl Requests {
+    /// The approval rules and verdicts of the groups.
+    #[must_use]
+    pub fn approvals(&self) -> &Approvals {
+        &self.approvals
+    }
+
+    /// Publishes a verdict about videos, creators or tags in a group, and applies it.
+    ///
+    /// # Errors
+    /// If the verdict is too long, this node may not write in the group, or the disk fails.
+    pub async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
+        if !verdict.is_bounded() || verdict.subjects.is_empty() {
+            return Err(RequestError::Verdict);
+        }
+        let mut written = Ok(());
+        let (groups, body) = ([group], Body::Verdict(verdict.clone()));
+        let publish = self.feeds.publish(&groups, body, |entry, batch| {
+            let Some(entry) = entry else { return };
+            written =
+                apply_verdict(&self.store, &self.approvals, &group, (entry.at, entry.node), &verdict, batch);
+        });
+        publish.await?;
+        written?;
+        self.jobs.wake();
+        self.live.tell("approval", serde_json::json!({}));
+        Ok(())
+    }
+
+    /// Returns the videos of a group that wait for approval.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn waiting(
+        &self,
+        group: &GroupId,
+        step: Step,
+        filter: &Filter,
+        limit: usize,
+    ) -> Result<Queue, StoreError> {
+        let rules = self.approvals.rules(group);
+        let (mut queue, mut looked, mut after) = (Queue::default(), 0, None::<Vec<u8>>);
+        let (mut creators, mut tags) = (BTreeMap::new(), BTreeMap::<String, u64>::new());
+        loop {
+            let page = match step {
+                Step::Fetch => self.to_fetch(group, after.as_deref())?,
+                Step::Show => self.to_show(group, after.as_deref())?,
+            };
+            let Some((last, _)) = page.last() else { break };
+            (after, looked) = (Some(last.clone()), looked + page.len());
+            for video in page.into_iter().filter_map(|(_, video)| video) {
+                let category = rules.category(&video.tags).map(str::to_owned);
+                queue.waiting += 1;
+                queue.since = Some(queue.since.map_or(video.added, |since| since.min(video.added)));
+                *queue.categories.entry(category.clone()).or_default() += 1;
+                if !filter.fits(&video, category.as_deref()) {
+                    continue;
+                }
+                queue.found += 1;
+                if let Some(id) = &video.creator_id {
+                    let key = (video.id.site().to_owned(), id.clone());
+                    creators.entry(key).or_insert_with(|| (video.clone(), 0)).1 += 1;
+                }
+                for tag in &video.tags {
+                    *tags.entry(tag.clone()).or_default() += 1;
+                }
+                if queue.videos.len() < limit {
+                    queue.videos.push((video, category));
+                }
+            }
+            if looked >= MAX_SCANNED {
+                queue.more = true;
+                break;
+            }
+        }
+        queue.creators = creators.into_values().collect();
+        queue.creators.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        queue.creators.truncate(MAX_COUNTED);
+        queue.tags = tags.into_iter().collect();
+        queue.tags.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        queue.tags.truncate(MAX_COUNTED);
+        Ok(queue)
+    }
+
+    /// Returns the next open jobs, each with its video if that waits for approval in the group.
+    fn to_fetch(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
+        let jobs = self.store.scan(&OPEN_JOBS, &[1], after, PAGE)?.into_iter();
+        jobs.map(|(place, key)| Ok((place, self.waits(&key, group)?))).collect()
+    }
+
+    /// Returns the next videos, each only if it waits to be shown in the group.
+    fn to_show(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
+        let videos = self.store.scan(&VIDEOS_BY_AGE, b"", after, PAGE)?.into_iter();
+        videos
+            .map(|(place, id)| {
+                let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
+                let waits =
+                    |row: &VideoRow| row.unseen.as_ref().is_some_and(|hold| hold.code == Code::Approval);
+                let Some(row) = row.filter(waits) else { return Ok((place, None)) };
+                // A node that was offline when the video was requested knows only the groups of the capture.
+                let capture = row.capture.map(|capture| self.store.get(&CAPTURES, &capture.to_bytes()));
+                let capture: Option<CaptureRow> = capture.transpose()?.flatten();
+                let of_group = row.groups.contains(group)
+                    || capture.is_some_and(|capture| capture.groups.contains(group));
+                Ok((place, of_group.then_some(row)))
+            })
+            .collect()
+    }
+
+    fn waits(&self, key: &JobKey, group: &GroupId) -> Result<Option<VideoRow>, StoreError> {
+        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let waits = job.filter(|job| job.code == Some(Code::Approval)).and_then(|job| job.video);
+        let Some(id) = waits else { return Ok(None) };
+        let video: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
+        Ok(video.filter(|video| video.groups.contains(group)))
+    }
+
+    /// Updates all videos when the rules of a group change, or when a verdict about a creator or a tag arrives.
+    pub(super) fn follow_approvals(&self, tasks: &Tasks) {
+        let requests = self.clone();
+        tasks.spawn("approvals", async move {
+            let (mut told, mut moved) = (requests.feeds.applied(), requests.feeds.moved());
+            // Starts empty, so that the first pass also covers verdicts from just before a crash.
+            let mut known = Vec::new();
+            loop {
+                let numbers = requests.approvals.numbers();
+                let again = tokio::select! {
+                    heard = told.recv() => match heard {
+                        Ok(told) => requests.affects_other_videos(&told),
+                        Err(RecvError::Lagged(_)) => true,
+                        Err(RecvError::Closed) => return,
+                    },
+                    changed = moved.changed(), if numbers == known => {
+                        if changed.is_err() {
+                            return;
+                        }
+                        false
+                    }
+                    () = std::future::ready(()), if numbers != known => true,
+                };
+                // The rules may have changed at the same time as an entry arrived.
+                let again = again || numbers != known;
+                known = numbers;
+                if again && let Err(error) = requests.update_all_videos() {
+                    tracing::error!("could not update the videos that wait for approval: {error}");
+                }
+            }
+        });
+    }
+
+    /// Whether an entry is a verdict that affects more videos than it names.
+    fn affects_other_videos(&self, told: &AppliedEntry) -> bool {
+        let Body::Verdict(verdict) = &*told.body else { return false };
+        // With this rule, a creator whose video was approved is not new any more, so the creator's other videos change as
+        // well.
+        let by_creator = self.approvals.rules(&told.group).at(verdict.step) == Approve::NewCreators;
+        by_creator || verdict.subjects.iter().any(|subject| !matches!(subject, Subject::Video(_)))
+    }
+
+    fn update_all_videos(&self) -> Result<(), StoreError> {
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let _changing = self.store.changing();
+            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+            let Some((last, _)) = page.last() else { break };
+            after = Some(last.clone());
+            let mut batch = Batch::default();
+            for (_, video) in page {
+                match video.manifest {
+                    None => update_video(&self.store, &self.approvals, &mut batch, None, &video.id)?,
+                    Some(_) => update_visibility(&self.store, &self.approvals, &mut batch, &video.id)?,
+                }
+            }
+            self.store.write(batch)?;
+        }
+        self.jobs.wake();
+        self.live.tell("approval", serde_json::json!({}));
+        Ok(())
+    }
+}
+
+/// Returns the ruling with this name in the API.
+#[must_use]
+pub fn ruling(word: &str) -> Option<Ruling> {
+    Some(match word {
+        "approved" => Ruling::Approved,
+        "refused" => Ruling::Refused,
+        "open" => Ruling::Open,
+        _ => return None,
+    })
+}

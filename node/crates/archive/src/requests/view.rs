@@ -1,0 +1,321 @@
+//! Builds the view of a request that the web interface and the API show.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, PoisonError},
+};
+
+use horahora_ledger::apply::requests::{is_local, options_of, videos_of};
+use horahora_protocol::{
+    Cid, Timestamp, VideoId,
+    request::{Options, Stand},
+};
+use horahora_sources::is_too_old;
+use horahora_storage::{
+    db::StoreError,
+    tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
+};
+use horahora_system::clock;
+use serde::Serialize;
+
+use super::{Late, Requests};
+
+/// Maximum number of video ids in the view of a request. The API returns all of them in pages.
+const MAX_IDS: usize = 1_000;
+/// Time for which the view of a long request is reused, as a multiple of the time that it took to build.
+const REUSE_FACTOR: u64 = 20;
+
+/// Reason of a request whose video is lost.
+const LOST: &str =
+    "This video was archived, but no member has a copy any more. Try again to download it again.";
+
+/// A request as the API returns it.
+#[derive(Debug, Clone, Serialize)]
+pub struct RequestView {
+    /// Id of the request.
+    pub id: String,
+    /// URL of the source.
+    pub url: String,
+    /// Title of the source.
+    pub title: Option<String>,
+    /// Time when the request was made.
+    pub at: Timestamp,
+    /// State of the request.
+    pub state: State,
+    /// Code of the reason why the request does not continue.
+    pub code: Option<Code>,
+    /// The same reason as text.
+    pub reason: Option<String>,
+    /// Progress, from 0 to 1.
+    pub progress: f64,
+    /// Ids of the first 1,000 videos.
+    pub videos: Vec<String>,
+    /// Number of videos.
+    pub count: u64,
+    /// Number of videos in each state.
+    pub counts: Counts,
+    /// Number of members that want this request.
+    pub subscribers: u32,
+    /// Whether this node wants this request.
+    pub subscribed: bool,
+    /// Id of the group that the request belongs to.
+    pub group: String,
+    /// Whether the request is active, paused or removed.
+    pub stand: Stand,
+    /// Options, such as quality and filters.
+    pub options: Options,
+    /// Time of the last check for new videos, if the source is followed.
+    pub checked_at: Option<Timestamp>,
+    /// Time of the next automatic check for new videos, if the source is followed.
+    pub next_check_at: Option<Timestamp>,
+    /// Time at which the source is listed completely again, if it is followed.
+    pub next_at: Option<Timestamp>,
+    /// Reason why the next check is later than usual.
+    pub late: Option<Late>,
+    /// Parts of the source that cannot be archived.
+    pub left_out: Option<LeftOut>,
+    /// Whether the state and the reason are those of the source instead of its videos.
+    #[serde(skip)]
+    pub is_about_source: bool,
+}
+
+/// Number of videos in each state.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Counts {
+    /// Archived completely.
+    pub done: u64,
+    /// In progress.
+    pub running: u64,
+    /// Ended without success.
+    pub failed: u64,
+    /// Not started yet, or waiting for a retry.
+    pub waiting: u64,
+}
+
+/// Views of long requests, each with the time until which it is reused.
+pub(super) type Counted = Mutex<BTreeMap<Cid, (Timestamp, RequestView)>>;
+
+impl Requests {
+    /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn video_progress(&self, video: &VideoRow) -> Result<f64, StoreError> {
+        const CAPTURE: f64 = 0.7;
+        let of = |key: &JobKey| self.live.of(&key.text()).map_or(0.0, |progress| progress.fraction);
+        if video.state == State::Done {
+            return Ok(1.0);
+        }
+        if video.manifest.is_none() {
+            return Ok(CAPTURE * of(&JobKey::Capture { video: video.id.clone() }));
+        }
+        let Some(capture) = video.capture else { return Ok(CAPTURE) };
+        let rungs = self.store.get(&CAPTURES, &capture.to_bytes())?.map_or_else(Vec::new, |row| row.rungs);
+        let mut done = 0.0;
+        for rung in &rungs {
+            let key = JobKey::Rendition { capture, rung: rung.clone() };
+            let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+            done += if job.is_some_and(|job| job.state.ended()) { 1.0 } else { of(&key) };
+        }
+        Ok(CAPTURE + (1.0 - CAPTURE) * done / rungs.len().max(1) as f64)
+    }
+
+    /// Returns the view of a request. For a long request, it may be a little outdated.
+    pub(super) fn view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
+        let counted = || self.counted.lock().unwrap_or_else(PoisonError::into_inner);
+        let begun = clock::steady();
+        if let Some((until, view)) = counted().get(&row.id)
+            && begun < *until
+        {
+            return Ok(view.clone());
+        }
+        let view = self.build_view(row)?;
+        if row.count as usize > MAX_IDS {
+            let now = clock::steady();
+            counted().insert(row.id, (now.plus_ms(now.ms_since(begun) * REUSE_FACTOR), view.clone()));
+        }
+        Ok(view)
+    }
+
+    fn build_view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
+        let options = options_of(row);
+        let named = videos_of(&self.store, &row.id, None, MAX_IDS)?;
+        let checks = self.checks_of(row)?;
+        let mut view = RequestView {
+            id: row.id.to_string(),
+            url: row.url.clone(),
+            title: row.title.clone(),
+            at: row.at,
+            state: State::Queued,
+            code: None,
+            reason: None,
+            progress: 0.0,
+            videos: named.iter().map(|(_, id)| id.to_string()).collect(),
+            count: row.count,
+            counts: Counts::default(),
+            subscribers: row.wanted_by(),
+            subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.node()),
+            group: row.group.unwrap_or_else(|| self.feeds.home()).to_string(),
+            stand: row.stand,
+            checked_at: checks.last,
+            next_check_at: checks.next,
+            next_at: checks.next.map(|_| row.next_at),
+            late: checks.late,
+            left_out: None,
+            is_about_source: false,
+            options,
+        };
+        let listing = self.unfinished_listing(row)?;
+        if row.count == 0 && listing.is_none() {
+            // The listing may have ended after this row was read. The row then lacks the videos that were found.
+            let newer = horahora_ledger::apply::requests::find(&self.store, &row.id)?
+                .filter(|(_, newer)| newer.count > 0);
+            if let Some((_, newer)) = newer {
+                return self.build_view(&newer);
+            }
+        }
+        if row.count > 0 {
+            let sum = self.sum(row, named)?;
+            let queued = sum.first.get(&State::Queued).map(|video| video.url.clone());
+            sum.write_to(&mut view);
+            if let Some(url) = queued.filter(|_| listing.is_none()) {
+                self.show_pause(&mut view, &url);
+            }
+        }
+        let is_busy = row.count > 0 && matches!(view.state, State::Queued | State::Running);
+        if let Some(job) = listing.filter(|job| !job.state.ended() || !is_busy) {
+            let broke_off = row.is_list() && row.reached > 0 && !is_local(&row.url);
+            let reason = job.reason.map(|why| match broke_off {
+                true => format!("The list is incomplete: reading stopped after entry {}. {why}", row.reached),
+                false => why,
+            });
+            (view.state, view.code, view.reason, view.is_about_source) = (job.state, job.code, reason, true);
+            self.show_pause(&mut view, &row.url);
+        } else if let Some(Late { code, reason }) = self.failing_check(row)?.filter(|_| !is_busy) {
+            (view.state, view.code, view.is_about_source) = (State::NeedsOperator, Some(code), true);
+            view.reason = Some(format!("The checks for new videos keep failing. {reason}"));
+        } else if row.count == 0 {
+            view.state = State::Done;
+            view.progress = 1.0;
+            view.reason = Some("The source has no videos that match the options of this request.".to_owned());
+        }
+        let left = self.store.get(&LEFT_OUT, &row.id.to_bytes())?.filter(|left| left.count > 0);
+        if view.state == State::Done {
+            if let Some(left) = left.as_ref().and_then(LeftOut::sentence) {
+                view.reason =
+                    Some([view.reason.take().unwrap_or_default(), left].join(" ").trim().to_owned());
+            }
+            // A video that a site lost may be gone for good. Missing files of a folder can be repaired and imported
+            // again.
+            if is_local(&row.url) && (left.is_some() || view.counts.failed > 0) {
+                view.state = State::NeedsOperator;
+            }
+        }
+        view.left_out = left;
+        Ok(view)
+    }
+
+    /// Adds up the states of all videos of a request. `first` is the first page of them.
+    fn sum(&self, row: &RequestRow, first: Vec<(Vec<u8>, VideoId)>) -> Result<Sum, StoreError> {
+        let (mut sum, census) = (Sum::default(), self.jobs.safety().census());
+        let (mut after, mut page) = (None, first);
+        while let Some((last, _)) = page.last().cloned() {
+            let full = page.len() == MAX_IDS;
+            for (_, id) in page {
+                if let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
+                    if video.state == State::Done
+                        && census
+                            .assess(&video)?
+                            .is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
+                    {
+                        (video.state, video.code, video.reason) =
+                            (State::NeedsOperator, Some(Code::NoHolder), Some(LOST.to_owned()));
+                    }
+                    if row.is_list() && is_too_old(&video) {
+                        sum.skip();
+                    } else {
+                        sum.add(self.video_progress(&video)?, video);
+                    }
+                }
+            }
+            after.replace(last);
+            page =
+                if full { videos_of(&self.store, &row.id, after.as_deref(), MAX_IDS)? } else { Vec::new() };
+        }
+        Ok(sum)
+    }
+
+    /// Shows the reason if the site is paused. Otherwise a queued request would look forgotten.
+    fn show_pause(&self, view: &mut RequestView, url: &str) {
+        if let Some(closed) = self.jobs.closed(url).filter(|_| view.state == State::Queued) {
+            (view.state, view.code, view.reason) =
+                (State::Waiting, Some(closed.why.code), Some(closed.why.reason));
+        }
+    }
+}
+
+/// Totals over all videos of a request.
+#[derive(Debug, Default)]
+struct Sum {
+    counts: Counts,
+    videos: u64,
+    progress: f64,
+    /// The first video of each state.
+    first: BTreeMap<State, VideoRow>,
+}
+
+impl Sum {
+    /// Counts a video that the request never wanted. Some lists have no dates, so that only the download finds this out.
+    fn skip(&mut self) {
+        self.videos += 1;
+        self.progress += 1.0;
+    }
+
+    fn add(&mut self, progress: f64, video: VideoRow) {
+        self.videos += 1;
+        self.progress += progress;
+        match video.state {
+            // This link turned out to be several videos, which are counted instead.
+            _ if video.code == Some(Code::Parts) => {}
+            State::Done => self.counts.done += 1,
+            State::Running => self.counts.running += 1,
+            State::Queued | State::Waiting => self.counts.waiting += 1,
+            State::NeedsOperator | State::Failed | State::Gone | State::Refused => self.counts.failed += 1,
+        }
+        self.first.entry(video.state).or_insert(video);
+    }
+
+    /// Sets the state of the request. With one video, it is the state of that video. With several, it is the first one in
+    /// `order` that a video has.
+    fn write_to(self, view: &mut RequestView) {
+        let Self { counts, videos, progress, first } = self;
+        view.counts = counts;
+        view.progress = progress / videos.max(1) as f64;
+        let mut all = first.values();
+        if let (1, Some(video)) = (videos, all.next()) {
+            view.title = Some(video.title.clone());
+            (view.state, view.code, view.reason) = (video.state, video.code, video.reason.clone());
+            return;
+        }
+        let order = [
+            State::Running,
+            State::Queued,
+            State::Waiting,
+            State::NeedsOperator,
+            State::Failed,
+            State::Gone,
+            State::Refused,
+        ];
+        let Counts { done, running, failed, waiting } = counts;
+        if running + waiting == 0 && (done > 0 || (videos > 0 && first.is_empty())) {
+            view.state = State::Done;
+            view.reason = (failed > 0).then(|| format!("{failed} of {videos} videos could not be archived."));
+        } else if let Some(video) = order.iter().find_map(|state| first.get(state)) {
+            (view.state, view.code, view.reason) = (video.state, video.code, video.reason.clone());
+            // While one of several videos has yet to start, the request as a whole is running.
+            if done > 0 && video.state == State::Queued {
+                view.state = State::Running;
+            }
+        }
+    }
+}

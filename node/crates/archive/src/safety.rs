@@ -1,0 +1,347 @@
+//! The safety state of videos. Pages, commands, metrics, notifications and deletions all get it from [`Census::assess`].
+
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    str::FromStr,
+    sync::{Arc, Mutex},
+};
+
+use horahora_ledger::catalogue::{Catalogue, Version, is_same_length};
+use horahora_net::Net;
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::{DROPPED, GROUPS, VideoRow},
+};
+use horahora_system::{
+    clock::{self, DAY_MS},
+    disk::StorageQuota,
+};
+use serde::Serialize;
+
+mod summary;
+
+pub use summary::{GroupTotals, Summary};
+
+/// Time for which the copies of an offline member count. A computer that is off over a weekend has lost nothing.
+pub const MAX_OFFLINE_MS: u64 = 3 * DAY_MS;
+/// Time after a start in which every member counts, because this node is still connecting.
+const CONNECT_MS: u64 = 30_000;
+/// One copy is never safe, whatever a group wants.
+const MIN_COPIES: usize = 2;
+
+/// Lost versions that an admin no longer wants reported, under `given_up/ ‖ capture`.
+const GIVEN_UP: Table<bool> = Table::named("meta");
+
+/// How safe a video is. Earlier variants are worse.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SafetyState {
+    /// There is no complete copy.
+    Lost,
+    /// There is one copy, and no site offers the video.
+    LastCopy,
+    /// There is only one copy, or fewer than its groups want.
+    TooFew,
+    /// There are enough copies.
+    Safe,
+}
+
+impl SafetyState {
+    /// All states, the worst first.
+    pub const ALL: [Self; 4] = [Self::Lost, Self::LastCopy, Self::TooFew, Self::Safe];
+
+    /// The name in the API.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Lost => "lost",
+            Self::LastCopy => "last-copy",
+            Self::TooFew => "too-few",
+            Self::Safe => "safe",
+        }
+    }
+}
+
+impl FromStr for SafetyState {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        Self::ALL.into_iter().find(|state| state.name() == text).ok_or(())
+    }
+}
+
+/// The copies of one version of a video.
+#[derive(Debug, Clone)]
+pub struct VersionCopies {
+    /// The version.
+    pub version: Version,
+    /// Nodes whose copies count.
+    pub holders: Vec<NodeId>,
+    /// Nodes that had a copy, but have left, are offline for too long, or fail storage checks.
+    pub former_holders: Vec<NodeId>,
+    /// Number of copies that make it safe.
+    pub wanted: usize,
+    /// Whether the original site offers this version, as far as this node knows.
+    pub on_site: bool,
+}
+
+impl VersionCopies {
+    /// The state of this version.
+    #[must_use]
+    pub fn state(&self) -> SafetyState {
+        match self.holders.len() {
+            0 => SafetyState::Lost,
+            1 if !self.on_site => SafetyState::LastCopy,
+            copies if copies < self.wanted => SafetyState::TooFew,
+            _ => SafetyState::Safe,
+        }
+    }
+}
+
+/// The copies of all versions of a video.
+#[derive(Debug, Clone)]
+pub struct Assessment {
+    /// The versions, the shown one first; never empty.
+    pub versions: Vec<VersionCopies>,
+    /// Whether the video is part of this node's archive: it is in a group of this node, or stored here.
+    pub is_ours: bool,
+    /// Whether the video is lost because somebody deleted its last copy, or an admin has accepted the loss.
+    pub is_deleted: bool,
+}
+
+impl Assessment {
+    /// The state of the video: that of its worst version.
+    #[must_use]
+    pub fn state(&self) -> SafetyState {
+        self.worst().state()
+    }
+
+    /// The version that is in the greatest danger.
+    #[must_use]
+    pub fn worst(&self) -> &VersionCopies {
+        let worst = self.versions.iter().min_by_key(|copies| (copies.state(), copies.holders.len()));
+        worst.unwrap_or(&self.versions[0])
+    }
+
+    /// Whether any version has a complete copy.
+    #[must_use]
+    pub fn has_any_copy(&self) -> bool {
+        self.versions.iter().any(|copies| !copies.holders.is_empty())
+    }
+
+    /// Whether a new download would restore a lost version.
+    #[must_use]
+    pub fn can_download_again(&self) -> bool {
+        let mut on_site = self.versions.iter().filter(|copies| copies.on_site).peekable();
+        on_site.peek().is_some() && on_site.all(|copies| copies.holders.is_empty())
+    }
+}
+
+/// Handle to the safety of the archive. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Safety {
+    store: Store,
+    catalogue: Catalogue,
+    net: Net,
+    quota: StorageQuota,
+    started: Timestamp,
+    latest: Arc<Mutex<Option<Arc<Summary>>>>,
+}
+
+impl Safety {
+    /// Creates the handle with these parts of the node.
+    #[must_use]
+    pub fn new(store: Store, catalogue: Catalogue, net: Net, quota: StorageQuota) -> Self {
+        Self { store, catalogue, net, quota, started: clock::steady(), latest: Arc::default() }
+    }
+
+    /// Starts to count copies. Use one census for many videos, but do not keep it.
+    #[must_use]
+    pub fn census(&self) -> Census<'_> {
+        Census {
+            safety: self,
+            joined: self.catalogue.groups().joined(),
+            has_disk: self.quota.space.missing().is_none(),
+            counted: RefCell::default(),
+        }
+    }
+
+    /// Assesses one video. `None` if nothing of it was archived.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
+        self.census().assess(video)
+    }
+
+    /// Counts the states of all videos. This blocks; a large archive returns a result that may be some minutes old.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn summary(&self) -> Result<Arc<Summary>, StoreError> {
+        summary::cached(self, false)
+    }
+
+    /// The same for pages that must not wait: a large archive returns the latest result.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn quick_summary(&self) -> Result<Arc<Summary>, StoreError> {
+        summary::cached(self, true)
+    }
+
+    /// Stops reporting the lost versions of a video. They count again if a copy appears.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn give_up(&self, video: &VideoRow) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        for copies in
+            self.assess(video)?.iter().flat_map(|found| &found.versions).filter(|one| one.holders.is_empty())
+        {
+            batch.put(&GIVEN_UP, &given_up_key(&copies.version), &true);
+        }
+        self.store.write(batch)
+    }
+
+    /// Time since the start of the node in milliseconds.
+    #[must_use]
+    pub fn uptime_ms(&self) -> u64 {
+        clock::steady().ms_since(self.started)
+    }
+}
+
+/// The members whose copies count at one moment.
+#[derive(Debug)]
+pub struct Census<'a> {
+    safety: &'a Safety,
+    joined: Vec<GroupId>,
+    has_disk: bool,
+    counted: RefCell<BTreeMap<(GroupId, NodeId), bool>>,
+}
+
+impl Census<'_> {
+    /// Assesses a video. `None` if nothing of it was archived.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
+        let Safety { catalogue, store, .. } = self.safety;
+        let all = catalogue.versions(video)?;
+        let newest_ms =
+            all.iter().max_by_key(|version| version.fetched_at()).map(|version| version.duration_ms);
+        let has_site = video.gone.is_none() && video.url.starts_with("http");
+        let mut versions = Vec::new();
+        for version in all {
+            let on_site =
+                has_site && newest_ms.is_some_and(|newest| is_same_length(newest, version.duration_ms));
+            versions.push(self.copies_of(video, version, on_site)?);
+        }
+        // Versions of followed nodes are not the concern of a group that has its own.
+        let is_ours = versions.iter().any(|copies| self.is_ours(copies));
+        versions.retain(|copies| !is_ours || self.is_ours(copies));
+        let obsolete: Vec<Cid> =
+            versions.iter().filter(|one| is_obsolete(one, &versions)).map(|one| one.version.id()).collect();
+        versions.retain(|copies| !obsolete.contains(&copies.version.id()));
+        if versions.is_empty() {
+            return Ok(None);
+        }
+        let mut unwanted = Vec::new();
+        for VersionCopies { version, former_holders, .. } in
+            versions.iter().filter(|one| one.holders.is_empty())
+        {
+            let captures: Vec<_> = version.captures.iter().map(|capture| capture.id).collect();
+            let was_deleted = store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
+                || catalogue.copies().is_deleted_somewhere(&version.groups, &captures);
+            let is_given_up = store.get(&GIVEN_UP, &given_up_key(version))?.is_some();
+            unwanted.push(is_given_up || (was_deleted && former_holders.is_empty()));
+        }
+        let is_deleted = !unwanted.is_empty() && !unwanted.contains(&false);
+        Ok(Some(Assessment { versions, is_ours, is_deleted }))
+    }
+
+    fn copies_of(
+        &self,
+        video: &VideoRow,
+        version: Version,
+        on_site: bool,
+    ) -> Result<VersionCopies, StoreError> {
+        let catalogue = &self.safety.catalogue;
+        let counts = |node: &NodeId| version.groups.iter().any(|group| self.counts(group, node));
+        let (mut holders, former_holders): (Vec<_>, Vec<_>) =
+            catalogue.reported_holders(&version).into_iter().partition(counts);
+        if self.has_disk && catalogue.is_stored(&version)? {
+            holders.insert(0, catalogue.me());
+        }
+        let mut wanted = MIN_COPIES;
+        for view in version.groups.iter().filter_map(|group| catalogue.groups().get(group)) {
+            wanted = wanted.max(catalogue.copies_of(&view.group.rules, video)? as usize + 1);
+        }
+        Ok(VersionCopies { version, holders, former_holders, wanted, on_site })
+    }
+
+    fn is_ours(&self, copies: &VersionCopies) -> bool {
+        let groups = &copies.version.groups;
+        groups.is_empty()
+            || groups.iter().any(|group| self.joined.contains(group))
+            || copies.holders.contains(&self.safety.catalogue.me())
+    }
+
+    /// Number of copies of the worst version that members can fetch from each other. `None` outside the groups of this node.
+    fn shared_copies(&self, video: &VideoRow, assessment: &Assessment) -> Result<Option<usize>, StoreError> {
+        let (catalogue, worst) = (&self.safety.catalogue, assessment.worst());
+        let (me, groups) = (catalogue.me(), &worst.version.groups);
+        if !groups.is_empty() && !groups.iter().any(|group| self.joined.contains(group)) {
+            return Ok(None);
+        }
+        let is_member = groups.is_empty()
+            || groups
+                .iter()
+                .any(|group| *group == catalogue.groups().local() || catalogue.groups().counts(group, &me));
+        let shares = is_member && !catalogue.is_taken_down(&video.id)?;
+        Ok(Some(worst.holders.iter().filter(|node| **node != me || shares).count()))
+    }
+
+    /// Whether the copies of another node count for a group.
+    #[must_use]
+    pub fn counts(&self, group: &GroupId, node: &NodeId) -> bool {
+        *self.counted.borrow_mut().entry((*group, *node)).or_insert_with(|| {
+            let Safety { catalogue, quota, .. } = self.safety;
+            let groups = catalogue.groups();
+            let failing = catalogue.reputation(node).failing;
+            groups.counts(group, node)
+                // After leaving a private group, this node no longer learns which copies the members have.
+                && groups.may_read(group, &catalogue.me())
+                && failing.is_none_or(|since| clock::now().ms_since(since) < quota.repair_after_ms)
+                && self.offline_ms(group, node) < MAX_OFFLINE_MS
+        })
+    }
+
+    fn offline_ms(&self, group: &GroupId, node: &NodeId) -> u64 {
+        let Safety { net, store, .. } = self.safety;
+        if self.safety.uptime_ms() < CONNECT_MS || net.peers_changed().borrow().contains_key(node) {
+            return 0;
+        }
+        let seen = net.book().get(node).map(|row| row.seen).filter(|seen| seen.0 > 0);
+        // A follower may never connect to a node whose videos it gets through others.
+        let joined = || store.get(&GROUPS, &group.to_bytes()).ok()?.filter(|_| self.joined.contains(group));
+        seen.or_else(|| joined().map(|row| row.since)).map_or(0, |since| clock::now().ms_since(since))
+    }
+}
+
+/// Whether a version without copies no longer matters, because a later download of the same length has replaced it. Sites do not
+/// always send the same bytes.
+fn is_obsolete(one: &VersionCopies, all: &[VersionCopies]) -> bool {
+    let replaces = |other: &VersionCopies| {
+        let is_later = other.version.fetched_at() > one.version.fetched_at();
+        one.version.disputed
+            || (is_later && is_same_length(other.version.duration_ms, one.version.duration_ms))
+    };
+    one.holders.is_empty() && all.iter().any(|other| !other.holders.is_empty() && replaces(other))
+}
+
+fn given_up_key(version: &Version) -> Vec<u8> {
+    [b"given_up/".as_slice(), &version.id().to_bytes()].concat()
+}

@@ -1,0 +1,190 @@
+//! Totals of the safety states of all videos.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, PoisonError},
+};
+
+use horahora_ledger::groups::Visibility;
+use horahora_protocol::{NodeId, Timestamp, VideoId, group::GroupId};
+use horahora_storage::{
+    db::StoreError,
+    tables::{VIDEOS, VideoRow},
+};
+use horahora_system::clock;
+
+use super::{Assessment, Safety, SafetyState};
+
+/// Number of videos read from the database at once.
+const PAGE: usize = 500;
+/// Time for which a summary is used, as a multiple of the time that it took.
+const REUSE_FACTOR: u64 = 20;
+/// A summary that takes less time than this is made whenever it is needed.
+const QUICK_MS: u64 = 25;
+/// Maximum number of videos that a summary names for each state.
+const MAX_EXAMPLES: usize = 8;
+/// Maximum number of lost videos in a summary that can be downloaded again.
+const MAX_RECOVERABLE: usize = 10_000;
+
+/// Totals over the videos of this node's archive.
+#[derive(Debug, Clone, Default)]
+pub struct Summary {
+    /// Number of videos in each state, without those that were deleted on purpose.
+    states: [u64; 4],
+    /// Number of videos whose last copy was deleted on purpose.
+    pub deleted: u64,
+    /// Number of videos in the groups of this node, without those that were deleted on purpose.
+    pub in_groups: u64,
+    /// Number of these with a version that exactly one member provides.
+    pub single: u64,
+    /// Number of videos that have a copy and are no longer on their site.
+    pub rescued: u64,
+    /// Number of archived videos, including deleted ones and those of followed nodes.
+    pub archived: u64,
+    /// Some videos of each state.
+    examples: [Vec<VideoId>; 4],
+    /// Number of these without a copy of any version, for each visibility.
+    unwatchable: [u64; 3],
+    /// Number of videos with a version that exists only on one node, for each node.
+    pub only_on: BTreeMap<NodeId, u64>,
+    /// Nodes that had the last copies of lost videos.
+    pub lost_with: BTreeSet<NodeId>,
+    /// Lost videos that their sites may still offer.
+    pub recoverable: Vec<VideoId>,
+    /// Totals of each group.
+    pub groups: BTreeMap<GroupId, GroupTotals>,
+    made: Timestamp,
+    took_ms: u64,
+}
+
+/// Totals over the videos of one group.
+#[derive(Debug, Clone, Default)]
+pub struct GroupTotals {
+    /// Number of videos with a copy.
+    pub videos: u64,
+    /// Size of one copy of each in bytes.
+    pub bytes: u64,
+    /// Number of these videos that are not safe.
+    pub at_risk: u64,
+    /// Their size in bytes.
+    pub at_risk_bytes: u64,
+    /// Number of videos with a version that exists only on one member, for each member.
+    pub only_on: BTreeMap<NodeId, u64>,
+}
+
+impl Summary {
+    /// Number of videos in a state.
+    #[must_use]
+    pub fn count(&self, state: SafetyState) -> u64 {
+        self.states[state as usize]
+    }
+
+    /// Number of videos in all states.
+    #[must_use]
+    pub fn total(&self) -> u64 {
+        self.states.iter().sum()
+    }
+
+    /// Time after which a new summary is worth its cost, in milliseconds.
+    #[must_use]
+    pub fn reuse_ms(&self) -> u64 {
+        if self.took_ms < QUICK_MS || self.archived < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
+    }
+
+    /// Some videos in a state.
+    #[must_use]
+    pub fn examples(&self, state: SafetyState) -> &[VideoId] {
+        &self.examples[state as usize]
+    }
+
+    /// Number of archived videos without any copy, of those that a viewer with this access sees.
+    #[must_use]
+    pub fn unwatchable(&self, sees: Visibility) -> u64 {
+        self.unwatchable[..=sees as usize].iter().sum()
+    }
+
+    fn add(&mut self, video: &VideoRow, assessment: &Assessment) {
+        let has_copy = assessment.has_any_copy();
+        self.archived += 1;
+        if !assessment.is_ours {
+            return;
+        }
+        if assessment.is_deleted {
+            self.deleted += 1;
+            return;
+        }
+        self.states[assessment.state() as usize] += 1;
+        let examples = &mut self.examples[assessment.state() as usize];
+        examples.extend((examples.len() < MAX_EXAMPLES).then(|| video.id.clone()));
+
+        self.rescued += u64::from(has_copy && video.gone.is_some());
+        if assessment.can_download_again() && self.recoverable.len() < MAX_RECOVERABLE {
+            self.recoverable.push(video.id.clone());
+        }
+        let (mut sole_holders, mut groups) =
+            (BTreeSet::new(), BTreeMap::<GroupId, (u64, BTreeSet<_>)>::new());
+        for copies in &assessment.versions {
+            if copies.holders.is_empty() {
+                self.lost_with.extend(&copies.former_holders);
+                continue;
+            }
+            let sole = copies.holders.first().copied().filter(|_| copies.holders.len() == 1);
+            sole_holders.extend(sole);
+            for group in &copies.version.groups {
+                let (bytes, sole_holders) = groups.entry(*group).or_default();
+                *bytes = bytes.saturating_add(copies.version.bytes);
+                sole_holders.extend(sole);
+            }
+        }
+        sole_holders.into_iter().for_each(|node| *self.only_on.entry(node).or_default() += 1);
+        for (group, (bytes, sole_holders)) in groups {
+            let totals = self.groups.entry(group).or_default();
+            totals.videos += 1;
+            totals.bytes = totals.bytes.saturating_add(bytes);
+            if assessment.state() != SafetyState::Safe {
+                totals.at_risk += 1;
+                totals.at_risk_bytes = totals.at_risk_bytes.saturating_add(bytes);
+            }
+            sole_holders.into_iter().for_each(|node| *totals.only_on.entry(node).or_default() += 1);
+        }
+    }
+}
+
+/// Returns the latest summary or a new one. With `is_urgent`, a new one is made only if that is quick.
+pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, StoreError> {
+    let latest = || safety.latest.lock().unwrap_or_else(PoisonError::into_inner);
+    let begun = clock::steady();
+    let is_usable = |known: &Arc<Summary>| {
+        known.reuse_ms() > 0 && (is_urgent || begun.ms_since(known.made) < known.reuse_ms())
+    };
+    if let Some(known) = latest().clone().filter(is_usable) {
+        return Ok(known);
+    }
+    let (census, mut summary, mut after) = (safety.census(), Summary::default(), None::<Vec<u8>>);
+    loop {
+        let page: Vec<(_, VideoRow)> = safety.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+        let Some((last, _)) = page.last() else { break };
+        after = Some(last.clone());
+        for (_, video) in page {
+            if let Some(assessment) = census.assess(&video)? {
+                summary.add(&video, &assessment);
+                if let Some(copies) =
+                    census.shared_copies(&video, &assessment)?.filter(|_| !assessment.is_deleted)
+                {
+                    summary.in_groups += 1;
+                    summary.single += u64::from(copies == 1);
+                }
+                if !assessment.has_any_copy() {
+                    summary.unwatchable[safety.catalogue.visibility(&video)? as usize] += 1;
+                }
+            }
+        }
+        // A page must not wait for the first summary of a large archive.
+        if is_urgent && clock::steady().ms_since(begun) > QUICK_MS * 4 {
+            return Ok(latest().clone().unwrap_or_default());
+        }
+    }
+    summary.made = clock::steady();
+    summary.took_ms = summary.made.ms_since(begun);
+    Ok(Arc::clone(latest().insert(Arc::new(summary))))
+}

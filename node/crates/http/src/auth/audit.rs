@@ -1,0 +1,130 @@
+//! The moderation log. This middleware logs every action of moderators and admins, so that no handler can forget it. Handlers
+//! can provide the description.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    extract::{Request, State},
+    http::{HeaderMap, Method},
+    middleware::Next,
+    response::Response,
+};
+use horahora_accounts::Rank;
+use horahora_web::{Lang, Text, scope, tr};
+
+use crate::{
+    auth::{
+        gate::segments,
+        rights::{Need, need},
+    },
+    state::{AppState, Shared},
+};
+
+/// Stored name of an admin without an account.
+pub(crate) const OPERATOR: &str = "whoever runs the node";
+/// Stored name of the clean-up rules.
+pub(crate) const CLEANUP: &str = "the clean-up rules";
+/// Name under which `horahora rebuild` stores that a video has no data here.
+pub(crate) const REBUILD: &str = "rebuild";
+
+/// The name that pages show for a stored one.
+pub(crate) fn actor(stored: &str) -> String {
+    match stored {
+        OPERATOR => tr("actor-operator").into(),
+        CLEANUP => tr("cleanup-title").into(),
+        REBUILD => tr("actor-rebuild").into(),
+        name => name.to_owned(),
+    }
+}
+
+/// Description of an action in all languages of the web interface. A handler attaches it to its answer. Without one, the log
+/// uses `AppState::default_text`.
+#[derive(Debug, Clone)]
+pub(crate) struct ActionText(pub(crate) BTreeMap<String, String>);
+
+impl ActionText {
+    pub(crate) fn new(words: impl Fn() -> Text) -> Self {
+        Self(Lang::ALL.map(|lang| (lang.code().to_owned(), scope(lang, || words().to_string()))).into())
+    }
+}
+
+/// The reason at the end of a description, if one was given.
+pub(crate) fn why(reason: &str) -> String {
+    if reason.is_empty() { String::new() } else { tr("did-why").with("reason", reason).to_string() }
+}
+
+/// Marks an answer after which the node restarts, once the log entry is saved.
+#[derive(Debug, Clone)]
+pub(crate) struct RestartAfterwards;
+
+/// Logs successful changes that need at least the role `moderator`, and those that have a description.
+pub(crate) async fn record(State(state): Shared, request: Request, next: Next) -> Response {
+    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+    if method.is_safe() {
+        return next.run(request).await;
+    }
+    let who = state.sender_name(request.headers());
+    let response = next.run(request).await;
+    let status = response.status();
+    let of_rank = matches!(need(&method, &path), Need::Rank(rank) if rank >= Rank::Moderator);
+    let told = response.extensions().get::<ActionText>().cloned();
+    if (status.is_success() || status.is_redirection()) && (of_rank || told.is_some()) {
+        let ActionText(what) = told.unwrap_or_else(|| state.default_text(&method, &path));
+        if let Err(error) = state.moderation.note(&who, what) {
+            tracing::error!("could not write the moderation log: {method} {path} by {who}: {error}");
+        }
+    }
+    if response.extensions().get::<RestartAfterwards>().is_some() {
+        if let Err(error) = state.store.durable().await {
+            tracing::error!("could not save the database before the restart: {error}");
+        }
+        state.again.cancel();
+    }
+    response
+}
+
+impl AppState {
+    /// The default description of a request, based on its path.
+    fn default_text(&self, method: &Method, path: &str) -> ActionText {
+        let path = path.strip_prefix("/api/v1").unwrap_or(path);
+        let parts = segments(path);
+        let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
+        let title = |id: &str| self.video_row(id).map_or_else(|_| id.to_owned(), |row| row.title);
+        let request = |id: &str| {
+            let known = id.parse().ok().and_then(|id| self.requests.get(&id).ok().flatten());
+            known.map_or_else(
+                || id.to_owned(),
+                |request| {
+                    request.title.unwrap_or_else(|| horahora_system::secrets::hide(&request.url).into_owned())
+                },
+            )
+        };
+        let (key, what) = match parts.as_slice() {
+            ["archive" | "requests", id, ..] => ("did-request", request(id)),
+            ["watch" | "videos", id, "look" | "redo"] => ("did-look", title(id)),
+            ["watch" | "videos", id, "keep" | "let-go"] => ("did-keep", title(id)),
+            ["watch" | "videos", id, "visibility"] => ("did-visibility", title(id)),
+            ["sharing", ..] => ("did-sharing", String::new()),
+            ["safety"] => ("did-safety", String::new()),
+            ["sites", site, ..] => ("did-site", (*site).to_owned()),
+            ["sites"] => ("did-sites", String::new()),
+            ["groups", id, ..] if self.group(id).is_ok() => {
+                ("did-group", self.group(id).map_or_else(|_| String::new(), |view| view.name.clone()))
+            }
+            ["groups", ..] => ("did-groups", String::new()),
+            ["nodes", ..] => ("did-nodes", String::new()),
+            ["imports"] => ("did-import", String::new()),
+            ["login-links"] => ("did-login-link", String::new()),
+            ["invitations", ..] => ("did-invitation", String::new()),
+            ["people", ..] => ("did-people", String::new()),
+            ["house"] => ("did-house", String::new()),
+            _ => ("did-else", format!("{method} {path}")),
+        };
+        ActionText::new(|| tr(key).with("what", &what))
+    }
+
+    /// The name of the sender in the moderation log.
+    pub(crate) fn sender_name(&self, headers: &HeaderMap) -> String {
+        self.auth.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |person| person.name)
+    }
+}

@@ -1,0 +1,34 @@
+//! The access check for file data.
+
+use std::net::SocketAddr;
+
+use axum::{
+    extract::{ConnectInfo, Request, State},
+    middleware::Next,
+    response::{IntoResponse, Response},
+};
+
+use crate::{
+    auth::{
+        client::client,
+        gate::gate,
+        guard::{check, with_security_headers},
+    },
+    state::Shared,
+};
+
+/// Guard and gate in one middleware.
+pub(crate) async fn check_byte_access(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let from = client(from.ip(), request.headers());
+    with_security_headers(
+        match check(&state.auth, from, request.method(), request.uri().path(), request.headers()) {
+            Ok(()) => gate(State(state), request, next).await,
+            Err(error) => error.into_response(),
+        },
+    )
+}

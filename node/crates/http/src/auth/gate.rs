@@ -1,0 +1,197 @@
+//! Access to single items, checked by their path. Lists are filtered by their handlers.
+
+use std::{borrow::Cow, str::FromStr};
+
+use axum::{
+    extract::{Request, State},
+    http::{HeaderValue, StatusCode, header},
+    middleware::Next,
+    response::{IntoResponse, Response},
+};
+use horahora_accounts::Rank;
+use horahora_ledger::{apply, groups::Visibility, withdrawals::has_kept_copies};
+use horahora_protocol::{Cid, VideoId, moderation::Action};
+use horahora_storage::{
+    db::StoreError,
+    tables::{CAPTURES, CaptureRow, MANIFESTS},
+};
+use horahora_web::tr;
+use percent_encoding::percent_decode_str;
+use smallvec::SmallVec;
+
+use crate::{
+    error::ApiError,
+    format::reason_text,
+    state::{
+        AppState, Shared,
+        frame::{message_page, no_such_video},
+        viewer::HiddenReason,
+    },
+};
+
+impl AppState {
+    /// The reason why the video in a path is hidden, if it is.
+    fn held_back_at(&self, path: &str) -> Result<Option<HiddenReason>, StoreError> {
+        // Players request many segments, and usually nothing is hidden. Checking this first is faster.
+        if !self.may_hold_back() {
+            return Ok(None);
+        }
+        let parts = segments(path);
+        let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
+        let manifest = |text: &str| match Cid::from_str(text) {
+            Ok(manifest) => Ok(self.store.get(&MANIFESTS, &manifest.to_bytes())?.map(|row| row.video)),
+            Err(_) => Ok::<_, StoreError>(None),
+        };
+        let video = match parts.as_slice() {
+            ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => video.parse().ok(),
+            ["media", "live", capture, ..] => match Cid::from_str(capture) {
+                Ok(capture) => {
+                    let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+                    row.map(|row| row.video)
+                }
+                Err(_) => None,
+            },
+            ["media", cid, ..] | ["blobs" | "ipfs", cid] => manifest(cid)?,
+            _ => None,
+        };
+        let row = video.map(|video: VideoId| self.catalogue.video(&video)).transpose()?.flatten();
+        row.map_or(Ok(None), |row| self.held_back(&row))
+    }
+
+    /// The widest audience of the item in a path. Unknown items count as public.
+    pub(crate) fn visibility_of(&self, path: &str) -> Result<Visibility, StoreError> {
+        let parts = segments(path);
+        let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
+        let cid = |text: &str| Cid::from_str(text).ok();
+        let public_if = |is_public: bool| if is_public { Visibility::Public } else { Visibility::Trusted };
+        Ok(match parts.as_slice() {
+            ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => {
+                let id = video.parse::<VideoId>().ok();
+                let row = id.map(|id| self.catalogue.video(&id)).transpose()?.flatten();
+                row.map(|row| self.catalogue.visibility(&row)).transpose()?.unwrap_or_default()
+            }
+            ["archive", request] | ["api", "v1", "requests", request, ..] => match cid(request) {
+                Some(request) if apply::requests::find(&self.store, &request)?.is_some() => {
+                    public_if(self.is_public_request(&request)?)
+                }
+                _ => Visibility::Public,
+            },
+            ["media", "live", capture, ..] => {
+                let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
+                let mut groups = self.catalogue.groups_of(&capture)?;
+                groups.extend(self.growing.groups(&capture).unwrap_or_default());
+                self.groups.visibility(&groups)
+            }
+            ["media", manifest, ..] => {
+                let Some(manifest) = cid(manifest) else { return Ok(Visibility::Public) };
+                self.groups.visibility(&self.catalogue.groups_of_manifest(&manifest)?)
+            }
+            // A blob does not show which group it belongs to.
+            ["blobs" | "ipfs", ..] => match self.groups.local() {
+                local if self.groups.any(|view| !view.group.public && view.id != local) => {
+                    Visibility::Trusted
+                }
+                local if self.groups.get(&local).is_some() || has_kept_copies(&self.store)? => {
+                    Visibility::Accounts
+                }
+                _ => Visibility::Public,
+            },
+            ["api", "v1", "groups", group, ..] => {
+                let view = cid(group).and_then(|group| self.groups.get(&group));
+                public_if(view.is_none_or(|view| view.group.public))
+            }
+            _ => Visibility::Public,
+        })
+    }
+}
+
+/// Number of parts of a path that need no memory allocation. Players send many requests per second.
+const PARTS: usize = 8;
+
+/// The decoded parts of a path, as handlers get them: `%62` is `b`.
+pub(super) fn segments(path: &str) -> SmallVec<[Cow<'_, str>; PARTS]> {
+    path.trim_matches('/').split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect()
+}
+
+/// Answers requests for private items like those for unknown ones, and keeps private answers out of shared caches.
+pub(crate) async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
+    let visibility = match state.visibility_of(request.uri().path()) {
+        Ok(visibility) => visibility,
+        Err(error) => return ApiError::from(error).into_response(),
+    };
+    let public = visibility == Visibility::Public;
+    // The reason for hiding a video would reveal that it exists.
+    if !public && visibility > state.viewer(request.headers()).sees() {
+        if request.method().is_safe() && request.uri().path().starts_with("/watch/") {
+            return no_such_video(&state, request.headers());
+        }
+        return unknown_item(request.uri().path()).into_response();
+    }
+    match state.held_back_at(request.uri().path()) {
+        Ok(Some(back)) if !may_look(&state, &request, &back) => {
+            return hidden_here(&state, &request, &back);
+        }
+        Ok(_) => {}
+        Err(error) => return ApiError::from(error).into_response(),
+    }
+    if public {
+        return next.run(request).await;
+    }
+    let mut response = next.run(request).await;
+    let kept = response.headers().get(header::CACHE_CONTROL).and_then(|value| value.to_str().ok());
+    let private = kept.map(|kept| kept.replace("public", "private")).unwrap_or_else(|| "no-store".to_owned());
+    if let Ok(value) = HeaderValue::from_str(&private) {
+        response.headers_mut().insert(header::CACHE_CONTROL, value);
+    }
+    response
+}
+
+/// Moderators may see what they decide about. Nobody gets the data of a video that was taken down.
+fn may_look(state: &AppState, request: &Request, back: &HiddenReason) -> bool {
+    let path = request.uri().path();
+    let bytes = ["/media/", "/blobs/", "/ipfs/"].iter().any(|part| path.starts_with(part));
+    let taken_down = matches!(back, HiddenReason::Hidden(standing) if standing.action == Action::TakeDown);
+    state.viewer(request.headers()).is(Rank::Moderator) && !(bytes && taken_down)
+}
+
+/// Explains why a video is hidden: as a page for the player, otherwise as JSON.
+fn hidden_here(state: &AppState, request: &Request, back: &HiddenReason) -> Response {
+    let (status, code, title, message) = match back {
+        HiddenReason::Hidden(row) if row.action == Action::TakeDown => (
+            StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS,
+            "taken-down",
+            tr("message-taken-down"),
+            state.why_hidden(row),
+        ),
+        HiddenReason::Hidden(row) => {
+            (StatusCode::FORBIDDEN, "hidden", tr("message-hidden"), state.why_hidden(row))
+        }
+        HiddenReason::Unseen(hold) => (
+            StatusCode::FORBIDDEN,
+            "not-shown-yet",
+            tr("message-unseen"),
+            reason_text(Some(hold.code), Some(&hold.reason)).unwrap_or_default(),
+        ),
+    };
+    if request.uri().path().starts_with("/watch/") {
+        return message_page(state, request.headers(), status, &title.to_string(), &message, "gone");
+    }
+    ApiError::new(status, code, message).into_response()
+}
+
+/// The same errors as for unknown items.
+fn unknown_item(path: &str) -> ApiError {
+    let first = path.trim_start_matches('/').split('/').nth(if path.starts_with("/api/") { 2 } else { 0 });
+    match first {
+        Some("videos" | "watch") => {
+            ApiError::not_found("unknown-video", "This node does not have this video.")
+        }
+        Some("requests") => {
+            ApiError::not_found("unknown-request", "There is no request with this ID on this node.")
+        }
+        Some("groups") => {
+            ApiError::not_found("unknown-group", "There is no group with this ID on this node.")
+        }
+        _ => ApiError::not_found("unknown-blob", "There is no data with this address on this node."),
+    }
+}

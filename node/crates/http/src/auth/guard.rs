@@ -1,0 +1,189 @@
+//! Checks every request before its handler, so that pages of other sites cannot act for a user. The access rights of each role
+//! are in `rights`.
+
+use std::net::{IpAddr, SocketAddr};
+
+use axum::{
+    extract::{ConnectInfo, Request, State},
+    http::{HeaderMap, HeaderValue, Method, StatusCode, header},
+    middleware::Next,
+    response::{IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use tracing::Instrument as _;
+use url::form_urlencoded;
+
+use crate::{
+    auth::{
+        client::client,
+        rights::{self, Need},
+    },
+    error::{self, ApiError},
+    state::{
+        AppState, Shared,
+        auth::{Auth, Who},
+    },
+};
+
+/// Methods that at least one route supports.
+const METHODS: [Method; 7] =
+    [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::PATCH, Method::DELETE, Method::OPTIONS];
+const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; style-src 'self'; \
+    script-src 'self'; connect-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; \
+    frame-ancestors 'none'";
+
+/// Checks every request before its handler, and sets security headers on every answer.
+pub(crate) async fn guard(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    request: Request,
+    next: Next,
+) -> Response {
+    // Browsers are redirected to the login page. Programs get an error.
+    let path = request.uri().path();
+    let page = request.method().is_safe()
+        && !["/api/", "/media/", "/blobs/", "/metrics", "/jellyfin/"]
+            .iter()
+            .any(|part| path.starts_with(part));
+    let back = request.uri().path_and_query().map_or("/", |path| path.as_str());
+    let login = || {
+        let next = form_urlencoded::Serializer::new(String::new()).append_pair("next", back).finish();
+        format!("/login?{next}")
+    };
+    let span = tracing::info_span!("request", method = %request.method(), path);
+    let from = client(from.ip(), request.headers());
+    with_security_headers(match check(&state.auth, from, request.method(), path, request.headers()) {
+        Ok(()) if ends_with_client(&request) => next.run(request).instrument(span).await,
+        Ok(()) => run_to_the_end(&state, request, next).instrument(span).await,
+        Err(error) if page && error.status == StatusCode::UNAUTHORIZED => {
+            Redirect::to(&login()).into_response()
+        }
+        Err(error) => error.into_response(),
+    })
+}
+
+/// Sets the security headers that every answer has.
+pub(crate) fn with_security_headers(mut response: Response) -> Response {
+    set_security_headers(response.headers_mut());
+    response
+}
+
+pub(crate) fn set_security_headers(headers: &mut HeaderMap) {
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
+    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(POLICY));
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+}
+
+/// Whether the request ends when the client disconnects: reads, and the verification of the archive. The verification is a
+/// POST, but takes too long to continue if nobody reads the result.
+fn ends_with_client(request: &Request) -> bool {
+    request.method().is_safe() || request.uri().path() == "/api/v1/verify"
+}
+
+/// Runs a change to its end, even if the client disconnects. A partial change would be worse than none.
+async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Response {
+    let lang = horahora_web::Lang::now();
+    let (tell, done) = tokio::sync::oneshot::channel();
+    state.sync.tasks().spawn("write", async move {
+        let _ = tell.send(horahora_web::scoped(lang, next.run(request)).await);
+    });
+    done.await.unwrap_or_else(|error| ApiError::ours(error).into_response())
+}
+
+/// Checks whether the sender may make this request.
+pub(crate) fn check(
+    auth: &Auth,
+    from: IpAddr,
+    method: &Method,
+    path: &str,
+    headers: &HeaderMap,
+) -> Result<(), ApiError> {
+    if !auth.knows_host(headers) {
+        return Err(ApiError::new(
+            StatusCode::MISDIRECTED_REQUEST,
+            "unknown-host",
+            "This node does not answer to this host name. Open it by its IP address, or start it with --hosts NAME.",
+        ));
+    }
+    // Methods such as TRACE are not supported anywhere, so the role does not matter.
+    if !METHODS.contains(method) {
+        return Err(error::no_method());
+    }
+    let (reads, need) = (method.is_safe(), rights::need(method, path));
+    // Identifying the sender takes longer than the rest, and players send many requests.
+    if reads && need == Need::Watching && from.is_loopback() {
+        return Ok(());
+    }
+    let who = auth.who(headers);
+    let has = |rank: Rank| who.rank >= Some(rank);
+    let fine = match need {
+        Need::Nothing => true,
+        Need::Watching => from.is_loopback() || who.rank.is_some() || auth.people.house()?.visitors,
+        Need::Machine => from.is_loopback() || has(Rank::Admin),
+        Need::Rank(rank) => has(rank),
+    };
+    if !fine {
+        return Err(refusal(&who, need));
+    }
+    if reads || rights::only_asks(path) {
+        return Ok(());
+    }
+    if who.reads {
+        let message = "This token is read-only. Create one with more permissions on your account page.";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "token-reads", message));
+    }
+    // Requests of apps come without cookies, so no page of another site can use them.
+    if path.starts_with("/jellyfin/") {
+        return Ok(());
+    }
+    let origin = headers.get(header::ORIGIN).map(|value| value.to_str().unwrap_or_default());
+    let own = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let same = |origin: &str| origin.strip_prefix("http://").or(origin.strip_prefix("https://")) == Some(own);
+    // Browsers always send the origin of a page's request. Programs can leave it out, because they have a token.
+    let program = who.by_token || (!matches!(need, Need::Rank(_)) && !headers.contains_key(header::COOKIE));
+    if !origin.map_or(program, same) {
+        return Err(ApiError::new(
+            StatusCode::FORBIDDEN,
+            "other-origin",
+            "The request came from a page of another site, so it was blocked.",
+        ));
+    }
+    let json = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let json = json.is_some_and(|value| value.split(';').next() == Some("application/json"));
+    // Uploads and CAR files are not JSON. Browsers ask the node before they send such bodies from another site's page.
+    let bytes = ["/api/v1/uploads", "/api/v1/archive.car"].iter().any(|part| path.starts_with(part));
+    // A request has a body if it has one of these headers (RFC 9112, section 6.3). Without a body, programs with a token need no
+    // content type: pages of other sites have no token.
+    let sent = headers.contains_key(header::TRANSFER_ENCODING)
+        || headers.get(header::CONTENT_LENGTH).is_some_and(|length| length != "0");
+    let nothing = who.by_token && !sent && !headers.contains_key(header::CONTENT_TYPE);
+    if path.starts_with("/api/") && !bytes && !json && !nothing {
+        return Err(ApiError::new(
+            StatusCode::UNSUPPORTED_MEDIA_TYPE,
+            "json-needed",
+            "Send JSON with the header Content-Type: application/json.",
+        ));
+    }
+    Ok(())
+}
+
+fn refusal(who: &Who, need: Need) -> ApiError {
+    match (&who.person, need) {
+        (Some(person), _) if person.banned.is_some() => {
+            let reason = person.banned.as_deref().unwrap_or_default();
+            ApiError::new(StatusCode::FORBIDDEN, "locked", format!("This account is locked: {reason}"))
+        }
+        (Some(person), Need::Rank(rank)) => {
+            let message =
+                format!("This needs the role {}. Your role is {}.", rank.name(), person.rank.name());
+            ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message)
+        }
+        _ => ApiError::new(
+            StatusCode::UNAUTHORIZED,
+            "login-needed",
+            "Log in first. The node's admin can open the login link that was printed when the node started; `horahora login` prints a new \
+                one.",
+        ),
+    }
+}

@@ -1,0 +1,111 @@
+//! Login with a password or a login link, and logout.
+
+use std::net::SocketAddr;
+
+use axum::{
+    Form,
+    extract::{ConnectInfo, Query, State},
+    http::{HeaderMap, Method, StatusCode, header},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_web::{LoginPage, tr};
+use serde::Deserialize;
+
+use crate::{
+    auth::{
+        client::local,
+        session::{agent, session_cookie},
+        sign_up::Credentials,
+    },
+    error::ApiError,
+    state::{AppState, Shared, frame::message_page},
+};
+
+/// `POST /login`
+pub(crate) async fn log_in(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Form(typed): Form<Credentials>,
+) -> Response {
+    match state.enter(&typed, &from, &headers).await {
+        Ok((_, cookie)) => {
+            ([(header::SET_COOKIE, cookie)], Redirect::to(local(Some(&typed.next)))).into_response()
+        }
+        Err(error) => {
+            let page = LoginPage {
+                name: typed.name,
+                error: Some(error.said()),
+                ..state.login_view(&headers, &typed.next)
+            };
+            (error.status, Html(horahora_web::login(&page))).into_response()
+        }
+    }
+}
+
+/// `POST /logout`
+pub(crate) async fn log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    let cookie = state.end_session(&headers).await?;
+    Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response())
+}
+
+/// The login page.
+fn login_page(state: &AppState, headers: &HeaderMap, next: &str) -> Response {
+    Html(horahora_web::login(&state.login_view(headers, next))).into_response()
+}
+
+impl AppState {
+    fn login_view(&self, headers: &HeaderMap, next: &str) -> LoginPage {
+        let house = self.people.house().unwrap_or_default();
+        LoginPage {
+            frame: self.frame(headers),
+            next: local(Some(next)).to_owned(),
+            sign_up: house.sign_up.name().to_owned(),
+            visitors: house.visitors,
+            ..LoginPage::default()
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct LoginQuery {
+    key: Option<String>,
+    next: Option<String>,
+}
+
+/// `GET /login?key=…`: uses a login link. Without a key: the login page.
+pub(crate) async fn login(
+    State(state): Shared,
+    Query(query): Query<LoginQuery>,
+    method: Method,
+    headers: HeaderMap,
+) -> Response {
+    let who = state.auth.who(&headers);
+    let next = local(query.next.as_deref());
+    // HEAD requests do not use up the link.
+    let Some(key) = query.key.filter(|_| who.rank < Some(Rank::Admin) && method == Method::GET) else {
+        // A login link gives rights without an account. The user can still log in with one.
+        let has_accounts = state.people.all().is_ok_and(|people| !people.is_empty());
+        return if who.person.is_some() || (who.rank.is_some() && !has_accounts) {
+            Redirect::to(next).into_response()
+        } else {
+            login_page(&state, &headers, next)
+        };
+    };
+    if !state.auth.redeem(&key) {
+        return used_link(&state, &headers);
+    }
+    match state.people.open_session(None, agent(&headers)).await {
+        Ok(secret) => {
+            ([(header::SET_COOKIE, session_cookie(&secret, &headers))], Redirect::to("/")).into_response()
+        }
+        Err(error) => ApiError::from(error).into_response(),
+    }
+}
+
+/// Page for a login link that was already used.
+fn used_link(state: &AppState, headers: &HeaderMap) -> Response {
+    let (title, message) = (tr("message-used-link").to_string(), tr("message-used-link-do").to_string());
+    message_page(state, headers, StatusCode::FORBIDDEN, &title, &message, "needs-operator")
+}

@@ -1,0 +1,133 @@
+//! Sign-up, and moving an account here from another node.
+
+use axum::{
+    Form,
+    extract::{Multipart, Query, State},
+    http::{HeaderMap, header},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{AccountExport, AccountSource, PersonRow, Rank};
+use horahora_web::SignUpPage;
+use serde::Deserialize;
+
+use crate::{
+    error::ApiError,
+    state::{AppState, Shared},
+};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Credentials {
+    pub(crate) name: String,
+    pub(crate) password: String,
+    code: String,
+    pub(crate) next: String,
+    /// Account exported from another node.
+    account: Option<serde_json::Value>,
+}
+
+impl Credentials {
+    /// Data for the first account of the node.
+    pub(crate) fn of(name: &str, password: &str) -> Self {
+        Self { name: name.to_owned(), password: password.to_owned(), ..Self::default() }
+    }
+}
+
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct InvitationQuery {
+    #[serde(default)]
+    code: String,
+}
+
+/// `GET /sign-up`
+pub(crate) async fn sign_up_page(
+    State(state): Shared,
+    Query(invited): Query<InvitationQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    if state.auth.who(&headers).person.is_some() {
+        return Ok(Redirect::to("/account").into_response());
+    }
+    let page = SignUpPage { code: invited.code, ..state.sign_up_view(&headers)? };
+    Ok(Html(horahora_web::sign_up(&page)).into_response())
+}
+
+/// `POST /sign-up`
+pub(crate) async fn sign_up(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(typed): Form<Credentials>,
+) -> Result<Response, ApiError> {
+    state.signed_up(typed, &headers).await
+}
+
+/// `POST /sign-up/moving`: sign-up with an account that another node exported to a file.
+pub(crate) async fn move_in(
+    State(state): Shared,
+    headers: HeaderMap,
+    mut form: Multipart,
+) -> Result<Response, ApiError> {
+    let broken = |_| ApiError::bad("bad-request", "The form was not received completely. Send it again.");
+    let mut typed = Credentials::default();
+    while let Some(field) = form.next_field().await.map_err(broken)? {
+        let name = field.name().unwrap_or_default().to_owned();
+        let text = field.text().await.map_err(broken)?;
+        match name.as_str() {
+            "name" => typed.name = text,
+            "password" => typed.password = text,
+            "code" => typed.code = text,
+            // Invalid content becomes null here. The sign-up reports it.
+            "account" => typed.account = Some(serde_json::from_str(&text).unwrap_or_default()),
+            _ => {}
+        }
+    }
+    state.signed_up(typed, &headers).await
+}
+
+impl AppState {
+    async fn signed_up(&self, typed: Credentials, headers: &HeaderMap) -> Result<Response, ApiError> {
+        match self.create_account(&typed, headers).await {
+            Ok((_, cookie)) => Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response()),
+            Err(error) => {
+                let (name, code, moving) = (typed.name, typed.code, typed.account.is_some());
+                let said = Some(error.said());
+                let page = SignUpPage { name, code, moving, error: said, ..self.sign_up_view(headers)? };
+                Ok((error.status, Html(horahora_web::sign_up(&page))).into_response())
+            }
+        }
+    }
+
+    /// Creates an account and logs its owner in. Returns both the account and the session cookie.
+    pub(crate) async fn create_account(
+        &self,
+        typed: &Credentials,
+        headers: &HeaderMap,
+    ) -> Result<(PersonRow, String), ApiError> {
+        let who = self.auth.who(headers);
+        let operates = who.rank >= Some(Rank::Admin) && who.person.is_none();
+        let door =
+            if operates { AccountSource::Operator(Rank::Admin) } else { AccountSource::SignUp(&typed.code) };
+        let luggage =
+            typed.account.as_ref().map(|account| AccountExport::read(account.to_string().as_bytes()));
+        let person = match (luggage.transpose()?, door) {
+            (Some(luggage), door) => self.people.move_in(&typed.name, &typed.password, door, luggage).await?,
+            (None, AccountSource::Operator(rank)) => {
+                self.people.make(&typed.name, &typed.password, rank).await?
+            }
+            (None, AccountSource::SignUp(code)) => {
+                self.people.sign_up(&typed.name, &typed.password, code).await?
+            }
+        };
+        let cookie = self.start_session(&person, headers).await?;
+        Ok((person, cookie))
+    }
+
+    fn sign_up_view(&self, headers: &HeaderMap) -> Result<SignUpPage, ApiError> {
+        Ok(SignUpPage {
+            frame: self.frame(headers),
+            sign_up: self.people.house()?.sign_up.name().to_owned(),
+            operator: self.auth.who(headers).rank >= Some(Rank::Admin),
+            ..SignUpPage::default()
+        })
+    }
+}

@@ -1,0 +1,187 @@
+//! Blocks for IPFS tools: the gateway `/ipfs`, and CAR files.
+//!
+//! Source: trustless gateway specification (specs.ipfs.tech/http-gateways/trustless-gateway).
+
+use std::{collections::BTreeSet, io, sync::Arc};
+
+use axum::{
+    body::Body,
+    extract::{Path, Query, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use bytes::Bytes;
+use futures::{Stream, StreamExt, stream};
+use horahora_net::fetch::Source;
+use horahora_protocol::{
+    Cid, Codec, car,
+    codec::links,
+    manifest::{Blob, Manifest},
+};
+use horahora_storage::blobs::{BlobError, Blobs};
+use serde::Deserialize;
+
+use crate::{
+    error::ApiError,
+    media::{
+        address,
+        bytes::{Content, answer, attachment},
+    },
+    state::{AppState, Shared},
+};
+
+const RAW: &str = "application/vnd.ipld.raw";
+/// Maximum number of blocks below one root. The longest videos have fewer.
+const SEEN: usize = 1_000_000;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+pub(crate) struct BlockQuery {
+    format: Option<String>,
+    dag_scope: Option<String>,
+}
+
+/// `GET /ipfs/{cid}?format=raw|car`: stored data as blocks, which the client can verify.
+pub(crate) async fn ipfs(
+    State(state): Shared,
+    Path(cid): Path<String>,
+    Query(wanted): Query<BlockQuery>,
+    asked: HeaderMap,
+) -> Result<Response, ApiError> {
+    let cid = address(&cid)?;
+    state.check_withheld(&cid, &asked).await?;
+    let bytes = state.blobs.size(&cid)?;
+    let accepted = asked.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let mut response = match wanted.format.as_deref() {
+        Some("car") => state.dag(cid, &wanted, &asked).await?,
+        None if accepted.contains(car::MEDIA_TYPE) => state.dag(cid, &wanted, &asked).await?,
+        // Raw blobs are the same with and without a format.
+        Some("raw") => state.block(Blob { cid, bytes }, &asked).await?,
+        None if accepted.contains(RAW) || cid.codec() == Codec::Raw => {
+            state.block(Blob { cid, bytes }, &asked).await?
+        }
+        _ => {
+            let message = "This gateway returns blocks that can be verified. Add ?format=raw or ?format=car.";
+            return Err(ApiError::new(StatusCode::NOT_ACCEPTABLE, "blocks-only", message));
+        }
+    };
+    let path = HeaderValue::from_str(&format!("/ipfs/{cid}")).expect("a CID has only ASCII characters");
+    response.headers_mut().insert("x-ipfs-path", path);
+    Ok(response)
+}
+
+impl AppState {
+    async fn block(&self, blob: Blob, asked: &HeaderMap) -> Result<Response, ApiError> {
+        let content = Content {
+            parts: vec![blob],
+            tag: format!("{}.raw", blob.cid),
+            media_type: HeaderValue::from_static(RAW),
+            save_as: Some(format!("{}.bin", blob.cid)),
+            source: Source::default(),
+            found: None,
+        };
+        answer(&self.blobs, &self.fetch, content, asked).await
+    }
+
+    async fn dag(&self, cid: Cid, wanted: &BlockQuery, asked: &HeaderMap) -> Result<Response, ApiError> {
+        let follow = match wanted.dag_scope.as_deref() {
+            None | Some("all") => Follow::All,
+            // Our objects are never split into several blocks, so both mean one block.
+            Some("block" | "entity") => Follow::Nothing,
+            Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
+        };
+        Ok(file(
+            &format!("{cid}.car"),
+            write(self.blobs.clone(), vec![cid], follow, self.withheld_from(asked).await?),
+        ))
+    }
+}
+
+/// Links to follow from a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Follow {
+    Nothing,
+    /// The blobs of a video's latest revision. They must be on this node.
+    Manifest,
+    /// All links, as far as the data is on this node.
+    All,
+}
+
+impl Follow {
+    fn of(self, cid: &Cid, block: &[u8]) -> Vec<Cid> {
+        match self {
+            _ if cid.codec() == Codec::Raw => Vec::new(),
+            Self::Nothing => Vec::new(),
+            Self::Manifest => {
+                let manifest = Manifest::decode(block).ok();
+                manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid).collect()
+            }
+            Self::All => links(block).unwrap_or_default(),
+        }
+    }
+}
+
+/// Progress of writing a CAR file.
+struct Walk {
+    blobs: Blobs,
+    roots: std::vec::IntoIter<Cid>,
+    next: Vec<Cid>,
+    seen: BTreeSet<Cid>,
+    follow: Follow,
+    /// Blobs that the client may not have.
+    withheld: Arc<BTreeSet<Cid>>,
+}
+
+/// Creates the parts of a CAR file: each root, followed by the blocks that it links, depth first and without duplicates.
+pub(crate) fn write(
+    blobs: Blobs,
+    roots: Vec<Cid>,
+    follow: Follow,
+    withheld: Arc<BTreeSet<Cid>>,
+) -> impl Stream<Item = io::Result<Bytes>> {
+    let header = Bytes::from(car::header(&roots));
+    let walk =
+        Walk { blobs, roots: roots.into_iter(), next: Vec::new(), seen: BTreeSet::new(), follow, withheld };
+    let blocks = stream::unfold(walk, async |mut walk| Some((walk.block().await?, walk)));
+    stream::once(async { Ok(header) }).chain(blocks)
+}
+
+impl Walk {
+    async fn block(&mut self) -> Option<io::Result<Bytes>> {
+        loop {
+            let Some(cid) = self.next.pop() else {
+                self.seen.clear();
+                self.next.push(self.roots.next()?);
+                continue;
+            };
+            if self.withheld.contains(&cid) || !self.seen.insert(cid) {
+                continue;
+            }
+            if self.seen.len() > SEEN {
+                return Some(Err(io::Error::other("it links more blocks than a CAR file can have")));
+            }
+            match self.blobs.read_verified(cid).await {
+                Ok(block) => {
+                    self.next.extend(self.follow.of(&cid, &block).into_iter().rev());
+                    return Some(Ok([car::section(&cid, block.len()).as_slice(), &block].concat().into()));
+                }
+                Err(BlobError::Missing(_)) if self.follow == Follow::All => {}
+                Err(error) => {
+                    tracing::error!(
+                        "CAR export stopped early: {error}; `horahora scrub` repairs damaged data"
+                    );
+                    return Some(Err(io::Error::other(error)));
+                }
+            }
+        }
+    }
+}
+
+pub(crate) fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
+    let told = [
+        (header::CONTENT_TYPE, format!("{}; version=1; order=dfs; dups=n", car::MEDIA_TYPE)),
+        (header::CONTENT_DISPOSITION, attachment(name)),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
+    ];
+    (told, Body::from_stream(pieces)).into_response()
+}

@@ -1,0 +1,127 @@
+//! Converts danmaku and subtitles once, however many viewers request them. The caller checks the access to the video.
+
+use std::{io::Read as _, sync::Arc};
+
+use axum::{
+    body::Body,
+    http::header,
+    response::{IntoResponse, Response},
+};
+use horahora_protocol::{
+    Cid,
+    manifest::{File, Manifest},
+};
+use horahora_subtitles::danmaku::READER;
+use tokio_util::io::ReaderStream;
+
+use crate::{
+    error::ApiError,
+    state::{AppState, conversions::FOLDER},
+};
+
+/// Version of the converted formats. Increase it when a conversion changes, so that stored results are not used.
+const VERSION: u32 = 1;
+const CHUNK_BYTES: usize = 64 << 10;
+
+/// A conversion of files of a video.
+pub(crate) struct Conversion<'a> {
+    pub(crate) cid: Cid,
+    pub(crate) manifest: &'a Manifest,
+    /// The files that are read.
+    pub(crate) files: Vec<&'a File>,
+    /// Everything else on which the result depends.
+    pub(crate) options: String,
+}
+
+/// The result of a conversion.
+pub(crate) enum Converted {
+    Stored(std::fs::File),
+    New(Vec<u8>),
+}
+
+impl Conversion<'_> {
+    /// Returns the stored result, if there is one.
+    fn stored(&self, state: &AppState) -> Option<Converted> {
+        state.conversions.get(&self.key()).map(Converted::Stored)
+    }
+
+    /// Returns the stored result, or else calls `convert` with the content of the files.
+    pub(crate) async fn run(
+        &self,
+        state: &Arc<AppState>,
+        convert: impl FnOnce(Vec<Vec<u8>>) -> Result<Vec<u8>, ApiError> + Send + 'static,
+    ) -> Result<Converted, ApiError> {
+        let source = state.source(&self.cid.to_string())?;
+        if let Some(stored) = self.stored(state) {
+            return Ok(stored);
+        }
+        // Fetched before the turn, because another node may answer slowly.
+        for chunk in self.files.iter().flat_map(|file| &file.chunks) {
+            state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
+        }
+        let turn = state.conversions.turn(self.files.iter().map(|file| file.bytes).sum()).await;
+        if let Some(stored) = self.stored(state) {
+            return Ok(stored);
+        }
+        let mut contents = Vec::new();
+        for file in &self.files {
+            contents.push(state.whole(file, source).await?);
+        }
+        let (state, key, cid) = (Arc::clone(state), self.key(), self.cid);
+        // This work keeps its turn and stores its result even if the viewer leaves.
+        let work = move || {
+            let _turn = turn;
+            let result = convert(contents)?;
+            if let Err(error) =
+                state.conversions.store(key, cid, &result, |bytes| state.config.space.fits(FOLDER, bytes))
+            {
+                tracing::warn!("could not store converted danmaku or subtitles: {error}");
+            }
+            Ok(Converted::New(result))
+        };
+        tokio::task::spawn_blocking(work).await.map_err(ApiError::ours)?
+    }
+
+    /// The key does not depend on the manifest, because each new rendition makes a new one.
+    pub(crate) fn key(&self) -> blake3::Hash {
+        let mut key = blake3::Hasher::new();
+        key.update(
+            format!("{VERSION} {READER} {:?} {:?}", self.manifest.video.as_str(), self.options).as_bytes(),
+        );
+        for file in &self.files {
+            key.update(b" ");
+            file.chunks.iter().for_each(|chunk| _ = key.update(&chunk.cid.to_bytes()));
+        }
+        key.finalize()
+    }
+}
+
+impl Converted {
+    pub(crate) fn is_empty(&self) -> bool {
+        match self {
+            Self::Stored(file) => file.metadata().is_ok_and(|metadata| metadata.len() == 0),
+            Self::New(bytes) => bytes.is_empty(),
+        }
+    }
+
+    pub(crate) fn into_response(self, media_type: &'static str) -> Response {
+        let body = match self {
+            Self::Stored(file) => {
+                Body::from_stream(ReaderStream::with_capacity(tokio::fs::File::from_std(file), CHUNK_BYTES))
+            }
+            Self::New(bytes) => Body::from(bytes),
+        };
+        ([(header::CONTENT_TYPE, media_type)], body).into_response()
+    }
+
+    /// Returns the content. Blocks the thread.
+    pub(crate) fn into_bytes(self) -> std::io::Result<Vec<u8>> {
+        match self {
+            Self::Stored(mut file) => {
+                let mut bytes = Vec::new();
+                file.read_to_end(&mut bytes).map(|_| bytes)
+            }
+            Self::New(bytes) => Ok(bytes),
+        }
+    }
+}

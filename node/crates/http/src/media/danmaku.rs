@@ -1,0 +1,118 @@
+//! Danmaku: comments that players show over the video.
+
+use std::sync::Arc;
+
+use axum::{
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_protocol::{
+    Cid,
+    manifest::{Manifest, TextTrack},
+};
+use horahora_subtitles::danmaku::{self, Whole};
+use serde::Deserialize;
+
+use crate::{
+    error::ApiError,
+    media::{
+        MediaResult, address,
+        conversion::{Conversion, Converted},
+        for_ever,
+    },
+    state::{AppState, Shared},
+};
+
+const JSON: &str = "application/json";
+/// Maximum size of the danmaku files that are merged. The latest tracks come first.
+const MERGED_BYTES: u64 = 64 << 20;
+
+/// `GET /media/{manifest}/danmaku/{number}`
+pub(crate) async fn danmaku(
+    State(state): Shared,
+    Path((manifest, number)): Path<(String, usize)>,
+    Query(DanmakuQuery { form }): Query<DanmakuQuery>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
+    let manifest = state.manifest(&manifest).await?;
+    let track: Option<&TextTrack> = manifest.all_danmaku().nth(number).map(|(_, track)| track);
+    let Some(file) = track.map(|track| &track.file).filter(|_| form == "plain") else {
+        return state.file(track.map(|track| &track.file), source, None, &asked).await;
+    };
+    // An unknown format is stored as an empty result, so that it is not searched again.
+    let convert = |contents: Vec<Vec<u8>>| {
+        let Some(mut comments) = danmaku::read(&contents[0]) else { return Ok(Vec::new()) };
+        comments.retain(|comment| !comment.is_script);
+        serde_json::to_vec(&comments).map_err(ApiError::ours)
+    };
+    let conversion =
+        Conversion { cid, manifest: &manifest, files: vec![file], options: "plain danmaku".to_owned() };
+    let converted = conversion.run(&state, convert).await?;
+    if converted.is_empty() {
+        let message = "This file has an unsupported format. Leave out form=plain to download it.";
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "unknown-form", message));
+    }
+    Ok(converted.into_response(JSON))
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct DanmakuQuery {
+    /// `plain` converts the file to the common format. Otherwise it is sent as the site provided it.
+    #[serde(default)]
+    form: String,
+}
+
+/// `GET /media/{manifest}/danmaku.json`: all tracks merged.
+pub(crate) async fn all_danmaku(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
+    let (cid, _) = (address(&manifest)?, state.source(&manifest)?);
+    let manifest = state.manifest(&manifest).await?;
+    Ok(for_ever(MergedDanmaku::new(cid, &manifest).json(&state).await?.into_response(JSON)))
+}
+
+/// The conversion of all danmaku tracks of a video to one list for players.
+pub(crate) struct MergedDanmaku<'a> {
+    pub(crate) conversion: Conversion<'a>,
+    /// Names of the files that exceed [`MERGED_BYTES`].
+    too_large: Vec<String>,
+}
+
+impl<'a> MergedDanmaku<'a> {
+    pub(crate) fn new(cid: Cid, manifest: &'a Manifest) -> Self {
+        let all: Vec<_> = manifest.all_danmaku().map(|(_, track)| track).collect();
+        let (mut left, mut files, mut too_large) = (MERGED_BYTES, Vec::new(), Vec::new());
+        for TextTrack { lang, format, file } in all.into_iter().rev() {
+            // Another track has the same comments.
+            if lang == danmaku::SEGMENTS || format == "ass" {
+                continue;
+            }
+            match left.checked_sub(file.bytes) {
+                Some(rest) => {
+                    left = rest;
+                    files.push(file);
+                }
+                None => too_large.push(file.name.clone()),
+            }
+        }
+        let names: Vec<_> = files.iter().map(|file| &file.name).collect();
+        let options = format!("merged danmaku of {names:?} without {too_large:?}");
+        Self { conversion: Conversion { cid, manifest, files, options }, too_large }
+    }
+
+    /// Returns a [`Whole`] as JSON.
+    pub(crate) async fn json(self, state: &Arc<AppState>) -> Result<Converted, ApiError> {
+        let names: Vec<_> = self.conversion.files.iter().map(|file| file.name.clone()).collect();
+        let mut not_shown = self.too_large;
+        let convert = move |contents: Vec<Vec<u8>>| {
+            let mut tracks = Vec::new();
+            for (name, bytes) in names.into_iter().zip(contents) {
+                match danmaku::read(&bytes) {
+                    Some(comments) => tracks.push(comments),
+                    None => not_shown.push(name),
+                }
+            }
+            serde_json::to_vec(&Whole { not_shown, ..danmaku::merge(tracks) }).map_err(ApiError::ours)
+        };
+        self.conversion.run(state, convert).await
+    }
+}

@@ -1,0 +1,112 @@
+//! Files of a video: images, subtitles, metadata, originals, and blobs by CID.
+
+use axum::{
+    extract::{Path, State},
+    http::{HeaderMap, HeaderValue},
+};
+use horahora_net::fetch::Source;
+use horahora_protocol::{
+    Codec,
+    manifest::{Blob, File},
+};
+
+use crate::{
+    media::{
+        MediaResult, address,
+        bytes::{ANY_DATA, Content, answer},
+    },
+    state::Shared,
+};
+
+/// `GET /media/{manifest}/poster.jpg`
+pub(crate) async fn poster(
+    State(state): Shared,
+    Path(manifest): Path<String>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let source = state.source(&manifest)?;
+    let manifest = state.manifest(&manifest).await?;
+    state.file(manifest.poster.as_ref(), source, None, &asked).await
+}
+
+/// `GET /media/live/{capture}/poster.jpg`
+pub(crate) async fn live_poster(
+    State(state): Shared,
+    Path(capture): Path<String>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let cid = address(&capture)?;
+    if let Some(elsewhere) = state.growing.elsewhere(&cid) {
+        let poster = elsewhere.summary.poster.map(|blob| File {
+            name: "poster.jpg".to_owned(),
+            media_type: "image/jpeg".to_owned(),
+            bytes: blob.bytes,
+            chunks: vec![blob],
+        });
+        let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
+        return state.file(poster.as_ref(), source, None, &asked).await;
+    }
+    let draft = state.draft(&capture).await?;
+    state.file(draft.poster.as_ref(), Source::default(), None, &asked).await
+}
+
+/// `GET /media/live/{capture}/subtitles/{number}`
+pub(crate) async fn live_subtitles(
+    State(state): Shared,
+    Path((capture, number)): Path<(String, usize)>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let draft = state.draft(&capture).await?;
+    state.file(draft.subtitles.get(number).map(|track| &track.file), Source::default(), None, &asked).await
+}
+
+/// `GET /media/{manifest}/info.json`
+pub(crate) async fn info(
+    State(state): Shared,
+    Path(manifest): Path<String>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let source = state.source(&manifest)?;
+    let manifest = state.manifest(&manifest).await?;
+    state.file(manifest.last_info(), source, Some("info.json".to_owned()), &asked).await
+}
+
+/// `GET /media/{manifest}/subtitles/{number}`
+pub(crate) async fn subtitles(
+    State(state): Shared,
+    Path((manifest, number)): Path<(String, usize)>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let source = state.source(&manifest)?;
+    let manifest = state.manifest(&manifest).await?;
+    state.file(manifest.subtitles.get(number).map(|track| &track.file), source, None, &asked).await
+}
+
+/// `GET /media/{manifest}/original/{number}`
+pub(crate) async fn original(
+    State(state): Shared,
+    Path((manifest, number)): Path<(String, usize)>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let source = state.source(&manifest)?;
+    let manifest = state.manifest(&manifest).await?;
+    let file = manifest.original.get(number);
+    let name = file.map(|file| format!("{}-{}", manifest.video.as_str().replace([':', '/'], "-"), file.name));
+    state.file(file, source, name, &asked).await
+}
+
+/// `GET /blobs/{cid}`
+pub(crate) async fn blob(State(state): Shared, Path(cid): Path<String>, asked: HeaderMap) -> MediaResult {
+    let cid = address(&cid)?;
+    state.check_withheld(&cid, &asked).await?;
+    let found = state.blobs.find(cid)?;
+    let parts = vec![Blob { cid, bytes: found.bytes }];
+    let media_type = match cid.codec() {
+        Codec::Raw => ANY_DATA,
+        Codec::DagCbor => HeaderValue::from_static("application/vnd.ipld.dag-cbor"),
+    };
+    let tag = cid.to_string();
+    let content =
+        Content { parts, tag, media_type, save_as: None, source: Source::default(), found: Some(found) };
+    answer(&state.blobs, &state.fetch, content, &asked).await
+}

@@ -1,0 +1,73 @@
+//! Manifests and playlists for players: MPEG-DASH and HLS.
+
+use axum::{
+    extract::{Path, State},
+    http::{HeaderMap, header},
+    response::{IntoResponse, Response},
+};
+use horahora_media::{
+    hls,
+    mpd::{Presentation, mpd as describe},
+    tracks::rates::{planned_target, target},
+};
+
+use crate::{
+    auth::client::base,
+    error::ApiError,
+    media::{MediaResult, PlayableCapture, bytes::attachment, for_ever, is_playable},
+    state::Shared,
+};
+
+/// `GET /media/{manifest}/manifest.mpd`
+pub(crate) async fn mpd(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
+    let manifest = state.manifest(&manifest).await?;
+    Ok(for_ever(dash(describe(&manifest.renditions, Presentation::Static))))
+}
+
+/// `GET /media/live/{capture}/manifest.mpd`: the manifest of an unfinished capture. It becomes static once the capture is
+/// complete.
+pub(crate) async fn live_mpd(State(state): Shared, Path(capture): Path<String>) -> MediaResult {
+    let PlayableCapture { renditions, presentation, .. } = state.growing(&capture).await?;
+    if !is_playable(&renditions) {
+        return Err(ApiError::not_found("not-playable-yet", "Nothing of this capture can be played yet."));
+    }
+    Ok(dash(describe(&renditions, presentation)))
+}
+
+/// `GET /media/{manifest}/playlist.m3u8`
+pub(crate) async fn playlist(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
+    let manifest = state.manifest(&manifest).await?;
+    Ok(for_ever(m3u8(hls::multivariant(&manifest.renditions, target(&manifest.renditions)))))
+}
+
+/// `GET /media/{manifest}/open.m3u`: a playlist with one entry, for players that open such files.
+pub(crate) async fn open(State(state): Shared, Path(cid): Path<String>, headers: HeaderMap) -> MediaResult {
+    let manifest = state.manifest(&cid).await?;
+    let base = base(&headers);
+    let title: String = manifest.meta.title.chars().filter(|c| !c.is_control()).collect();
+    let seconds = manifest.meta.duration_ms / 1000;
+    let text = format!("#EXTM3U\n#EXTINF:{seconds},{title}\n{base}/media/{cid}/playlist.m3u8\n");
+    let name = attachment(&format!("{}.m3u", manifest.video.as_str().replace(':', "-")));
+    let head = [
+        (header::CONTENT_TYPE, "audio/x-mpegurl; charset=utf-8".to_owned()),
+        (header::CONTENT_DISPOSITION, name),
+    ];
+    Ok((head, text).into_response())
+}
+
+/// `GET /media/live/{capture}/playlist.m3u8`
+pub(crate) async fn live_playlist(State(state): Shared, Path(capture): Path<String>) -> MediaResult {
+    let PlayableCapture { renditions, .. } = state.growing(&capture).await?;
+    if !is_playable(&renditions) {
+        return Err(ApiError::not_found("not-playable-yet", "Nothing of this capture can be played yet."));
+    }
+    Ok(m3u8(hls::multivariant(&renditions, planned_target(&renditions))))
+}
+
+pub(super) fn m3u8(text: String) -> Response {
+    ([(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")], text).into_response()
+}
+
+fn dash(xml: String) -> Response {
+    ([(header::CONTENT_TYPE, "application/dash+xml")], xml).into_response()
+}

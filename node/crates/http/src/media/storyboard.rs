@@ -1,0 +1,99 @@
+//! Chapters, and preview images for the seek bar, as WebVTT.
+
+use std::fmt::Write as _;
+
+use axum::{
+    extract::{Path, State},
+    http::{HeaderMap, header},
+    response::{IntoResponse, Response},
+};
+use horahora_protocol::manifest::File;
+
+use crate::{
+    error::ApiError,
+    media::{MediaResult, for_ever},
+    state::Shared,
+};
+
+/// `GET /media/{manifest}/chapters.vtt`. Each chapter lasts until the next one.
+pub(crate) async fn chapters(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
+    let manifest = state.manifest(&manifest).await?;
+    let ends = manifest.chapters.iter().skip(1).map(|chapter| chapter.at_ms);
+    let ends = ends.chain([manifest.meta.duration_ms.max(1)]);
+    let cues = manifest
+        .chapters
+        .iter()
+        .zip(ends)
+        .map(|(chapter, end)| (chapter.at_ms, end.max(chapter.at_ms + 1), plain(&chapter.title)));
+    Ok(for_ever(vtt(cues)))
+}
+
+/// `GET /media/{manifest}/storyboard.vtt`: the time and position of each preview image, as `0.jpg#xywh=…` (W3C Media Fragments
+/// URI 1.0).
+pub(crate) async fn storyboard(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
+    let manifest = state.manifest(&manifest).await?;
+    let board =
+        manifest.storyboard.as_ref().ok_or_else(|| ApiError::not_found("unknown-file", NO_STORYBOARD))?;
+    let end = manifest.meta.duration_ms;
+    let cues = (0..u64::from(board.pictures)).map(|n| {
+        let at = n * board.every_ms;
+        let (sheet, column, row) = board.find(at);
+        let (x, y) = (column * board.width, row * board.height);
+        let place = format!("storyboard/{sheet}.jpg#xywh={x},{y},{},{}", board.width, board.height);
+        let last = n + 1 == u64::from(board.pictures);
+        (at, if last { end.max(at + 1) } else { at + board.every_ms }, place)
+    });
+    Ok(for_ever(vtt(cues)))
+}
+
+/// `GET /media/{manifest}/storyboard/{sheet}`
+pub(crate) async fn sheet(
+    State(state): Shared,
+    Path((manifest, sheet)): Path<(String, String)>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let source = state.source(&manifest)?;
+    let manifest = state.manifest(&manifest).await?;
+    let number = sheet.strip_suffix(".jpg").and_then(|number| number.parse::<usize>().ok());
+    let board = manifest.storyboard.as_ref();
+    let blob = number.and_then(|number| board?.sheets.get(number).copied());
+    let file = blob.map(|blob| File {
+        name: sheet.clone(),
+        media_type: "image/jpeg".to_owned(),
+        bytes: blob.bytes,
+        chunks: vec![blob],
+    });
+    Ok(for_ever(state.file(file.as_ref(), source, None, &asked).await?))
+}
+
+const NO_STORYBOARD: &str = "The video has no preview images, or they are still being created.";
+
+/// WebVTT (W3C) from cues with start and end in milliseconds.
+fn vtt(cues: impl Iterator<Item = (u64, u64, String)>) -> Response {
+    let mut text = "WEBVTT\n".to_owned();
+    for (from, to, words) in cues {
+        let _ = write!(text, "\n{} --> {}\n{words}\n", clock(from), clock(to));
+    }
+    ([(header::CONTENT_TYPE, "text/vtt; charset=utf-8")], text).into_response()
+}
+
+/// A time in the form `01:02:03.456`.
+fn clock(ms: u64) -> String {
+    let seconds = ms / 1000;
+    format!("{:02}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, ms % 1000)
+}
+
+/// Text for a cue: one line, without markup.
+fn plain(text: &str) -> String {
+    let line: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    line.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn cues_are_valid_webvtt() {
+        assert_eq!(super::clock(3_723_004), "01:02:03.004");
+        assert_eq!(super::plain("a --> <b>\n& c"), "a --&gt; &lt;b&gt; &amp; c");
+    }
+}

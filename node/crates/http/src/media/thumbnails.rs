@@ -1,0 +1,149 @@
+//! Small versions of posters. The first request for one creates it, also if the video is only on other nodes. It then stays in
+//! the data folder, within a limit.
+
+use std::{fs, io, path::Path, sync::Arc, time::Duration};
+
+use axum::{
+    Extension,
+    extract::{Path as Parts, State},
+    http::{HeaderMap, HeaderValue, header},
+    response::IntoResponse,
+};
+use horahora_media::thumbnail::thumbnail;
+use horahora_protocol::Cid;
+use horahora_system::disk;
+use horahora_web::THUMBNAIL_WIDTHS;
+use tempfile::NamedTempFile;
+use tokio::sync::Semaphore;
+
+use crate::{
+    error::ApiError,
+    media::{MediaResult, address, for_ever},
+    state::{AppState, Shared},
+};
+
+/// Folder in the data folder.
+const FOLDER: &str = "thumbnails";
+/// Maximum number of images per subfolder. There are 1,024 subfolders, so all images together take about 1 GB.
+const MOST: usize = 100;
+/// Images that are created at once. Each takes a sixth of a second of one core.
+const AT_ONCE: usize = 2;
+
+/// Maximum time to wait for a place. After that, the visitor gets the original image.
+const LONGEST_WAIT: Duration = Duration::from_secs(8);
+
+/// Limits how many images are created at once.
+#[derive(Debug, Clone)]
+pub(crate) struct Turns(Arc<Semaphore>);
+
+impl Default for Turns {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(AT_ONCE)))
+    }
+}
+
+/// `GET /media/{manifest}/poster/{file}`, with the width as the name of the file: `320.avif`
+pub(crate) async fn small(
+    State(state): Shared,
+    Extension(turns): Extension<Turns>,
+    Parts((manifest, file)): Parts<(String, String)>,
+    asked: HeaderMap,
+) -> MediaResult {
+    let width = THUMBNAIL_WIDTHS.into_iter().find(|width| file == format!("{width}.avif"));
+    let width = width.ok_or_else(|| {
+        ApiError::not_found("unknown-file", "This size does not exist. Use 320.avif or 640.avif.")
+    })?;
+    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
+    let place = state.config.data_dir.join(FOLDER).join(name(&cid, width));
+    if let Ok(image) = fs::read(&place) {
+        return Ok(avif(image));
+    }
+    let manifest = state.manifest(&manifest).await?;
+    let poster = manifest.poster.as_ref();
+    let poster = poster.ok_or_else(|| ApiError::not_found("unknown-file", "The video has no thumbnail."))?;
+    // Fetched before the turn, because another node may answer slowly.
+    let jpeg = state.whole(poster, source).await?;
+    if let Ok(_turn) = tokio::time::timeout(LONGEST_WAIT, turns.0.acquire()).await {
+        // Somebody else may have asked for the same image meanwhile.
+        if let Ok(image) = fs::read(&place) {
+            return Ok(avif(image));
+        }
+        match state.shrink(&jpeg, width, &place).await {
+            Ok(image) => return Ok(avif(image)),
+            Err(error) => tracing::debug!(%cid, "could not create a small thumbnail: {error}"),
+        }
+    }
+    // The original is better than nothing. A later request may succeed: the computer may be busy, or ffmpeg not installed yet.
+    let mut response = state.file(Some(poster), source, None, &asked).await?;
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    Ok(response)
+}
+
+impl AppState {
+    /// Creates a small version of a JPEG. It is stored at `place` if the disk has space.
+    async fn shrink(&self, jpeg: &[u8], width: u32, place: &Path) -> anyhow::Result<Vec<u8>> {
+        let tools = self.tools.now().ok_or_else(|| io::Error::other("ffmpeg is not installed yet"))?;
+        let folder = place.parent().unwrap_or(place);
+        fs::create_dir_all(folder)?;
+        let (poster, image) = (NamedTempFile::new_in(folder)?, NamedTempFile::new_in(folder)?);
+        fs::write(&poster, jpeg)?;
+        thumbnail(&tools, poster.path(), width, image.reopen()?).await?;
+        let bytes = fs::read(&image)?;
+        if self.blobs.room().is_none_or(|room| room.free > room.keep_free) {
+            make_room(folder);
+            image.persist(place)?;
+        }
+        Ok(bytes)
+    }
+
+    /// Deletes the small thumbnails of a video.
+    pub(crate) fn forget_thumbnails(&self, manifest: &Cid) {
+        for width in THUMBNAIL_WIDTHS {
+            // Most videos have none.
+            let _ = fs::remove_file(self.config.data_dir.join(FOLDER).join(name(manifest, width)));
+        }
+    }
+}
+
+/// Folder and file name. The last characters of a CID differ most, except for the very last one.
+fn name(manifest: &Cid, width: u32) -> String {
+    let cid = manifest.to_string();
+    let folder: String = cid.chars().rev().skip(1).take(2).collect();
+    format!("{folder}/{cid}-{width}.avif")
+}
+
+/// Deletes the oldest images of a full folder.
+fn make_room(folder: &Path) {
+    let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
+    let mut images: Vec<_> = disk::entries(folder).map(|path| (age(&path), path)).collect();
+    images.sort();
+    for (_, path) in images.iter().take(images.len().saturating_sub(MOST)) {
+        let _ = fs::remove_file(path);
+    }
+}
+
+fn avif(image: Vec<u8>) -> axum::response::Response {
+    for_ever(([(header::CONTENT_TYPE, "image/avif")], image).into_response())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_folder_loses_its_oldest_images() {
+        let dir = tempfile::tempdir().unwrap();
+        for number in 0..MOST + 3 {
+            let file =
+                fs::File::create(dir.path().join(format!("{}.avif", number % 7 * 1000 + number))).unwrap();
+            let created = file.metadata().unwrap().modified().unwrap();
+            file.set_modified(created - Duration::from_secs(1000 - number as u64)).unwrap();
+        }
+        make_room(dir.path());
+        let left: Vec<_> = disk::entries(dir.path()).collect();
+        assert_eq!(left.len(), MOST);
+        for old in ["0.avif", "1001.avif", "2002.avif"] {
+            assert!(!dir.path().join(old).exists(), "{old}");
+        }
+    }
+}

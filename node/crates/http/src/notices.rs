@@ -1,0 +1,166 @@
+//! Sends notifications when the health checks find a problem and when it is resolved.
+
+use std::{sync::Arc, time::Duration};
+
+use futures::future::join_all;
+use horahora_storage::db::{Batch, Table};
+use horahora_system::{
+    clock,
+    notify::{Grade, Trouble, Troubles, news},
+    tasks::Tasks,
+};
+use horahora_web::{Finding, tr};
+
+use crate::{check_names::title_of, cleanup, error::ApiError, state::AppState};
+
+/// The known problems and whether a notification was sent, with one row per notification address.
+const NOTICES: Table<Troubles> = Table::named("meta");
+/// Prefix of the row keys. A hash of the address follows, because addresses can contain passwords.
+const NOTICES_KEY: &[u8] = b"notices";
+/// Time between two health checks. Problems that last less than this are rarely worth a message.
+const EVERY: Duration = Duration::from_secs(300);
+
+/// Maximum time to wait for the result of a test notification while a page is loading.
+const TEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Result of a test notification.
+#[derive(Debug, Clone)]
+pub(crate) struct TestResult {
+    /// Notification address.
+    pub to: String,
+    /// Reason why the notification was not sent.
+    pub error: Option<String>,
+}
+
+/// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
+/// Also starts the clean-up tasks, because they
+/// need the same state.
+pub fn notify(state: &Arc<AppState>, tasks: &Tasks) {
+    cleanup::start(state, tasks);
+    let (state, mut changes) = (Arc::clone(state), state.config.tuned.changes());
+    tasks.spawn("notices", async move {
+        // Addresses that were set before the start do not get a welcome message.
+        let (mut known, mut lost) = (changes.borrow_and_update().notify.clone(), state.lost.clone());
+        loop {
+            tokio::select! {
+            () = tokio::time::sleep(EVERY) => {}
+            Ok(()) = lost.changed() => {}
+            changed = changes.changed() => if changed.is_err() { return },
+            }
+            let to = changes.borrow_and_update().notify.clone();
+            // An address that returns later gets a welcome message again.
+            known.retain(|address| to.contains(address));
+            if let Err(error) = state.tell(&to, &known).await {
+                tracing::error!("notifications failed: {}", error.message);
+            }
+        }
+    });
+}
+
+impl AppState {
+    /// Sends a test notification to each address, which does not have to be in the settings.
+    pub(crate) async fn send_test(&self, to: &[String]) -> Vec<TestResult> {
+        let results = join_all(to.iter().map(|address| self.send_one_test(address))).await;
+        self.notify.keep(&self.config.tuned.now().notify);
+        results
+    }
+
+    async fn send_one_test(&self, to: &str) -> TestResult {
+        let title = tr("notice-test").with("name", &self.name).to_string();
+        let text = [tr("notice-hello").with("name", &self.name).to_string()];
+        self.notify.forget(to);
+        let sending = async {
+            let tools = self.tools.ready().await;
+            // The reason of a failure is in the result.
+            self.notify.send(&tools, to, &title, &text).await.is_ok()
+        };
+        tokio::time::timeout(TEST_TIMEOUT, sending).await.unwrap_or_default();
+        self.test_result(to, Duration::ZERO).await
+    }
+
+    /// Waits for the welcome messages to new addresses.
+    pub(crate) async fn test_results(&self, to: &[String]) -> Vec<TestResult> {
+        join_all(to.iter().map(|address| self.test_result(address, TEST_TIMEOUT))).await
+    }
+
+    async fn test_result(&self, to: &str, limit: Duration) -> TestResult {
+        let error = match self.notify.result(to, limit).await {
+            Some(result) => result.err(),
+            None if self.tools.now().is_none() => Some(tr("notice-no-tools").into()),
+            None => Some(tr("notice-late").into()),
+        };
+        TestResult { to: to.to_owned(), error }
+    }
+
+    /// Sends each address the changes since its last notification. After a failure only that address is tried again at the next check.
+    async fn tell(self: &Arc<Self>, to: &[String], known: &[String]) -> Result<(), ApiError> {
+        self.notify.keep(to);
+        self.forget_notices(to)?;
+        if to.is_empty() {
+            return Ok(());
+        }
+        let (_, findings) = self.examine().await?;
+        for address in to {
+            self.tell_one(address, known.contains(address), &findings).await?;
+        }
+        Ok(())
+    }
+
+    async fn tell_one(&self, to: &str, is_known: bool, findings: &[Finding]) -> Result<(), ApiError> {
+        let grade = |finding: &Finding| match finding.state.as_str() {
+            "ok" => None,
+            "bad" => Some((finding.name.to_owned(), Grade::Bad)),
+            _ => Some((finding.name.to_owned(), Grade::Warning)),
+        };
+        let key = notices_key(to);
+        let row = self.store.get(&NOTICES, &key)?;
+        // Older versions had one row for all addresses.
+        let row = if row.is_none() && is_known { self.store.get(&NOTICES, NOTICES_KEY)? } else { row };
+        let is_new = row.is_none() && !is_known;
+        let known = row.unwrap_or_default();
+        let (after, news) = news(&known, &findings.iter().filter_map(grade).collect(), clock::now());
+        let mut paragraphs = Vec::new();
+        if is_new {
+            paragraphs.push(tr("notice-hello").with("name", &self.name).to_string());
+        }
+        for finding in findings.iter().filter(|finding| news.begun.iter().any(|name| name == finding.name)) {
+            let Finding { title, said, todo, .. } = finding;
+            paragraphs.push(
+                format!("{title}: {said} {}", todo.as_deref().unwrap_or_default()).trim_end().to_owned(),
+            );
+        }
+        let ended = |name: &String| tr("notice-ended").with("title", title_of(name)).to_string();
+        paragraphs.extend(news.ended.iter().map(ended));
+        if !paragraphs.is_empty() {
+            let title = if after.values().any(Trouble::is_told) { "notice-needs" } else { "notice-well" };
+            let title = tr(title).with("name", &self.name).to_string();
+            let tools = self.tools.ready().await;
+            if let Err(error) = self.notify.send(&tools, to, &title, &paragraphs).await {
+                tracing::warn!("notification could not be sent: {error}");
+                return Ok(());
+            }
+        }
+        if is_new || after != known {
+            let mut batch = Batch::default();
+            batch.put(&NOTICES, &key, &after);
+            self.store.write(batch)?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the rows of addresses that are no longer in the settings.
+    fn forget_notices(&self, to: &[String]) -> Result<(), ApiError> {
+        let keys: Vec<_> = to.iter().map(|address| notices_key(address)).collect();
+        let mut batch = Batch::default();
+        for (key, _) in self.store.scan(&NOTICES, &[NOTICES_KEY, b"/"].concat(), None, usize::MAX)? {
+            if !keys.contains(&key) {
+                batch.remove(&NOTICES, &key);
+            }
+        }
+        Ok(self.store.write(batch)?)
+    }
+}
+
+fn notices_key(address: &str) -> Vec<u8> {
+    [NOTICES_KEY, b"/", &blake3::hash(address.as_bytes()).as_bytes()[..16]].concat()
+}

@@ -1,0 +1,77 @@
+//! The form for API tokens on the account page.
+
+use axum::{
+    Form,
+    extract::State,
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{PersonRow, TokenRow};
+use horahora_web::{AccountPage, TokenRow as TokenView, tr};
+use serde::Deserialize;
+
+use crate::{
+    api::tokens::Wanted,
+    error::ApiError,
+    format::{self, ago, date},
+    state::{AppState, Shared},
+};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct TokenForm {
+    /// `make` or `end`.
+    #[serde(rename = "do")]
+    what: String,
+    token: String,
+    name: String,
+    may: String,
+    days: String,
+}
+
+/// `POST /account/tokens`
+pub(crate) async fn form(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(change): Form<TokenForm>,
+) -> Result<Response, ApiError> {
+    let me = state.in_person(&headers)?;
+    let TokenForm { what, token, name, may, days } = change;
+    let done = match what.as_str() {
+        "end" => {
+            state.people.end_token(&me.id, &token).await?;
+            return Ok(Redirect::to("/account#tokens").into_response());
+        }
+        "make" => state.make_token(&headers, &Wanted { name, may, days: days.trim().parse().ok() }).await,
+        _ => return Err(ApiError::bad("bad-change", "`do` must be make or end.")),
+    };
+    let page = state.account_view(&me, &headers)?;
+    // No redirect here: a token must not be part of an address.
+    let (status, page) = match done {
+        Ok(secret) => (StatusCode::OK, AccountPage { token: Some(secret), ..page }),
+        Err(error) => (error.status, AccountPage { error: Some(error.said()), ..page }),
+    };
+    Ok((status, Html(horahora_web::account(&page))).into_response())
+}
+
+impl AppState {
+    pub(super) fn token_views(&self, person: &PersonRow) -> Result<Vec<TokenView>, ApiError> {
+        let all = self.people.tokens_of(&person.id)?;
+        let view = |(id, row): &(String, TokenRow)| TokenView {
+            id: id.clone(),
+            name: row.name.clone(),
+            may: match row.scope.reads {
+                true => tr("token-reads").into(),
+                false => tr("token-may-what")
+                    .with("rank", format::rank(row.scope.rank.min(person.rank).name()))
+                    .into(),
+            },
+            until: date(row.until.0),
+            seen: row.seen.map_or_else(
+                || tr("token-unused").into(),
+                |seen| tr("token-used").with("ago", ago(seen.0)).into(),
+            ),
+        };
+        Ok(all.iter().map(view).collect())
+    }
+}

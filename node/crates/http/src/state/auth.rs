@@ -1,0 +1,167 @@
+//! Authentication: the node's token, access tokens of users, login links and sessions.
+
+use std::{
+    collections::BTreeSet,
+    net::IpAddr,
+    sync::{Mutex, PoisonError},
+};
+
+use axum::http::{HeaderMap, header};
+use horahora_accounts::{Login, LoginId, People, PersonRow, Rank};
+use horahora_system::identity;
+use subtle::ConstantTimeEq;
+
+pub(crate) const COOKIE: &str = "horahora_session";
+/// Maximum number of unused login links. Each start and each `horahora login` creates one.
+const LINKS: usize = 100;
+
+/// Authenticates requests.
+#[derive(Debug)]
+pub struct Auth {
+    token: String,
+    hosts: Vec<String>,
+    pub(crate) people: People,
+    links: Mutex<BTreeSet<String>>,
+}
+
+/// The sender of a request.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Who {
+    /// Role. None without an account, or if the account is locked.
+    pub(crate) rank: Option<Rank>,
+    /// Account. An admin with the node's token or a login link may have none.
+    pub(crate) person: Option<PersonRow>,
+    /// Whether the request has a token, either the node's or a user's.
+    pub(crate) by_token: bool,
+    /// Whether the token is read-only.
+    pub(crate) reads: bool,
+    /// The session or token.
+    login: Option<LoginId>,
+}
+
+/// The session or token that a pass or an open connection belongs to. It is valid only while the account has the same role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Owner {
+    pub(crate) login: LoginId,
+    /// Role of the account. A token can have fewer rights.
+    pub(crate) role: Rank,
+}
+
+impl Who {
+    /// None if the sender has no rights.
+    pub(crate) fn owner(&self) -> Option<Owner> {
+        let rights = self.rank?;
+        Some(Owner { login: self.login?, role: self.person.as_ref().map_or(rights, |person| person.rank) })
+    }
+
+    /// The account, if the request comes from a browser session. Some actions are too dangerous for a stolen token.
+    pub(crate) fn in_person(&self) -> Option<&PersonRow> {
+        self.person.as_ref().filter(|_| !self.by_token)
+    }
+}
+
+impl Auth {
+    /// Creates the authentication with the node's token and the host names of the web interface.
+    #[must_use]
+    pub fn new(token: String, hosts: Vec<String>, people: People) -> Self {
+        Self { token, hosts, people, links: Mutex::default() }
+    }
+
+    /// Creates a key for a login link. It works once.
+    #[must_use]
+    pub fn login_key(&self) -> String {
+        let key = identity::token();
+        let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
+        if links.len() >= LINKS {
+            links.clear();
+        }
+        links.insert(key.clone());
+        key
+    }
+
+    pub(crate) fn redeem(&self, key: &str) -> bool {
+        self.links.lock().unwrap_or_else(PoisonError::into_inner).remove(key)
+    }
+
+    /// Identifies the sender of a request from its headers.
+    pub(crate) fn who(&self, headers: &HeaderMap) -> Who {
+        if self.has_token(headers) {
+            return self.node_admin();
+        }
+        let token = |secret| Some((secret, Login::Token(self.people.token(secret).ok()??)));
+        let session = |secret| Some((secret, Login::Session(self.people.session(secret).ok()??)));
+        let found = bearer(headers).and_then(token).or_else(|| cookie(headers, COOKIE).and_then(session));
+        found.map(|(secret, login)| self.user_of(LoginId::of(secret), &login)).unwrap_or_default()
+    }
+
+    /// Identifies the user of a session or token by its ID. The caller must have proof that the ID is the sender's.
+    pub(crate) fn who_has(&self, id: LoginId) -> Who {
+        match self.people.login(id) {
+            Ok(Some(login)) => self.user_of(id, &login),
+            _ if id == LoginId::of(&self.token) => self.node_admin(),
+            _ => Who::default(),
+        }
+    }
+
+    fn node_admin(&self) -> Who {
+        Who {
+            rank: Some(Rank::Admin),
+            by_token: true,
+            login: Some(LoginId::of(&self.token)),
+            ..Who::default()
+        }
+    }
+
+    fn user_of(&self, id: LoginId, login: &Login) -> Who {
+        let (account, scope) = match login {
+            Login::Token(row) => (Some(row.person), Some(row.scope)),
+            Login::Session(row) => (row.person, None),
+        };
+        let person = account.and_then(|account| self.people.get(&account).ok().flatten());
+        let rank =
+            if account.is_some() { person.as_ref().and_then(PersonRow::allowed) } else { Some(Rank::Admin) };
+        Who {
+            rank: rank.map(|rank| scope.map_or(rank, |scope| rank.min(scope.rank))),
+            person,
+            by_token: scope.is_some(),
+            reads: scope.is_some_and(|scope| scope.reads),
+            login: Some(id),
+        }
+    }
+
+    fn has_token(&self, headers: &HeaderMap) -> bool {
+        let sent = bearer(headers).unwrap_or_default();
+        bool::from(sent.as_bytes().ct_eq(self.token.as_bytes()))
+    }
+
+    /// Whether the `Host` header is an IP address, localhost or a configured name. This stops pages of other sites from
+    /// reaching the node through a name of their own (DNS rebinding).
+    pub(crate) fn knows_host(&self, headers: &HeaderMap) -> bool {
+        let Some(host) = headers.get(header::HOST).and_then(|host| host.to_str().ok()) else { return false };
+        let name = host_name(host);
+        name.parse::<IpAddr>().is_ok()
+            || name == "localhost"
+            || name.ends_with(".localhost")
+            || self.hosts.iter().any(|known| known.eq_ignore_ascii_case(name))
+    }
+}
+
+/// The token in the `Authorization` header (RFC 6750).
+fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let sent = headers.get(header::AUTHORIZATION)?.to_str().ok()?;
+    sent.strip_prefix("Bearer ").map(str::trim)
+}
+
+/// The value of a cookie.
+pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    let all = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
+    all.flat_map(|value| value.split(';')).find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
+}
+
+/// A host name without its port, and without the brackets of IPv6.
+fn host_name(host: &str) -> &str {
+    match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((inside, _)) => inside,
+        None => host.split(':').next().unwrap_or_default(),
+    }
+}

@@ -1,0 +1,82 @@
+//! The frame around every page, and pages with a single message.
+
+use axum::{
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Response},
+};
+use horahora_accounts::Rank;
+use horahora_web::{Frame, Me, MessagePage, StateView, ToolRow, tr};
+
+use crate::{
+    format::translated,
+    state::{AppState, auth, viewer::Viewer},
+};
+
+/// A page with a single message.
+pub(crate) fn message_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    status: StatusCode,
+    title: &str,
+    message: &str,
+    mark: &str,
+) -> Response {
+    let page = MessagePage {
+        frame: state.frame(headers),
+        title: title.to_owned(),
+        message: message.to_owned(),
+        action: Some((tr("message-all").into(), "/".to_owned())),
+        state: StateView::of(mark),
+        again: None,
+    };
+    (status, Html(horahora_web::message(&page))).into_response()
+}
+
+/// Page for an unknown video. Videos that the viewer may not see get the same page, so that it does not reveal them.
+pub(crate) fn no_such_video(state: &AppState, headers: &HeaderMap) -> Response {
+    let (title, message) = (tr("message-no-video").to_string(), tr("message-no-video-do").to_string());
+    message_page(state, headers, StatusCode::NOT_FOUND, &title, &message, "gone")
+}
+
+impl AppState {
+    pub(crate) fn frame(&self, headers: &HeaderMap) -> Frame {
+        let who = self.auth.who(headers);
+        let theme = auth::cookie(headers, "theme").filter(|theme| matches!(*theme, "light" | "dark"));
+        let status = self.tools.status().borrow().clone();
+        let tools = status.iter().map(|tool| ToolRow {
+            name: tool.name.to_owned(),
+            state: tool.state.to_owned(),
+            progress: tool.progress,
+            message: translated(&tool.message),
+        });
+        Frame {
+            node_name: self.name.clone(),
+            group_name: self.group_name(self.viewer(headers)),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            theme: theme.unwrap_or("auto").to_owned(),
+            me: who
+                .person
+                .as_ref()
+                .map(|person| Me { name: person.name.clone(), rank: person.rank.name().to_owned() }),
+            logged_in: who.rank >= Some(Rank::Admin),
+            asks: who.rank >= Some(Rank::Trusted),
+            decides: who.rank >= Some(Rank::Moderator),
+            known: who.rank.is_some(),
+            query: String::new(),
+            tools: if self.tools.now().is_some() { vec![] } else { tools.collect() },
+        }
+    }
+
+    /// Name of the group in the footer: the one joined first. Empty if the node joined none.
+    fn group_name(&self, viewer: Viewer) -> String {
+        let home = self.feeds.home();
+        let mut joined = self.groups_for(viewer);
+        joined.retain(|view| view.id != home && self.groups.role(&view.id).is_some());
+        let first = joined.iter().min_by_key(|view| self.joined(&view.id));
+        match (first, joined.len()) {
+            (None, _) => String::new(),
+            (Some(first), 1) => first.name.clone(),
+            (Some(first), all) => tr("group-and-more").with("name", &first.name).with("n", all - 1).into(),
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Cache for the video rows of the home page. Every visitor loads them, and they change slowly.
+
+use std::sync::{Mutex, PoisonError};
+
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_system::clock;
+
+use crate::{error::ApiError, state::viewer::Viewer};
+
+/// Time until a cached row is refreshed.
+const FRESH_MS: u64 = 10_000;
+
+/// Cached videos, and the time of the search.
+type Found = Option<(Timestamp, Vec<VideoId>)>;
+
+/// Cached rows of the home page.
+#[derive(Debug, Default)]
+pub struct Popular {
+    /// Most watched on all nodes.
+    pub(crate) watched: RecentVideos,
+    /// Most watched on this node.
+    pub(crate) here: RecentVideos,
+}
+
+/// One row, cached separately for each kind of access.
+#[derive(Debug, Default)]
+pub(crate) struct RecentVideos(Mutex<[Found; 3]>);
+
+impl RecentVideos {
+    /// Returns the cached row, or searches again if it is too old. Only one visitor waits for the search. The others get the
+    /// old row, which is empty just after a start.
+    pub(crate) async fn get(
+        &self,
+        viewer: Viewer,
+        find: impl AsyncFnOnce() -> Result<Vec<VideoId>, ApiError>,
+    ) -> Result<Vec<VideoId>, ApiError> {
+        let (slot, now) = (viewer.sees() as usize, clock::steady());
+        match &mut self.0.lock().unwrap_or_else(PoisonError::into_inner)[slot] {
+            Some((at, ids)) if now.ms_since(*at) < FRESH_MS => return Ok(ids.clone()),
+            Some((at, _)) => *at = now,
+            none => *none = Some((now, Vec::new())),
+        }
+        let ids = find().await?;
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)[slot] = Some((now, ids.clone()));
+        Ok(ids)
+    }
+}

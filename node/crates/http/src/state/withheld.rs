@@ -1,0 +1,87 @@
+//! Blobs of hidden videos. `/blobs` and `/ipfs` do not return them to viewers who may not see the videos.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use axum::http::{HeaderMap, StatusCode};
+use horahora_accounts::Rank;
+use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
+use horahora_storage::tables::{VIDEOS, VideoRow};
+use horahora_system::clock;
+
+use crate::{error::ApiError, state::AppState};
+
+/// Number of videos read at once.
+const PAGE: usize = 500;
+/// Time until the list is refreshed if no moderation decision changes.
+const FRESH_MS: u64 = 60_000;
+/// Time for which the list is used, as a multiple of the time that it took to build.
+const SHARE: u64 = 20;
+
+/// Cached list of the blobs.
+#[derive(Debug, Default)]
+pub struct Withheld(tokio::sync::Mutex<Found>);
+
+#[derive(Debug, Default)]
+struct Found {
+    /// Revision of the moderation decisions that the list is based on.
+    number: u64,
+    at: Timestamp,
+    took: u64,
+    blobs: Arc<BTreeSet<Cid>>,
+}
+
+impl AppState {
+    /// The manifests and blobs of all hidden videos.
+    async fn withheld(&self) -> Result<Arc<BTreeSet<Cid>>, ApiError> {
+        if !self.may_hold_back() {
+            return Ok(Arc::default());
+        }
+        let mut found = self.withheld.0.lock().await;
+        let (number, now) = (self.catalogue.standings().number(), clock::steady());
+        let believed = FRESH_MS.max(found.took * SHARE);
+        if found.number != number || now.ms_since(found.at) > believed {
+            let blobs = Arc::new(self.find_withheld().await?);
+            *found = Found { number, at: clock::steady(), took: clock::steady().ms_since(now), blobs };
+        }
+        Ok(Arc::clone(&found.blobs))
+    }
+
+    /// The blobs that a sender may not have. Moderators may have all.
+    pub(crate) async fn withheld_from(&self, asker: &HeaderMap) -> Result<Arc<BTreeSet<Cid>>, ApiError> {
+        if self.viewer(asker).is(Rank::Moderator) { Ok(Arc::default()) } else { self.withheld().await }
+    }
+
+    /// Returns an error if the sender may not have a blob.
+    pub(crate) async fn check_withheld(&self, cid: &Cid, asker: &HeaderMap) -> Result<(), ApiError> {
+        // Usually nothing is hidden, and identifying the sender takes longer.
+        if !self.may_hold_back() || !self.withheld_from(asker).await?.contains(cid) {
+            return Ok(());
+        }
+        let message = "This data belongs to a video that is hidden on this node.";
+        Err(ApiError::new(StatusCode::FORBIDDEN, "hidden", message))
+    }
+
+    async fn find_withheld(&self) -> Result<BTreeSet<Cid>, ApiError> {
+        let (mut blobs, mut after) = (BTreeSet::new(), None::<Vec<u8>>);
+        loop {
+            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+            let Some((last, _)) = page.last() else { return Ok(blobs) };
+            after = Some(last.clone());
+            for (_, video) in page {
+                if self.held_back(&video)?.is_none() {
+                    continue;
+                }
+                for revision in
+                    self.catalogue.captures(&video)?.into_iter().flat_map(|(_, row)| row.revisions)
+                {
+                    blobs.insert(revision);
+                    // Manifests that are not stored here are skipped: this node cannot return their blobs anyway.
+                    let Ok(block) = self.blobs.read_verified(revision).await else { continue };
+                    let manifest = Manifest::decode(&block).ok();
+                    blobs.extend(manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid));
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+}

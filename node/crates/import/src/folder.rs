@@ -1,0 +1,333 @@
+//! Finds the videos in a folder that yt-dlp or another program filled, or that contains ordinary video files. Nothing in
+//! the folder is moved or changed.
+//!
+//! `walk` lists the files and `kinds` detects their types. `group` and `adopt` find out by name (`stems`) which files belong
+//! together, and `phone`, `desktop`, `dvd` and `hls` do that for Bilibili's programs, discs and saved streams. `describe` reads what the files
+//! say about a video. It finds ids with `ids` and `sites`, and metadata with `nfo`, `programs`, `lists` and `takeout`.
+//! `words` converts the metadata to yt-dlp's fields, and `texts` recognises subtitles and danmaku.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
+    fs, io, mem,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+use horahora_protocol::VideoId;
+use horahora_sources::{Fetched, address, sites};
+use serde_json::Value;
+
+mod adopt;
+mod describe;
+mod desktop;
+mod dvd;
+mod file;
+mod group;
+mod hls;
+mod ids;
+mod kinds;
+mod lists;
+mod nfo;
+mod phone;
+mod programs;
+mod stems;
+mod takeout;
+#[cfg(test)]
+mod tests;
+mod texts;
+mod walk;
+mod words;
+
+use describe::{Described, MISSING, NO_VIDEO, describe, why_alone};
+use file::{File, folder_name};
+use group::{FINISH, Video, info_stem, unfinished};
+use ids::{Finder, UsualNames, is_quality};
+use kinds::Kind;
+use lists::Lists;
+use sites::YOUTUBE;
+use walk::Depth;
+
+pub use desktop::padding;
+pub use dvd::are_title;
+pub(super) use ids::link_of_id;
+pub use phone::are_parts;
+pub use programs::of_record;
+pub use walk::system_folder;
+pub use words::complete_link;
+
+/// A video that was found in a folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Found {
+    /// The video's id. `None` if only its content can identify it.
+    pub id: Option<VideoId>,
+    /// The video's title.
+    pub title: String,
+    /// The original URL, from the metadata.
+    pub url: Option<String>,
+    /// The video's files, in their original location.
+    pub files: Fetched,
+    /// Metadata in the fields of yt-dlp's info.json, if it comes from other sources.
+    pub described: Option<Value>,
+}
+
+impl Found {
+    /// Removes an id that belongs to another video, so that this one is identified by its content. `with_link` also removes the
+    /// link in its metadata.
+    pub fn forget_id(&mut self, with_link: bool) {
+        if let Some(Value::Object(words)) = &mut self.described {
+            let link: &[&str] = if with_link { &["webpage_url"] } else { &[] };
+            ["id", "extractor_key"].iter().chain(link).for_each(|word| _ = words.remove(*word));
+        }
+        // The new address keeps the video from being identified by its embedded link.
+        let name = self.files.media.first().map(|file| folder_name(file)).unwrap_or_default();
+        (self.id, self.url) = (None, Some(format!("file:{name}")));
+    }
+}
+
+/// A file or folder that is not imported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Left {
+    /// Path of the file or folder.
+    pub path: PathBuf,
+    /// The reason, as the end of the sentence "It is not imported: …".
+    pub why: String,
+}
+
+/// The result of a scan.
+#[derive(Debug, Default)]
+pub struct Scan {
+    /// The videos, sorted by file name. Several copies of a video have the same id.
+    pub videos: Vec<Found>,
+    /// Files of the user that are not imported.
+    pub left: Vec<Left>,
+    /// Files that are not videos, and internal files and folders of other programs. Only a dry run lists them.
+    pub ignored: Vec<Left>,
+}
+
+impl Scan {
+    fn leave(&mut self, path: PathBuf, why: String) {
+        self.left.push(Left { path, why });
+    }
+
+    fn ignore(&mut self, path: PathBuf, why: &str) {
+        self.ignored.push(Left { path, why: why.to_owned() });
+    }
+}
+
+/// Whether a file with this name contains video or audio.
+#[must_use]
+pub fn is_media(name: &str) -> bool {
+    let ending =
+        name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).map(|(_, ending)| ending.to_lowercase());
+    ending.and_then(|ending| kinds::by_ending(&ending)).is_some_and(Kind::is_media)
+}
+
+/// Whether a file with this name contains subtitles, comments or metadata of a video.
+#[must_use]
+pub fn is_beside_media(name: &str) -> bool {
+    let ending = name.rsplit_once('.').map(|(_, ending)| ending.to_lowercase());
+    let kind = ending.and_then(|ending| kinds::by_ending(&ending));
+    matches!(kind, Some(Kind::Data | Kind::Note | Kind::Subtitles))
+}
+
+/// Scans a folder and its subfolders, or a single file and the files that belong to it.
+///
+/// # Errors
+/// If the folder itself cannot be read.
+pub fn scan(path: &Path) -> io::Result<Scan> {
+    let mut scan = Scan::default();
+    if path.is_dir() {
+        let videos = read(path, Depth::All, &mut scan)?;
+        scan.videos = without_duplicates(videos, &mut scan);
+        for list in [&mut scan.left, &mut scan.ignored] {
+            list.sort_by(|a, b| a.path.cmp(&b.path));
+        }
+        return Ok(scan);
+    }
+    let videos = read(path.parent().unwrap_or(path), Depth::Beside, &mut scan)?;
+    let videos = videos.into_iter().map(|Described { found, .. }| found);
+    scan.videos = videos.filter(|found| found.files.media.iter().any(|media| media == path)).collect();
+    scan.left.retain(|left| left.path == path);
+    scan.ignored.retain(|ignored| ignored.path == path);
+    Ok(scan)
+}
+
+/// Returns the videos of a folder, sorted by file name.
+fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>> {
+    let mut folders = walk::walk(root, depth, scan)?;
+    let mut videos = phone::take(&mut folders, scan);
+    videos.extend(desktop::take(&mut folders, scan));
+    let (mut lists, mut rest) = (Lists::default(), Vec::new());
+    for mut folder in folders {
+        videos.extend(dvd::take(&mut folder, scan));
+        hls::take(&mut folder, scan);
+        let (found, others) = group::group(folder.files, scan);
+        videos.extend(found);
+        rest.extend(lists.take(others, scan));
+    }
+    let rest = adopt::adopt(&mut videos, rest);
+    let name = |video: &Video| Some((folder_of(video)?.to_owned(), video.stem.to_lowercase()));
+    let mut known: HashSet<_> = videos.iter().filter_map(name).collect();
+    rest.into_iter().for_each(|file| leave(file, &mut known, scan));
+    lists.find_titles(&videos);
+    let usual = with_ids(&videos, &lists);
+    let mut described = Vec::with_capacity(videos.len());
+    for video in videos {
+        let ids = folder_of(&video).and_then(|folder| usual.get(folder).copied()).unwrap_or_default();
+        described.extend(describe(video, &lists, ids, scan));
+    }
+    remove_wrong_ids(&mut described);
+    described.sort_by(|a, b| a.found.files.media.cmp(&b.found.files.media));
+    Ok(described)
+}
+
+/// Removes duplicate names of a file, such as links to it, unless they name different videos. The name with the most
+/// metadata stays.
+fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
+    let (mut kept, mut known) = (Vec::<Found>::new(), HashMap::<(u64, u64), Vec<usize>>::new());
+    let worth = |found: &Found| {
+        (found.id.is_some(), found.files.info.is_some(), found.described.is_some(), found.files.texts.len())
+    };
+    for Described { found, .. } in videos {
+        let first = found.files.media.first().cloned().unwrap_or_default();
+        let Ok(file) = fs::metadata(&first) else {
+            kept.push(found);
+            continue;
+        };
+        let same = known.entry((file.dev(), file.ino())).or_default();
+        let is_same = |other: &Found| other.id == found.id || other.id.is_none() || found.id.is_none();
+        let Some(at) = same.iter().copied().find(|at| is_same(&kept[*at])) else {
+            same.push(kept.len());
+            kept.push(found);
+            continue;
+        };
+        let other = if worth(&found) > worth(&kept[at]) { mem::replace(&mut kept[at], found) } else { found };
+        let name = kept[at].files.media.first().map(|file| folder_name(file)).unwrap_or_default();
+        let why = format!("it is the same file as {name}");
+        other.files.media.into_iter().for_each(|path| scan.ignore(path, &why));
+    }
+    kept.sort_by(|a, b| a.files.media.cmp(&b.files.media));
+    kept
+}
+
+/// Beginnings of the names of archives that contain subscriptions instead of videos: Google Takeout and exports of YouTube
+/// apps.
+const SUBSCRIPTIONS: [&str; 4] = ["takeout", "newpipe", "libretube", "freetube"];
+
+/// Reports a file that belongs to no video, with the reason. `known` contains the folders and names of all videos, and of
+/// unfinished ones that are already reported.
+fn leave(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
+    match file.kind {
+        Kind::Temporary => {
+            let name = unfinished(&file).map(|name| (file.folder().to_owned(), name.to_lowercase()));
+            if name.is_some_and(|name| known.insert(name)) {
+                scan.leave(file.path, format!("its download is not finished; {FINISH}"));
+            } else {
+                scan.ignore(file.path, "its download is not finished");
+            }
+        }
+        Kind::Packed if file.stem.starts_with("ta_backup-") => {
+            let why = "it contains the titles and comments of Tube Archivist's videos; unpack it here, then import the folder again";
+            scan.leave(file.path, why.to_owned());
+        }
+        Kind::Packed if SUBSCRIPTIONS.iter().any(|name| file.stem.to_lowercase().starts_with(name)) => {
+            let why = "it contains subscriptions or a watch history; use `horahora archive --from FILE`";
+            scan.leave(file.path, why.to_owned());
+        }
+        Kind::Packed => {
+            scan.leave(file.path, "it is packed; unpack it, then import the folder again".to_owned())
+        }
+        Kind::Other if is_volume(&file.stem) => {
+            let why = "it is a part of a split file; join the parts, then import the folder again";
+            scan.leave(file.path, why.to_owned());
+        }
+        Kind::Data if info_stem(&file.stem).is_some() => match why_alone(&file.path) {
+            MISSING => scan.leave(file.path, MISSING.to_owned()),
+            why => scan.ignore(file.path, why),
+        },
+        Kind::Data | Kind::Subtitles if texts::is_lost(&file) => {
+            scan.leave(file.path, "no video has this name; rename the file like its video".to_owned());
+        }
+        _ => scan.ignore(file.path, NO_VIDEO),
+    }
+}
+
+/// Whether a name belongs to a part of a split file: `Film.mp4.001`.
+fn is_volume(name: &str) -> bool {
+    let Some((name, number)) = name.rsplit_once('.') else { return false };
+    let kind = name.rsplit_once('.').and_then(|(_, ending)| kinds::by_ending(&ending.to_lowercase()));
+    let is_number = number.len() == 3 && number.bytes().all(|digit| digit.is_ascii_digit());
+    is_number && kind.is_some_and(|kind| kind.is_media() || kind == Kind::Packed)
+}
+
+fn folder_of(video: &Video) -> Option<&Path> {
+    video.copies.iter().flatten().next().map(File::folder)
+}
+
+/// Returns the folders whose file names have ids. Tube Archivist names folders after channels, and files after their ids.
+fn with_ids(videos: &[Video], lists: &Lists) -> BTreeMap<PathBuf, UsualNames> {
+    let finder = Finder { archived: &lists.archived, usual: UsualNames::Any };
+    let mut counts = HashMap::<&Path, (usize, usize, usize)>::new();
+    for video in videos {
+        let Some(folder) = folder_of(video) else { continue };
+        let (all, named, alone) = counts.entry(folder).or_default();
+        *all += 1;
+        if let Some(found) = finder.find(&video.stem) {
+            *named += 1;
+            *alone += usize::from(found.id.site_id() == video.stem);
+        }
+    }
+    let usual = |(folder, (all, named, alone)): (&Path, (usize, usize, usize))| {
+        let are_most = |count: usize| all > 1 && count * 2 >= all;
+        let usual = match () {
+            () if are_most(alone) || address::is_channel_id(&folder_name(folder)) => UsualNames::Ids,
+            () if are_most(named) => UsualNames::WithIds,
+            () => return None,
+        };
+        Some((folder.to_owned(), usual))
+    };
+    counts.into_iter().filter_map(usual).collect()
+}
+
+/// Removes ids that were assigned wrongly. Copies of a video have the same title, so different titles with the same id
+/// are suspicious. They are, for example, chapters that yt-dlp split off, or parts that share one link. Some file names
+/// also only seem to contain an id.
+fn remove_wrong_ids(videos: &mut [Described]) {
+    let mut titles = HashMap::<VideoId, BTreeSet<String>>::new();
+    // A doubtful id is right if a certain copy has the same title.
+    let mut certain = HashSet::new();
+    for Described { found, is_doubtful } in &*videos {
+        if let Some(id) = &found.id {
+            let title = without_quality(&found.title);
+            titles.entry(id.clone()).or_default().insert(title.clone());
+            if !is_doubtful {
+                certain.insert((id.clone(), title));
+            }
+        }
+    }
+    for Described { found, is_doubtful } in videos {
+        let Some((id, titles)) = found.id.as_ref().and_then(|id| Some((id, titles.get(id)?))) else {
+            continue;
+        };
+        let title = without_quality(&found.title);
+        let is_chapter = found.files.info.is_none() && titles.iter().any(|whole| is_chapter(&title, whole));
+        let is_right = !*is_doubtful || titles.len() == 1 || certain.contains(&(id.clone(), title));
+        if !is_chapter && is_right {
+            continue;
+        }
+        let with_link = *is_doubtful && id.site() == YOUTUBE;
+        found.forget_id(with_link);
+    }
+}
+
+/// A title without the terms for quality, in which copies of a video can differ.
+pub fn without_quality(title: &str) -> String {
+    title.split_whitespace().filter(|word| !is_quality(word)).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether a title is that of a chapter, as named by `yt-dlp --split-chapters`: `Film - 001 Beginning`.
+fn is_chapter(title: &str, whole: &str) -> bool {
+    let rest = title.strip_prefix(whole).and_then(|rest| rest.strip_prefix(" - "));
+    let number = rest.and_then(|rest| rest.split_once(' ')).map(|(number, _)| number);
+    number.is_some_and(|number| number.len() == 3 && number.bytes().all(|digit| digit.is_ascii_digit()))
+}

@@ -1,0 +1,240 @@
+//! Chooses the keys that this node announces in the DHT. The detail depends on a fixed budget: a small archive
+//! announces every segment, manifest and video, a medium one manifests and videos, and a large one only the shards of
+//! the video id space in which it has something.
+//!
+//! Searching nodes query all levels at once. `net::provide` sends the announcements.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use horahora_protocol::Timestamp;
+use horahora_system::clock;
+use tokio::sync::Notify;
+
+/// Maximum number of announced keys. Announcing more would take longer than the interval on a home connection.
+pub const BUDGET: usize = 10_000;
+/// Delay before a new piece is announced. The keys of its video and manifest already lead to this node, so nobody waits for it.
+/// The delay leaves processor time for the download or the playback that the piece belongs to.
+const PIECE_DELAY_MS: u64 = 60_000;
+
+/// Handle to the announced keys. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct DhtAnnouncer(Arc<Inner>);
+
+impl DhtAnnouncer {
+    /// Adds keys to announce, unless their level is too detailed for the budget.
+    pub fn add(&self, granularity: Granularity, keys: impl IntoIterator<Item = Vec<u8>>) {
+        let (mut known, now) = (self.keys(), clock::steady());
+        for key in keys {
+            known.add(granularity, key, now);
+        }
+        drop(known);
+        self.0.news.notify_one();
+    }
+
+    /// Current level of detail.
+    #[must_use]
+    pub fn granularity(&self) -> Granularity {
+        self.keys().granularity()
+    }
+
+    /// Number of announced keys, and number of all keys.
+    #[must_use]
+    pub fn told(&self) -> (usize, usize) {
+        let keys = self.keys();
+        (keys.all().filter(|(_, at)| at.is_some()).count(), keys.len())
+    }
+
+    /// Takes up to `most` keys that are due.
+    pub fn take(&self, most: usize) -> Vec<Vec<u8>> {
+        self.keys().take(most, clock::steady())
+    }
+
+    /// Records that a key was announced.
+    pub fn announced(&self, key: &[u8]) {
+        self.keys().announced(key, clock::now());
+    }
+
+    /// Queues a key again after its announcement failed.
+    pub fn put_back(&self, key: Vec<u8>) {
+        self.keys().due.push_back(key);
+    }
+
+    /// Waits until there are new keys, or at most for `most`.
+    pub async fn changed(&self, most: Duration) {
+        let _ = tokio::time::timeout(most, self.0.news.notified()).await;
+    }
+
+    /// Queues keys again that were announced more than `interval_ms` ago. Called `looks` times per interval, it queues
+    /// an equal share each time.
+    pub fn renew(&self, interval_ms: u64, looks: usize) {
+        let now = clock::now();
+        let mut keys = self.keys();
+        let share = keys.len() / looks + 1;
+        let old = |at: &Option<Timestamp>| at.is_some_and(|at| now.ms_since(at) > interval_ms);
+        let due: Vec<_> =
+            keys.all().filter(|(_, at)| old(at)).map(|(key, _)| key.clone()).take(share).collect();
+        for key in due {
+            if !keys.due.contains(&key) {
+                keys.due.push_back(key);
+            }
+        }
+    }
+
+    fn keys(&self) -> MutexGuard<'_, Keys> {
+        self.0.keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[derive(Debug, Default)]
+struct Inner {
+    keys: Mutex<Keys>,
+    news: Notify,
+}
+
+/// Level of detail of the announced keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Granularity {
+    /// Shards of the video id space.
+    Shard,
+    /// Videos and manifests.
+    Video,
+    /// Segments and all other blobs of a manifest.
+    Piece,
+}
+
+#[derive(Debug, Default)]
+struct Keys {
+    /// Time of the last announcement of each key. Levels that exceed the budget are empty.
+    shards: Announced,
+    videos: Announced,
+    pieces: Announced,
+    too_many_videos: bool,
+    too_many_pieces: bool,
+    due: VecDeque<Vec<u8>>,
+    /// New pieces, each with the time from which it is due.
+    later: VecDeque<(Timestamp, Vec<u8>)>,
+}
+
+impl Keys {
+    fn take(&mut self, most: usize, now: Timestamp) -> Vec<Vec<u8>> {
+        while let Some((_, key)) = self.later.pop_front_if(|(from, _)| *from <= now) {
+            self.due.push_back(key);
+        }
+        let count = most.min(self.due.len());
+        self.due.drain(..count).collect()
+    }
+
+    fn granularity(&self) -> Granularity {
+        match (self.too_many_videos, self.too_many_pieces) {
+            (true, _) => Granularity::Shard,
+            (false, true) => Granularity::Video,
+            (false, false) => Granularity::Piece,
+        }
+    }
+
+    fn add(&mut self, granularity: Granularity, key: Vec<u8>, now: Timestamp) {
+        if granularity > self.granularity() {
+            return;
+        }
+        let told = self.of(granularity);
+        if told.contains_key(&key) {
+            return;
+        }
+        told.insert(key.clone(), None);
+        if self.granularity() != Granularity::Shard && self.videos.len() + self.shards.len() > BUDGET {
+            (self.too_many_videos, self.too_many_pieces) = (true, true);
+            (self.videos, self.pieces) = (Announced::new(), Announced::new());
+            self.later.clear();
+            self.due =
+                self.shards.iter().filter(|(_, at)| at.is_none()).map(|(key, _)| key.clone()).collect();
+        } else if self.granularity() == Granularity::Piece && self.len() > BUDGET {
+            self.too_many_pieces = true;
+            self.pieces = Announced::new();
+            self.later.clear();
+            let open = self.shards.iter().chain(&self.videos).filter(|(_, at)| at.is_none());
+            self.due = open.map(|(key, _)| key.clone()).collect();
+        } else if granularity == Granularity::Piece {
+            self.later.push_back((now.plus_ms(PIECE_DELAY_MS), key));
+        } else {
+            self.due.push_back(key);
+        }
+    }
+
+    fn of(&mut self, granularity: Granularity) -> &mut Announced {
+        match granularity {
+            Granularity::Shard => &mut self.shards,
+            Granularity::Video => &mut self.videos,
+            Granularity::Piece => &mut self.pieces,
+        }
+    }
+
+    fn all(&self) -> impl Iterator<Item = (&Vec<u8>, &Option<Timestamp>)> {
+        self.shards.iter().chain(&self.videos).chain(&self.pieces)
+    }
+
+    fn len(&self) -> usize {
+        self.shards.len() + self.videos.len() + self.pieces.len()
+    }
+
+    fn announced(&mut self, key: &[u8], now: Timestamp) {
+        for told in [&mut self.shards, &mut self.videos, &mut self.pieces] {
+            if let Some(at) = told.get_mut(key) {
+                *at = Some(now);
+            }
+        }
+    }
+}
+
+type Announced = BTreeMap<Vec<u8>, Option<Timestamp>>;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(granularity: Granularity, n: usize) -> Vec<u8> {
+        format!("{granularity:?}{n}").into_bytes()
+    }
+
+    fn filled(videos: usize, pieces: usize) -> DhtAnnouncer {
+        let announcer = DhtAnnouncer::default();
+        for n in 0..videos {
+            announcer.add(Granularity::Shard, [key(Granularity::Shard, n % 4096)]);
+            announcer.add(Granularity::Video, [key(Granularity::Video, n)]);
+        }
+        announcer.add(Granularity::Piece, (0..pieces).map(|n| key(Granularity::Piece, n)));
+        announcer
+    }
+
+    #[test]
+    fn larger_archives_announce_less_detail_and_stay_within_the_budget() {
+        // Videos, segments: expected level and number of keys.
+        for (videos, pieces, granularity, keys) in [
+            (0, 0, Granularity::Piece, 0),
+            (10, 3_000, Granularity::Piece, 10 + 10 + 3_000),
+            (10, BUDGET, Granularity::Video, 10 + 10),
+            (5_000, 100_000, Granularity::Video, 4_096 + 5_000),
+            (20_000, 0, Granularity::Shard, 4_096),
+            (170_000, 100_000, Granularity::Shard, 4_096),
+        ] {
+            let announcer = filled(videos, pieces);
+            assert_eq!(
+                (announcer.granularity(), announcer.told()),
+                (granularity, (0, keys)),
+                "{videos} {pieces}"
+            );
+            let mut due = std::collections::BTreeSet::new();
+            loop {
+                let batch = announcer.keys().take(8, Timestamp(u64::MAX));
+                if batch.is_empty() {
+                    break;
+                }
+                due.extend(batch);
+            }
+            assert_eq!(due.len(), keys, "every key is announced once: {videos} {pieces}");
+        }
+    }
+}

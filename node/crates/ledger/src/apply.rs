@@ -1,0 +1,431 @@
+//! Applies feed entries to the catalogue, and reverts them when they no longer count.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp, Verified, VideoId,
+    entry::{Body, Capture, Entry, Listing, Origin},
+    group::{GroupId, Role},
+    growing::Growing,
+    request::Stand,
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{
+        CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
+        PROFILES, State, TOLD, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, told_key,
+    },
+};
+use horahora_system::clock;
+use serde_json::json;
+
+use super::{
+    catalogue::{
+        Catalogue,
+        creators::{describe, introduce},
+    },
+    groups::View,
+    handovers, measures, missing_parts,
+    withdrawals::Withdrawn,
+};
+
+pub mod admission;
+pub mod comments;
+pub mod requests;
+pub mod withdrawal;
+
+impl Catalogue {
+    /// Adds the effects of another node's entry to the batch.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn apply(
+        &self,
+        view: &View,
+        entry: &Verified<Entry>,
+        body: &Body,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        // All members work on requests of a member; claims distribute the jobs.
+        let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
+        // An entry from a clock that runs ahead must not override later ones.
+        let at = entry.at.min(clock::now());
+        match body {
+            Body::Profile(profile) => batch.put(&PROFILES, entry.node.public_key(), &profile.name),
+            Body::Request(request) if shares => {
+                requests::apply_request(&self.store, entry, request, batch)?;
+                for (early, body) in requests::take_early(&self.store, &entry.block().0, batch)? {
+                    self.apply(view, &early, &body, batch)?;
+                }
+            }
+            Body::RequestChange(change) if shares => {
+                let said = (at, entry.node, entry.group);
+                let known = requests::apply_change(&self.store, &self.approvals, said, change, batch)?;
+                if !known {
+                    requests::keep_early(entry, &change.request, batch);
+                }
+                self.live.tell("request", json!({ "id": change.request.to_string() }));
+            }
+            Body::Listing(listing) if shares => {
+                if !self.apply_listing(entry, listing, batch)? {
+                    requests::keep_early(entry, &listing.request, batch);
+                }
+            }
+            Body::Verdict(verdict) if view.group.counts(&entry.node) => {
+                let said = (at, entry.node);
+                admission::apply_verdict(&self.store, &self.approvals, &entry.group, said, verdict, batch)?;
+                self.live.tell("approval", json!({}));
+            }
+            Body::Rendition(said) if view.group.counts(&entry.node) => {
+                self.apply_rendition(entry, said, batch)?;
+            }
+            Body::Origin(said) if view.group.counts(&entry.node) => {
+                self.apply_origin((at, entry.node), said, batch)?;
+            }
+            Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
+                let admin = view.group.role(&entry.node) == Some(Role::Admin);
+                let source = comments::Source { group: entry.group, node: entry.node, admin };
+                for video in comments::apply_said(&self.store, source, body, batch)? {
+                    self.live.tell("said", json!({ "id": video }));
+                }
+            }
+            Body::Measure(measure) if view.group.counts(&entry.node) => {
+                measures::record(&self.store, entry.node, measure, batch)?;
+            }
+            Body::Tags(said) if view.group.counts(&entry.node) => {
+                self.apply_tags((at, entry.node), Some(entry.group), said, batch)?;
+            }
+            Body::Handover(handover)
+                if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
+            {
+                handovers::apply(&entry.group, (at, entry.node), handover, batch);
+            }
+            Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, batch)?,
+            Body::MissingParts(body) => missing_parts::apply(&entry.node, body, batch),
+            Body::Handover(_)
+            | Body::Request(_)
+            | Body::Tags(_)
+            | Body::Measure(_)
+            | Body::Said(_)
+            | Body::Removal(_)
+            | Body::Views(_)
+            | Body::Origin(_)
+            | Body::Verdict(_)
+            | Body::RequestChange(_)
+            | Body::Listing(_)
+            | Body::Failure(_)
+            | Body::Rendition(_)
+            | Body::Confirmation(_) => {}
+            // Captures of followers do not count for the group.
+            Body::Capture(_) if view.group.role(&entry.node) == Some(Role::Follower) => {}
+            Body::Capture(capture) => {
+                self.apply_missing(entry, capture, shares, batch)?;
+                self.apply_capture(entry, capture.clone(), batch)?;
+            }
+            // `groups` handles these entries.
+            Body::Group(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Records whether an archived video is still available on its original site.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn apply_origin(
+        &self,
+        (at, by): (Timestamp, NodeId),
+        said: &Origin,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let row: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, said.video.as_str().as_bytes())?;
+        let Some(mut video) = row.filter(|row| row.origin_said < Some((at, by))) else { return Ok(()) };
+        let since = at.min(clock::now());
+        video.gone = said.gone.then(|| video.gone.unwrap_or(since));
+        video.origin_said = Some((at, by));
+        self.put_video(batch, &video, false);
+        Ok(())
+    }
+
+    /// Applies the listing of a request by another member: this node then also wants its videos. Returns false if the
+    /// request is not known yet.
+    fn apply_listing(
+        &self,
+        entry: &Verified<Entry>,
+        listing: &Listing,
+        batch: &mut Batch,
+    ) -> Result<bool, StoreError> {
+        let group = &entry.group;
+        let Some((key, mut row)) = requests::find_after(&self.store, batch, &listing.request)? else {
+            return Ok(false);
+        };
+        if row.group.is_some_and(|of| of != *group) {
+            return Ok(true);
+        }
+        let now = clock::now();
+        row.title = listing.title.clone().or(row.title);
+        if row.stand == Stand::Removed {
+            return Ok(true);
+        }
+        let before = row.count;
+        // Files on this node's disk are not available to other nodes.
+        for item in listing.items.iter().filter(|item| !requests::is_local(&item.url)) {
+            let id = item.video.as_str().as_bytes();
+            let video: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, id)?;
+            let fresh = video.is_none();
+            let title = item.title.clone().unwrap_or_else(|| item.video.to_string());
+            let mut video = video.unwrap_or_else(|| {
+                VideoRow::queued(item.video.clone(), title.clone(), item.url.clone(), now)
+            });
+            if !video.groups.contains(group) {
+                video.groups.push(*group);
+            }
+            requests::add_video(&mut row, &mut video, batch);
+            introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), batch)?;
+            self.put_video(batch, &video, fresh);
+            let job = JobKey::Capture { video: item.video.clone() };
+            let job_known: Option<JobRow> = self.store.get_after(batch, &JOBS, job.text().as_bytes())?;
+            if job_known.is_none() && !self.has_in(&video, group, batch)? {
+                JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(batch);
+            }
+            admission::update_video(&self.store, &self.approvals, batch, Some(&row), &item.video)?;
+        }
+        row.news |= row.count > before;
+        if listing.last {
+            row.listings = row.listings.max(listing.n.saturating_add(1));
+            let news = std::mem::take(&mut row.news);
+            requests::schedule_next_listing(&mut row, entry.at.min(clock::now()), news);
+        }
+        requests::put(batch, &key, &row);
+        if listing.last {
+            self.close(batch, &JobKey::List { request: listing.request, n: listing.n })?;
+        }
+        self.live.tell("request", json!({ "id": listing.request.to_string() }));
+        Ok(true)
+    }
+
+    /// Marks a job as done because another node did it.
+    pub(super) fn close(&self, batch: &mut Batch, key: &JobKey) -> Result<(), StoreError> {
+        let job: Option<JobRow> = self.store.get_after(batch, &JOBS, key.text().as_bytes())?;
+        let is_open = |job: &JobRow| !job.state.ended() && job.state != State::Running;
+        if let Some(job) = job.filter(|job| is_open(job) && !requests::is_local(&job.url)) {
+            job.done(clock::now()).put(batch);
+        }
+        Ok(())
+    }
+
+    fn apply_capture(
+        &self,
+        entry: &Verified<Entry>,
+        body: Capture,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let key = body.capture.to_bytes();
+        let mut row = self.store.get_after(batch, &CAPTURES, &key)?.unwrap_or_else(|| CaptureRow {
+            video: body.video.clone(),
+            started: body.fetched_at,
+            draft: None,
+            rungs: body.missing.clone(),
+            revisions: Vec::new(),
+            // After a restore the node may receive its own entries from others, or find them in its blobs.
+            by: Some(entry.node).filter(|node| *node != self.me),
+            groups: Vec::new(),
+            disputed: false,
+        });
+        if row.by.unwrap_or(self.me) != entry.node || row.video != body.video {
+            tracing::warn!(node = %entry.node, capture = %body.capture, "ignored an entry about another node's capture");
+            return Ok(());
+        }
+        let told = ManifestSummary::of(&body);
+        row.rungs = body.missing;
+        if !row.revisions.contains(&body.manifest) {
+            row.revisions.push(body.manifest);
+        }
+        if !row.groups.contains(&entry.group) {
+            row.groups.push(entry.group);
+        }
+        row.disputed = false;
+        batch.put(&CAPTURES, &key, &row);
+        self.copies().note_published(&entry.group, &entry.node, &body.capture, entry.at);
+        Withdrawn::of(&self.store, &entry.group, &entry.node).set_video(&body.video, false, batch);
+        batch.remove(&ELSEWHERE, &key);
+        let made = ManifestRow { capture: body.capture, video: body.video.clone(), by: entry.node };
+        batch.put(&MANIFESTS, &body.manifest.to_bytes(), &made);
+        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, body.video.as_str().as_bytes())?;
+        let fresh = || new_video(&body.video, &body.source_url, entry.at.min(clock::now()));
+        let mut video = known.clone().unwrap_or_else(fresh);
+        // The link of a video that was archived from a file can become known later.
+        if requests::is_local(&video.url) && !requests::is_local(&body.source_url) {
+            video.url.clone_from(&body.source_url);
+        }
+        Self::note(&mut video, body.capture, &body.manifest, &told, batch);
+        let before = video.manifest;
+        self.show(&mut video, batch)?;
+        let changed = video.manifest.filter(|shown| before != Some(*shown));
+        if changed.is_some() && !self.is_worked_on(&video.id)? {
+            (video.state, video.code, video.reason) = (State::Done, None, None);
+        }
+        self.put_video(batch, &video, known.is_none());
+        // A capture in another group does not satisfy the groups that want the video; they mirror it.
+        let wanted = known.as_ref().map(|video| video.groups.as_slice()).unwrap_or_default();
+        if wanted.is_empty() || wanted.contains(&entry.group) {
+            self.close(batch, &JobKey::Capture { video: body.video.clone() })?;
+        }
+        // An error only means that there are no receivers.
+        let _ = self.new_manifests.send(body.manifest);
+        if let Some(shown) = changed.filter(|shown| *shown != body.manifest) {
+            let _ = self.new_manifests.send(shown);
+        }
+        Ok(())
+    }
+
+    /// Shows a video that another node is capturing, unless something better is known.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn show_in_progress(&self, record: &Growing) -> Result<(), StoreError> {
+        let _changing = self.store.changing();
+        let known: Option<VideoRow> = self.store.get(&VIDEOS, record.video.as_str().as_bytes())?;
+        if known.as_ref().is_some_and(|video| video.manifest.is_some())
+            || self.is_worked_on(&record.video)?
+            || self.store.get(&CAPTURES, &record.capture.to_bytes())?.is_some()
+        {
+            return Ok(());
+        }
+        let fresh = || new_video(&record.video, &record.source_url, record.run.min(clock::now()));
+        let mut video = known.clone().unwrap_or_else(fresh);
+        let mut batch = Batch::default();
+        describe(&self.store, &mut video, &record.summary, &mut batch)?;
+        video.capture = Some(record.capture);
+        if !video.groups.contains(&record.group) {
+            video.groups.push(record.group);
+        }
+        (video.state, video.code, video.reason) = (State::Running, None, None);
+        batch.put(&ELSEWHERE, &record.capture.to_bytes(), &video.id);
+        self.put_video(&mut batch, &video, known.is_none());
+        self.store.write(batch)
+    }
+
+    /// Marks a capture of another node as abandoned, after no update arrived for a while.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn mark_abandoned(&self, capture: &Cid, video: &VideoId, who: &str) -> Result<(), StoreError> {
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        batch.remove(&ELSEWHERE, &capture.to_bytes());
+        if let Some(mut video) = self.store.get(&VIDEOS, video.as_str().as_bytes())?
+            && video.capture == Some(*capture)
+            && video.manifest.is_none()
+            && !self.is_worked_on(&video.id)?
+        {
+            video.state = State::Waiting;
+            video.reason = Some(format!(
+                "{who} is offline or has stopped. The download continues when that node does; to download it here, \
+                 paste the video's link on the Archive page."
+            ));
+            self.put_video(&mut batch, &video, false);
+        }
+        self.store.write(batch)
+    }
+
+    /// Adds the changes to the batch that undo an entry which no longer counts for its group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn revert(
+        &self,
+        group: &GroupId,
+        body: &Capture,
+        disputed: bool,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let key = body.capture.to_bytes();
+        let Some(mut row): Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &key)? else {
+            return Ok(());
+        };
+        if disputed {
+            row.disputed = true;
+            batch.put(&CAPTURES, &key, &row);
+            return self.update_shown(&row.video, batch);
+        }
+        batch.remove(&TOLD, &told_key(&body.capture, &body.manifest));
+        row.revisions.retain(|revision| *revision != body.manifest);
+        if row.revisions.is_empty() {
+            row.groups.retain(|known| known != group);
+        }
+        if row.revisions.is_empty() && row.groups.is_empty() && row.by.is_some() {
+            return self.drop_capture(&key, &row, &[body.manifest], batch);
+        }
+        batch.put(&CAPTURES, &key, &row);
+        self.update_shown(&row.video, batch)
+    }
+
+    /// Chooses the shown capture of a video again after its captures changed.
+    pub(super) fn update_shown(&self, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
+        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, video.as_str().as_bytes())?;
+        if let Some(mut video) = known {
+            self.show(&mut video, batch)?;
+            self.put_video(batch, &video, false);
+        }
+        Ok(())
+    }
+
+    pub(super) fn drop_capture(
+        &self,
+        key: &[u8],
+        row: &CaptureRow,
+        revisions: &[Cid],
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        batch.remove(&CAPTURES, key);
+        missing_parts::forget(key, &row.by.unwrap_or(self.me), batch);
+        self.close_missing(key, row, batch)?;
+        for revision in revisions {
+            batch.remove(&MANIFESTS, &revision.to_bytes());
+            batch.remove(&TOLD, &[key, &revision.to_bytes()].concat());
+        }
+        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, row.video.as_str().as_bytes())?;
+        let Some(mut video) = known else { return Ok(()) };
+        let was_shown = video.capture.is_some_and(|capture| capture.to_bytes() == key);
+        video.captures.retain(|capture| capture.to_bytes() != key);
+        if self.show(&mut video, batch)? || !was_shown || self.is_worked_on(&video.id)? {
+            self.put_video(batch, &video, false);
+        } else {
+            let id = video.id.as_str().as_bytes();
+            batch.remove(&VIDEOS, id);
+            batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, id));
+            self.live.tell("video", json!({ "id": video.id, "state": "gone", "manifest": null }));
+        }
+        Ok(())
+    }
+
+    /// Removes the captures of a group, except those that are partly stored here or also belong to another group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
+            let held = row.revisions.last().map(|last| self.holding(last)).transpose()?;
+            if !row.groups.contains(group) || row.by.is_none() {
+                continue;
+            }
+            if row.groups.len() == 1 {
+                self.close_missing(&key, &row, &mut batch)?;
+            }
+            if row.groups.len() > 1 {
+                row.groups.retain(|known| known != group);
+                batch.put(&CAPTURES, &key, &row);
+                self.update_shown(&row.video, &mut batch)?;
+            } else if held.is_none_or(|held| held.blobs == 0) {
+                let revisions = row.revisions.clone();
+                self.drop_capture(&key, &row, &revisions, &mut batch)?;
+            }
+        }
+        self.store.write(batch)
+    }
+}
+
+fn new_video(id: &VideoId, url: &str, added: Timestamp) -> VideoRow {
+    VideoRow::queued(id.clone(), id.to_string(), url.to_owned(), added)
+}

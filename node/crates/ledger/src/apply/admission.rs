@@ -1,0 +1,233 @@
+//! Decides whether jobs may start: a request for the video must be active, and its group must approve.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp, VideoId,
+    approval::{Step, Subject, Verdict},
+    group::GroupId,
+    request::{RequestChange, Stand},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, RequestRow, State, VIDEOS,
+        VIDEOS_BY_AGE, VideoRow, aged_key,
+    },
+};
+use horahora_system::clock;
+
+use super::requests::{canonical, find, is_local, list_job, put, source, videos_of};
+use crate::approval::Approvals;
+
+/// Start time of paused jobs: the year 2100, so never.
+const NEVER: Timestamp = Timestamp(4_102_444_800_000);
+
+/// Number of a request's videos that are processed at once.
+const PAGE: usize = 1_000;
+const PAUSED: &str = "Paused. Resume the request on the Archive page to continue.";
+
+/// Adds the effects of a changed request to the batch.
+pub fn change_request(
+    store: &Store,
+    approvals: &Approvals,
+    key: &[u8],
+    row: &mut RequestRow,
+    change: &RequestChange,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    row.stand = change.stand;
+    row.options = Some(change.options.clone());
+    put(batch, key, row);
+    if row.stand == Stand::Removed {
+        batch.remove(&LEFT_OUT, &row.id.to_bytes());
+        // A new request for the same source must start from scratch, so remove its lookup keys. Keys of another request
+        // stay.
+        for name in source_names(row) {
+            let known: Option<Block> = store.get_after(batch, &REQUEST_KEYS, name.as_bytes())?;
+            if known.is_some_and(|Block(known)| known == key) {
+                batch.remove(&REQUEST_KEYS, name.as_bytes());
+            }
+        }
+    }
+    let listing = list_job(row).key;
+    let stand = row.stand;
+    update_job(store, batch, &listing, stand, None)?;
+    let mut after: Option<Vec<u8>> = None;
+    loop {
+        let page = videos_of(store, &row.id, after.as_deref(), PAGE)?;
+        let Some((last, _)) = page.last() else { return Ok(()) };
+        after = Some(last.clone());
+        for (_, video) in &page {
+            update_video(store, approvals, batch, Some(row), video)?;
+        }
+    }
+}
+
+/// Lookup keys of a request's source: the one for its group, and the one that earlier versions used.
+fn source_names(row: &RequestRow) -> Vec<String> {
+    let Some(url) = source(&row.url) else { return Vec::new() };
+    let shared = row.group.map(|group| canonical(&url, &group));
+    shared.into_iter().chain([url.into()]).collect()
+}
+
+/// Adjusts a job that would start automatically to the state of its requests and approvals.
+pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<JobRow, StoreError> {
+    if !matches!(job.state, State::Queued | State::Waiting) {
+        return Ok(job);
+    }
+    let (mut stand, mut hold) = (None, None);
+    match &job.key {
+        JobKey::List { request, .. } => stand = find(store, request)?.map(|(_, row)| row.stand),
+        JobKey::Capture { video } => {
+            let row: Option<VideoRow> = store.get(&VIDEOS, video.as_str().as_bytes())?;
+            if let Some(row) = row.filter(|_| !is_local(&job.url)) {
+                stand = stand_of(store, &row.requests)?;
+                hold = approvals.hold(&Batch::default(), &row)?;
+            }
+        }
+        JobKey::Rendition { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {}
+    }
+    match stand {
+        Some(Stand::Paused) => pause(&mut job),
+        Some(Stand::Removed) => {
+            (job.state, job.code, job.reason) = (
+                State::Refused,
+                Some(Code::Unwanted),
+                Some("The request for this video was removed.".to_owned()),
+            );
+        }
+        Some(Stand::Active) | None => {
+            if let Some(hold) = hold {
+                apply_hold(&mut job, hold);
+            }
+        }
+    }
+    Ok(job)
+}
+
+/// Combined status of a video's requests: the most active one.
+fn stand_of(store: &Store, requests: &[Cid]) -> Result<Option<Stand>, StoreError> {
+    let mut stands = Vec::new();
+    for request in requests {
+        stands.extend(find(store, request)?.map(|(_, row)| row.stand));
+    }
+    Ok(stands.into_iter().min())
+}
+
+/// Pauses a job until its request is resumed.
+pub fn pause(job: &mut JobRow) {
+    (job.state, job.code, job.reason) = (State::Waiting, Some(Code::Paused), Some(PAUSED.to_owned()));
+    job.not_before = NEVER;
+}
+
+fn apply_hold(job: &mut JobRow, hold: ApprovalHold) {
+    let waits = hold.code == Code::Approval;
+    job.state = if waits { State::Waiting } else { State::Refused };
+    (job.code, job.reason, job.not_before) = (Some(hold.code), Some(hold.reason), NEVER);
+}
+
+/// Starts or stops the download of a video: at least one of its requests must be active, and a group must approve.
+/// `row` is a request that is about to be written.
+pub fn update_video(
+    store: &Store,
+    approvals: &Approvals,
+    batch: &mut Batch,
+    row: Option<&RequestRow>,
+    id: &VideoId,
+) -> Result<(), StoreError> {
+    let Some(mut video): Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())? else {
+        return Ok(());
+    };
+    // The row of the given request may not be written yet.
+    let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
+    let others = stand_of(store, &others.collect::<Vec<_>>())?;
+    let stand = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
+    let hold = if is_local(&video.url) { None } else { approvals.hold(batch, &video)? };
+    let key = JobKey::Capture { video: id.clone() };
+    let Some(job) = update_job(store, batch, &key, stand, hold)? else { return Ok(()) };
+    if stand == Stand::Removed && video.all_captures().next().is_none() {
+        batch.remove(&VIDEOS, id.as_str().as_bytes());
+        batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, id.as_str().as_bytes()));
+        return Ok(());
+    }
+    if video.manifest.is_none() {
+        (video.state, video.code, video.reason) = (job.state, job.code, job.reason);
+        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+    }
+    Ok(())
+}
+
+/// Pauses, resumes or removes a job that is not running. Returns the job if it changed.
+fn update_job(
+    store: &Store,
+    batch: &mut Batch,
+    key: &JobKey,
+    stand: Stand,
+    hold: Option<ApprovalHold>,
+) -> Result<Option<JobRow>, StoreError> {
+    let job: Option<JobRow> = store.get_after(batch, &JOBS, key.text().as_bytes())?;
+    let refused = |job: &JobRow| job.code == Some(Code::Disapproved);
+    let open = |job: &JobRow| (!job.state.ended() || refused(job)) && job.state != State::Running;
+    let Some(mut job) = job.filter(open) else { return Ok(None) };
+    let held = matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved));
+    match (stand, hold) {
+        (Stand::Active, Some(hold))
+            if job.code == Some(hold.code) && job.reason.as_ref() == Some(&hold.reason) =>
+        {
+            return Ok(None);
+        }
+        (Stand::Active, Some(hold)) => apply_hold(&mut job, hold),
+        (Stand::Active, None) if held => {
+            (job.state, job.code, job.reason) = (State::Queued, None, None);
+            job.not_before = Timestamp::default();
+        }
+        (Stand::Active, None) => return Ok(None),
+        (Stand::Paused, _) => pause(&mut job),
+        (Stand::Removed, _) => {
+            let ended = JobRow { state: State::Refused, ..job.clone() };
+            ended.put(batch);
+            batch.remove(&JOBS, key.text().as_bytes());
+            return Ok(Some(ended));
+        }
+    }
+    job.updated = clock::now();
+    job.put(batch);
+    Ok(Some(job))
+}
+
+/// Adds a member's verdict to the batch. Videos that it names are updated at once. Those affected by a verdict on a
+/// creator or tag are updated later.
+pub fn apply_verdict(
+    store: &Store,
+    approvals: &Approvals,
+    group: &GroupId,
+    said: (Timestamp, NodeId),
+    verdict: &Verdict,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    approvals.apply(group, said, verdict, batch)?;
+    for subject in &verdict.subjects {
+        match (subject, verdict.step) {
+            (Subject::Video(id), Step::Fetch) => update_video(store, approvals, batch, None, id)?,
+            (Subject::Video(id), Step::Show) => update_visibility(store, approvals, batch, id)?,
+            (Subject::Creator { .. } | Subject::Tag(_), _) => {}
+        }
+    }
+    Ok(())
+}
+
+/// Updates whether a captured video is visible to everyone, according to the verdicts on it.
+pub fn update_visibility(
+    store: &Store,
+    approvals: &Approvals,
+    batch: &mut Batch,
+    id: &VideoId,
+) -> Result<(), StoreError> {
+    let row: Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
+    let Some(mut video) = row else { return Ok(()) };
+    let unseen = approvals.unseen(batch, &video)?;
+    if unseen != video.unseen {
+        video.unseen = unseen;
+        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+    }
+    Ok(())
+}

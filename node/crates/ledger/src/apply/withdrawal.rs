@@ -1,0 +1,104 @@
+//! Applies entries that take captures and requests out of a group.
+
+use horahora_protocol::{Cid, NodeId, group::GroupId, withdrawal::Withdrawal};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{Block, CAPTURES, KEPT, REQUEST_KEYS, VIDEOS, VideoRow},
+};
+
+use super::requests::{canonical, find_after, put, source};
+use crate::{
+    catalogue::Catalogue,
+    withdrawals::{Withdrawn, note_kept_copy},
+};
+
+/// Adds the effects of an entry by `author` in `group` to the batch.
+///
+/// # Errors
+/// When the database fails.
+pub fn apply(
+    catalogue: &Catalogue,
+    (group, author): (&GroupId, &NodeId),
+    withdrawal: &Withdrawal,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    for capture in &withdrawal.captures {
+        withdraw_capture(catalogue, (group, author), capture, batch)?;
+    }
+    for request in &withdrawal.requests {
+        Withdrawn::of(&catalogue.store, group, author).add_request(request, batch);
+        if *author == catalogue.me {
+            make_request_local(catalogue, group, request, batch)?;
+        }
+    }
+    Ok(())
+}
+
+/// Takes a video out of a group on this node. It belongs to the local group instead, so that the node's users still see it.
+pub fn keep_out(catalogue: &Catalogue, group: &GroupId, video: &mut VideoRow, batch: &mut Batch) {
+    Withdrawn::of(&catalogue.store, group, &catalogue.me).set_video(&video.id, true, batch);
+    replace(&mut video.groups, group, catalogue.groups.local());
+}
+
+fn withdraw_capture(
+    catalogue: &Catalogue,
+    (group, author): (&GroupId, &NodeId),
+    capture: &Cid,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let (store, key) = (&catalogue.store, capture.to_bytes());
+    let row = store.get_after(batch, &CAPTURES, &key)?;
+    let Some(mut row) = row.filter(|row| row.by.unwrap_or(catalogue.me) == *author) else { return Ok(()) };
+    let id = row.video.as_str().as_bytes().to_vec();
+    let Some(mut video): Option<VideoRow> = store.get_after(batch, &VIDEOS, &id)? else { return Ok(()) };
+    Withdrawn::of(store, group, author).set_video(&row.video, true, batch);
+    if row.by.is_none() {
+        keep_out(catalogue, group, &mut video, batch);
+        batch.put(&VIDEOS, &id, &video);
+        replace(&mut row.groups, group, catalogue.groups.local());
+    } else {
+        row.groups.retain(|known| known != group);
+    }
+    if row.groups.is_empty() {
+        let is_complete = catalogue
+            .versions(&video)?
+            .iter()
+            .filter(|version| version.has(capture))
+            .try_fold(false, |found, version| Ok::<_, StoreError>(found || catalogue.is_stored(version)?))?;
+        if !is_complete && store.get(&KEPT, &id)?.is_none() {
+            return catalogue.drop_capture(&key, &row, &row.revisions, batch);
+        }
+        // The author cannot take a copy away from this node, but the node no longer passes it on.
+        row.groups.push(catalogue.groups.local());
+        note_kept_copy(batch);
+    }
+    batch.put(&CAPTURES, &key, &row);
+    catalogue.update_shown(&row.video, batch)
+}
+
+fn make_request_local(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    request: &Cid,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let Some((key, mut row)) = find_after(&catalogue.store, batch, request)? else { return Ok(()) };
+    let local = catalogue.groups.local();
+    row.group = Some(local);
+    put(batch, &key, &row);
+    let Some(url) = source(&row.url) else { return Ok(()) };
+    // Earlier versions stored the link without its group.
+    for name in [canonical(&url, group), url.to_string()] {
+        let known = catalogue.store.get_after(batch, &REQUEST_KEYS, name.as_bytes())?;
+        if known.is_some_and(|Block(known)| known == key) {
+            batch.remove(&REQUEST_KEYS, name.as_bytes());
+            batch.put(&REQUEST_KEYS, canonical(&url, &local).as_bytes(), &Block(key.clone()));
+        }
+    }
+    Ok(())
+}
+
+fn replace(groups: &mut Vec<GroupId>, old: &GroupId, new: GroupId) {
+    groups.retain(|group| group != old && *group != new);
+    groups.push(new);
+}

@@ -1,0 +1,329 @@
+//! Catalogue: videos and captures of all nodes according to their feeds, and how much of each is stored here.
+//!
+//! Its tables can be rebuilt from the feed entries and the blobs.
+
+use std::sync::{Arc, Mutex};
+
+use horahora_protocol::{
+    Cid, NodeId, VideoId, codec, group::GroupId, manifest::Manifest, moderation::Action,
+};
+use horahora_storage::{
+    blobs::Blobs,
+    db::{Batch, Store, StoreError, Table},
+    tables::{
+        CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PROFILES, State,
+        VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
+    },
+};
+use horahora_system::events::Events;
+use serde_json::json;
+use tokio::sync::broadcast;
+
+use super::{
+    announce::DhtAnnouncer,
+    approval::Approvals,
+    copies::Copies,
+    groups::{Groups, View, Visibility},
+    measures::EffectiveMeasures,
+};
+
+mod announce;
+mod canonical;
+mod clips;
+mod count;
+pub(super) mod creators;
+mod keepers;
+mod manifests;
+mod missing;
+mod tags;
+mod versions;
+
+pub use canonical::is_excerpt;
+pub use clips::id_of_clip;
+pub use count::Totals;
+pub use creators::{NameRow, describe, introduce};
+pub use manifests::ManifestCache;
+pub use missing::note_rendered;
+pub use tags::TagsRow;
+pub use versions::{StoredCapture, Version, is_same_length};
+
+/// Names of creators, under `site ‖ 0 ‖ id ‖ 0 ‖ name`.
+pub const CREATOR_NAMES: Table<NameRow> = Table::named("creator_names");
+
+/// Tag corrections by moderators, under the videos' ids.
+pub const TAGS: Table<TagsRow> = Table::named("tags");
+
+/// Capacity of the channel for new manifests. A receiver that falls behind checks all manifests.
+const NEW_MANIFESTS: usize = 1024;
+
+/// Handle to the catalogue. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Catalogue {
+    pub(super) store: Store,
+    blobs: Blobs,
+    pub(super) live: Events,
+    announcer: DhtAnnouncer,
+    pub(super) groups: Groups,
+    pub(super) approvals: Approvals,
+    standings: EffectiveMeasures,
+    copies: Copies,
+    pub(super) me: NodeId,
+    totals: Arc<Mutex<count::Sums>>,
+    /// Captures of videos that were taken down on this node, as far as they were found.
+    taken_down: Arc<Mutex<Vec<Cid>>>,
+    pub(super) new_manifests: broadcast::Sender<Cid>,
+}
+
+impl Catalogue {
+    /// Opens the catalogue and computes data that an earlier version did not store.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn open(
+        store: Store,
+        blobs: Blobs,
+        live: Events,
+        announcer: DhtAnnouncer,
+        groups: Groups,
+        me: NodeId,
+    ) -> Result<Self, StoreError> {
+        let (totals, taken_down) = (Arc::default(), Arc::default());
+        let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
+        let approvals = Approvals::new(store.clone(), groups.clone());
+        let standings = EffectiveMeasures::open(store.clone(), me)?;
+        let copies = Copies::open(store.clone(), me)?;
+        let catalogue = Self {
+            store,
+            blobs,
+            live,
+            announcer,
+            groups,
+            approvals,
+            standings,
+            copies,
+            me,
+            totals,
+            taken_down,
+            new_manifests,
+        };
+        catalogue.recount()?;
+        for (key, row) in catalogue.store.readable(&CAPTURES)? {
+            let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) else { continue };
+            let Ok(capture) = Cid::from_bytes(&key) else { continue };
+            if catalogue.store.get(&MANIFESTS, &last.to_bytes())?.is_none()
+                && let Ok(block) = catalogue.blobs.read_verified(*last).await
+                && let Ok(manifest) = Manifest::decode(&block)
+            {
+                let mut batch = Batch::default();
+                let made = ManifestRow { capture, video: row.video, by: me };
+                batch.put(&MANIFESTS, &last.to_bytes(), &made);
+                catalogue.store.write(batch)?;
+                catalogue.count(*last, &manifest)?;
+            }
+        }
+        for (key, video) in catalogue.store.scan(&ELSEWHERE, b"", None, usize::MAX)? {
+            if let Ok(capture) = Cid::from_bytes(&key) {
+                catalogue.mark_abandoned(&capture, &video, "The node that was downloading this video")?;
+            }
+        }
+        Ok(catalogue)
+    }
+
+    /// Id of this node.
+    #[must_use]
+    pub fn me(&self) -> NodeId {
+        self.me
+    }
+
+    /// Approvals of the groups.
+    #[must_use]
+    pub fn approvals(&self) -> &Approvals {
+        &self.approvals
+    }
+
+    /// Moderation measures in effect on this node.
+    #[must_use]
+    pub fn standings(&self) -> &EffectiveMeasures {
+        &self.standings
+    }
+
+    /// Whether a video was taken down on this node, so that nobody may receive it.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_taken_down(&self, video: &VideoId) -> Result<bool, StoreError> {
+        // This is called for each requested blob, and usually there are no measures.
+        if self.standings.is_empty() {
+            return Ok(false);
+        }
+        let Some(row) = self.video(video)? else { return Ok(false) };
+        Ok(self.standings.of_video(&row)?.is_some_and(|standing| standing.action == Action::TakeDown))
+    }
+
+    /// Groups of a capture. Captures made by an earlier version have none and were all public.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map_or_else(Vec::new, |row| row.groups))
+    }
+
+    /// Groups in which a video is archived or wanted.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn groups_of_video(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        let captured = video.capture.map(|capture| self.groups_of(&capture)).transpose()?;
+        let mut groups = captured.unwrap_or_default();
+        let wanted: Vec<_> = video.groups.iter().filter(|group| !groups.contains(group)).copied().collect();
+        groups.extend(wanted);
+        Ok(groups)
+    }
+
+    /// Groups of a manifest.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
+        self.manifest(manifest)?.map_or(Ok(Vec::new()), |made| self.groups_of(&made.capture))
+    }
+
+    /// Whether a node may receive content of these groups. Content without a group was made before groups existed and
+    /// is public.
+    #[must_use]
+    pub fn may_have(&self, groups: &[GroupId], node: &NodeId) -> bool {
+        groups.is_empty() || groups.iter().any(|group| self.groups.may_read(group, node))
+    }
+
+    /// Whether a video is public, because at least one of its groups is.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_public(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(self.visibility(video)? == Visibility::Public)
+    }
+
+    /// The widest audience of a video: that of the shown capture, or else that of the groups that want it.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn visibility(&self, video: &VideoRow) -> Result<Visibility, StoreError> {
+        let groups = video.capture.map(|capture| self.groups_of(&capture)).transpose()?.unwrap_or_default();
+        Ok(self.groups.visibility(if groups.is_empty() { &video.groups } else { &groups }))
+    }
+
+    /// The groups that this node knows.
+    #[must_use]
+    pub fn groups(&self) -> &Groups {
+        &self.groups
+    }
+
+    /// BLAKE3 hash of a group's members, rules and captures. Nodes with the same entries get the same hash.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn state_digest(&self, view: &View) -> Result<blake3::Hash, StoreError> {
+        let mut hash = blake3::Hasher::new();
+        hash.update(&view.group.digest());
+        for (key, row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
+            let CaptureRow { video, revisions, by, groups, disputed, .. } = row;
+            let by = by.unwrap_or(self.me);
+            // Nodes may have received different entries of a member with a conflicting history.
+            let counts = groups.contains(&view.id) && !disputed && !view.group.forks.contains_key(&by);
+            let Some(last) = revisions.last().filter(|_| counts) else { continue };
+            let record = (Cid::from_bytes(&key).ok(), video, by, last);
+            hash.update(&codec::encode(&record));
+        }
+        Ok(hash.finalize())
+    }
+
+    /// Receives the addresses of new manifests from other nodes' feeds.
+    #[must_use]
+    pub fn new_manifests(&self) -> broadcast::Receiver<Cid> {
+        self.new_manifests.subscribe()
+    }
+
+    /// Row of a video.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn video(&self, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {
+        self.store.get(&VIDEOS, id.as_str().as_bytes())
+    }
+
+    /// Author and capture of a manifest, or `None` if it is not in the catalogue.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn manifest(&self, cid: &Cid) -> Result<Option<ManifestRow>, StoreError> {
+        self.store.get(&MANIFESTS, &cid.to_bytes())
+    }
+
+    /// Name of a node according to its feed.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn name(&self, node: &NodeId) -> Result<Option<String>, StoreError> {
+        self.store.get(&PROFILES, node.public_key())
+    }
+
+    pub(super) fn is_worked_on(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let key = JobKey::Capture { video: video.clone() };
+        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        Ok(job.is_some_and(|job| job.state == State::Running))
+    }
+
+    /// Whether a group is public.
+    #[must_use]
+    pub fn is_public_group(&self, group: &GroupId) -> bool {
+        self.groups.is_public(group)
+    }
+
+    /// Number of nodes in a group.
+    #[must_use]
+    pub fn members(&self, group: &GroupId) -> usize {
+        self.groups.get(group).map_or(0, |view| view.group.members.len())
+    }
+
+    /// Whether a manifest belongs to a capture in one of these groups.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_in_groups(&self, manifest: &Cid, groups: &[GroupId]) -> Result<bool, StoreError> {
+        Ok(self.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))
+    }
+
+    /// Whether a node is a member of a group that this node has joined or follows.
+    #[must_use]
+    pub fn trusts(&self, node: &NodeId) -> bool {
+        self.groups.any(|view| view.group.counts(node))
+    }
+
+    pub(super) fn put_video(&self, batch: &mut Batch, video: &VideoRow, new: bool) {
+        batch.put(&VIDEOS, video.id.as_str().as_bytes(), video);
+        if new {
+            batch.put(&VIDEOS_BY_AGE, &aged_key(video.added, video.id.as_str().as_bytes()), &video.id);
+        }
+        let manifest = video.manifest.map(|cid| cid.to_string());
+        self.live.tell("video", json!({ "id": video.id, "state": video.state, "manifest": manifest }));
+    }
+
+    /// Manifests of a capture, oldest first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn revisions(&self, capture: &Cid) -> Result<Vec<Cid>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map_or_else(Vec::new, |row| row.revisions))
+    }
+
+    /// Node that made a capture.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn maker(&self, capture: &Cid) -> Result<Option<NodeId>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map(|row| row.by.unwrap_or(self.me)))
+    }
+}

@@ -1,0 +1,327 @@
+//! Chooses the capture that is shown if a video has several. Nodes that know the same captures choose the same one.
+
+use std::collections::BTreeSet;
+
+use horahora_protocol::{Cid, NodeId, group::GroupId, limits};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, ManifestSummary, TOLD, VideoRow, told_key},
+};
+
+use super::{Catalogue, creators::describe};
+use crate::missing_parts;
+
+/// Capture with its latest manifest and the criteria for the choice.
+#[derive(Debug, Clone)]
+struct Candidate {
+    capture: Cid,
+    manifest: Cid,
+    by: NodeId,
+    /// Whether the capture is in a public group.
+    public: bool,
+    /// Whether its author has a conflicting history.
+    disputed: bool,
+    /// Whether the site withheld better formats from it.
+    lacks_formats: bool,
+    told: ManifestSummary,
+}
+
+/// Public captures come before private ones, and undisputed before disputed ones. Then the order is: the original that
+/// most nodes agree on, complete videos before excerpts, the greatest height, a capture from which no formats were
+/// withheld, the highest bit rate, the latest capture (an earlier one may be lost), and the lowest address.
+fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
+    if among.iter().any(|one| one.public) {
+        among.retain(|one| one.public);
+    }
+    if among.iter().any(|one| !one.disputed) {
+        among.retain(|one| !one.disputed);
+    }
+    let agreeing = |original: &[Cid]| -> usize {
+        let same = among.iter().filter(|one| one.told.original == original && !original.is_empty());
+        same.map(|one| one.by).collect::<BTreeSet<_>>().len()
+    };
+    let longest = among.iter().map(|one| one.told.summary.duration_ms).max().unwrap_or(0);
+    let rank = |one: &Candidate| {
+        let summary = &one.told.summary;
+        let is_whole = !is_excerpt(summary.duration_ms, longest);
+        let lowest = std::cmp::Reverse(one.capture.to_bytes());
+        (
+            agreeing(&one.told.original),
+            is_whole,
+            summary.height,
+            !one.lacks_formats,
+            summary.bit_rate,
+            one.told.fetched_at,
+            lowest,
+        )
+    };
+    among.iter().max_by_key(|one| rank(one)).cloned()
+}
+
+/// Whether a copy of this length is only an excerpt of another copy. yt-dlp saves excerpts under the id of the video.
+/// Complete copies can differ by a few seconds, for example by a logo at the end.
+#[must_use]
+pub fn is_excerpt(duration_ms: u64, other_ms: u64) -> bool {
+    let missing_ms = other_ms.saturating_sub(duration_ms);
+    duration_ms > 0 && (missing_ms > duration_ms || missing_ms > (other_ms / 10).max(2_000))
+}
+
+impl Catalogue {
+    /// Known captures of a video that have a manifest.
+    fn captures_of(&self, video: &VideoRow, batch: &Batch) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut found = Vec::new();
+        for capture in video.all_captures() {
+            let row: Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
+            found.extend(row.filter(|row| !row.revisions.is_empty()).map(|row| (capture, row)));
+        }
+        Ok(found)
+    }
+
+    /// Records a capture of a video and the summary of its manifest.
+    pub fn note(
+        video: &mut VideoRow,
+        capture: Cid,
+        manifest: &Cid,
+        told: &ManifestSummary,
+        batch: &mut Batch,
+    ) {
+        batch.put(&TOLD, &told_key(&capture, manifest), told);
+        // A video with more captures than this is being abused.
+        if !video.captures.contains(&capture) && video.captures.len() < limits::CAPTURES_SHOWN {
+            video.captures.push(capture);
+        }
+    }
+
+    /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
+        let mut among = Vec::new();
+        for (capture, row) in self.captures_of(video, batch)? {
+            let Some(manifest) = row.revisions.last().copied() else { continue };
+            let told = self.store.get_after(batch, &TOLD, &told_key(&capture, &manifest))?;
+            let public = row.groups.is_empty() || row.groups.iter().any(|group| self.groups.is_public(group));
+            let by = row.by.unwrap_or(self.me);
+            let (disputed, told) = (row.disputed, told.unwrap_or_default());
+            let lacks_formats = missing_parts::lacks_formats(&self.store, batch, &capture, &by)?;
+            among.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
+        }
+        let Some(best) = canonical(among) else {
+            (video.manifest, video.unseen) = (None, None);
+            return Ok(false);
+        };
+        (video.capture, video.manifest) = (Some(best.capture), Some(best.manifest));
+        // There is no summary for captures of an earlier version.
+        if best.told != ManifestSummary::default() {
+            describe(&self.store, video, &best.told.summary, batch)?;
+        }
+        video.unseen = self.approvals.unseen(batch, video)?;
+        Ok(true)
+    }
+
+    /// Latest manifest of a member's capture of a video in a group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn captured(
+        &self,
+        video: &VideoRow,
+        group: &GroupId,
+        by: &NodeId,
+    ) -> Result<Option<Cid>, StoreError> {
+        let mut theirs = self
+            .captures_of(video, &Batch::default())?
+            .into_iter()
+            .filter(|(_, row)| row.by.unwrap_or(self.me) == *by && row.groups.contains(group))
+            .map(|(_, row)| row);
+        Ok(theirs.next_back().and_then(|row| row.revisions.last().copied()))
+    }
+
+    /// Whether a group has a capture of a video, as it will be once the batch is written.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn has_in(&self, video: &VideoRow, group: &GroupId, batch: &Batch) -> Result<bool, StoreError> {
+        let of = self.captures_of(video, batch)?;
+        Ok(of.iter().any(|(_, row)| !row.disputed && (row.groups.is_empty() || row.groups.contains(group))))
+    }
+
+    /// Whether each of these groups has a capture of a video. Without groups, whether there is any capture.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn has_in_all(&self, video: &VideoRow, groups: &[GroupId]) -> Result<bool, StoreError> {
+        let batch = Batch::default();
+        for group in groups {
+            if !self.has_in(video, group, &batch)? {
+                return Ok(false);
+            }
+        }
+        Ok(video.manifest.is_some())
+    }
+
+    /// Authors and latest manifests of other nodes' captures of a video, the shown one first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn others_captures(&self, video: &VideoRow) -> Result<Vec<(NodeId, Cid)>, StoreError> {
+        let made = |(_, row): (Cid, CaptureRow)| Some((row.by?, *row.revisions.last()?));
+        Ok(self.captures(video)?.into_iter().filter_map(made).filter(|(by, _)| *by != self.me).collect())
+    }
+
+    /// Known captures of a video that have a manifest, the shown one first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut of = self.captures_of(video, &Batch::default())?;
+        of.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
+        Ok(of)
+    }
+
+    /// This node's own captures of a video.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn own_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut of = self.captures(video)?;
+        of.retain(|(_, row)| row.by.is_none());
+        Ok(of)
+    }
+
+    /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed captures
+    /// are skipped.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn different_copies(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
+        let (mut known, mut found) = (BTreeSet::new(), Vec::new());
+        for (capture, row) in self.without_clips(video)?.into_iter().filter(|(_, row)| !row.disputed) {
+            let Some(manifest) = row.revisions.last().copied() else { continue };
+            let original = self.original_of(&capture, &manifest)?;
+            if original.is_empty() || known.insert(original) {
+                found.push(manifest);
+            }
+        }
+        Ok(found)
+    }
+
+    /// First blob of each original file of a capture. Empty if its manifest has no summary.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn original_of(&self, capture: &Cid, manifest: &Cid) -> Result<Vec<Cid>, StoreError> {
+        Ok(self.store.get(&TOLD, &told_key(capture, manifest))?.unwrap_or_default().original)
+    }
+
+    /// Latest manifests of all known captures of a video, the shown one first.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn manifests_of(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
+        let of = self.captures(video)?;
+        Ok(of.iter().filter_map(|(_, row)| row.revisions.last().copied()).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{Codec, NodeKey, Timestamp, summary::Summary};
+
+    use super::*;
+
+    fn cid(name: &str) -> Cid {
+        Cid::of(Codec::Raw, name.as_bytes())
+    }
+
+    fn one(name: &str, maker: u8, original: &str, height: u32, bit_rate: u64) -> Candidate {
+        let original = if original.is_empty() { Vec::new() } else { vec![cid(original)] };
+        let summary = Summary { height: Some(height), bit_rate: Some(bit_rate), ..Summary::default() };
+        Candidate {
+            capture: cid(name),
+            manifest: cid(name),
+            by: NodeKey::from_secret(&[maker; 32]).node_id(),
+            public: true,
+            disputed: false,
+            lacks_formats: false,
+            told: ManifestSummary { original, summary, ..ManifestSummary::default() },
+        }
+    }
+
+    /// Checks that every order of the candidates gives the same result, and returns it.
+    fn chosen(among: &[Candidate]) -> Cid {
+        let answers: BTreeSet<Vec<u8>> = (0..among.len())
+            .flat_map(|start| {
+                let mut turned = among.to_vec();
+                turned.rotate_left(start);
+                let mut back = turned.clone();
+                back.reverse();
+                [turned, back]
+            })
+            .map(|order| canonical(order).unwrap().capture.to_bytes())
+            .collect();
+        assert_eq!(answers.len(), 1, "the order matters");
+        Cid::from_bytes(answers.first().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn without_captures_nothing_is_shown() {
+        assert!(canonical(Vec::new()).is_none());
+    }
+
+    #[test]
+    fn agreement_height_bit_rate_and_address_decide_in_that_order() {
+        let (agreed, again) = (one("agreed", 1, "same", 360, 1), one("again", 2, "same", 360, 1));
+        let (tall, dense, thin) =
+            (one("tall", 3, "b", 1080, 5), one("dense", 4, "c", 720, 9), one("thin", 5, "d", 720, 8));
+        let lowest = std::cmp::min_by_key(cid("agreed"), cid("again"), Cid::to_bytes);
+        assert_eq!(chosen(&[agreed, again, tall.clone(), dense.clone(), thin.clone()]), lowest);
+        assert_eq!(chosen(&[tall.clone(), dense.clone(), thin.clone()]), tall.capture);
+        assert_eq!(chosen(&[thin, dense.clone()]), dense.capture);
+    }
+
+    #[test]
+    fn an_excerpt_does_not_replace_the_whole_video() {
+        let lasting = |name: &str, height: u32, duration_ms: u64| {
+            let mut one = one(name, 1, name, height, 1);
+            one.told.summary.duration_ms = duration_ms;
+            one
+        };
+        let (whole, excerpt) = (lasting("whole", 360, 60_000), lasting("excerpt", 1080, 9_000));
+        assert_eq!(chosen(&[whole.clone(), excerpt]), whole.capture);
+        assert_eq!(chosen(&[whole.clone(), lasting("long excerpt", 1080, 45_000)]), whole.capture);
+        let without_credits = lasting("without credits", 1080, 55_000);
+        assert_eq!(chosen(&[whole, without_credits.clone()]), without_credits.capture);
+    }
+
+    #[test]
+    fn the_latest_of_equal_captures_is_shown() {
+        let later = |name: &str, day: u64| {
+            let mut one = one(name, 1, "same", 360, 1);
+            one.told.fetched_at = Timestamp(day);
+            one
+        };
+        for names in [["a", "b", "c"], ["c", "a", "b"], ["b", "c", "a"]] {
+            let [first, second, third] = [later(names[0], 1), later(names[1], 2), later(names[2], 3)];
+            assert_eq!(chosen(&[first, second, third.clone()]), third.capture);
+        }
+    }
+
+    #[test]
+    fn several_captures_by_one_node_or_without_an_original_do_not_count_as_agreement() {
+        let (first, again) = (one("first", 1, "same", 360, 1), one("again", 1, "same", 360, 1));
+        let (bare, as_bare) = (one("bare", 2, "", 240, 1), one("as bare", 3, "", 240, 1));
+        let other = one("other", 4, "b", 480, 1);
+        assert_eq!(chosen(&[first, again, bare, as_bare, other.clone()]), other.capture);
+    }
+
+    #[test]
+    fn private_and_disputed_captures_come_last() {
+        let plain = one("plain", 1, "a", 240, 1);
+        let hidden = Candidate { public: false, ..one("hidden", 2, "b", 1080, 1) };
+        let forked = Candidate { disputed: true, ..one("forked", 3, "b", 1080, 1) };
+        assert_eq!(chosen(&[plain.clone(), hidden.clone(), forked.clone()]), plain.capture);
+        assert_eq!(chosen(&[hidden, forked.clone()]), forked.capture, "public captures come first");
+    }
+}

@@ -1,0 +1,247 @@
+//! Counts the stored blobs of each manifest, and the totals of each group.
+
+use std::{
+    collections::BTreeMap,
+    sync::{MutexGuard, PoisonError},
+};
+
+use horahora_protocol::{Cid, group::GroupId, manifest::Manifest, message::Presence};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, HOLDINGS, Holding},
+};
+
+use super::Catalogue;
+
+/// Totals of this node for each group, and for everything under `None`.
+pub(super) type Sums = BTreeMap<Option<GroupId>, Totals>;
+
+/// Number and size of stored captures.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Totals {
+    /// Number of complete captures.
+    pub whole: u64,
+    /// Number of incomplete captures.
+    pub part: u64,
+    /// Size of their blobs in bytes.
+    pub bytes: u64,
+}
+
+impl std::ops::Add for Totals {
+    type Output = Self;
+
+    fn add(self, more: Self) -> Self {
+        Self {
+            whole: self.whole.saturating_add(more.whole),
+            part: self.part.saturating_add(more.part),
+            bytes: self.bytes.saturating_add(more.bytes),
+        }
+    }
+}
+
+impl Totals {
+    /// Totals of a group as reported by another node.
+    #[must_use]
+    pub fn of(presence: &Presence) -> Self {
+        Self { whole: presence.videos, part: presence.parts, bytes: presence.bytes }
+    }
+
+    fn change(&mut self, old: Option<Holding>, new: Option<Holding>) {
+        for (row, add) in [(old, false), (new, true)] {
+            let Some(row) = row.filter(|row| row.blobs > 0) else { continue };
+            let count = if row.is_whole() { &mut self.whole } else { &mut self.part };
+            if add {
+                *count += 1;
+                self.bytes += row.bytes;
+            } else {
+                *count = count.saturating_sub(1);
+                self.bytes = self.bytes.saturating_sub(row.bytes);
+            }
+        }
+    }
+}
+
+impl Catalogue {
+    /// Recomputes all totals.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn recount(&self) -> Result<(), StoreError> {
+        let mut totals = self.locked();
+        totals.clear();
+        let (mut whole, mut replaced) = (Vec::new(), Batch::default());
+        for (key, row) in self.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
+            let made =
+                Cid::from_bytes(&key).ok().map(|manifest| self.manifest(&manifest)).transpose()?.flatten();
+            if let (Some(made), Ok(cid)) = (&made, Cid::from_bytes(&key))
+                && self.is_replaced(&cid, &made.capture)?
+            {
+                replaced.remove(&HOLDINGS, &key);
+                continue;
+            }
+            let groups =
+                made.as_ref().map(|made| self.groups_of(&made.capture)).transpose()?.unwrap_or_default();
+            change(&mut totals, &groups, None, Some(row));
+            if let Some(made) = made.filter(|_| row.is_whole())
+                && !self.is_taken_down(&made.video)?
+            {
+                whole.push((groups, made.capture));
+            }
+        }
+        self.store.write(replaced)?;
+        self.copies.replace_own(&whole);
+        Ok(())
+    }
+
+    /// Whether a later revision is stored completely. Its count includes the blobs of this one.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_replaced(&self, cid: &Cid, capture: &Cid) -> Result<bool, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let revisions = row.map_or_else(Vec::new, |row| row.revisions);
+        let last = revisions.last().filter(|last| *last != cid && revisions.contains(cid));
+        last.map_or(Ok(false), |last| Ok(self.holding(last)?.is_whole()))
+    }
+
+    /// Totals of this node.
+    #[must_use]
+    pub fn totals(&self) -> Totals {
+        self.locked().get(&None).copied().unwrap_or_default()
+    }
+
+    /// Totals of this node in a group.
+    #[must_use]
+    pub fn totals_in(&self, group: &GroupId) -> Totals {
+        self.locked().get(&Some(*group)).copied().unwrap_or_default()
+    }
+
+    /// Stored part of a manifest.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn holding(&self, manifest: &Cid) -> Result<Holding, StoreError> {
+        Ok(self.store.get(&HOLDINGS, &manifest.to_bytes())?.unwrap_or_default())
+    }
+
+    /// Time since which a part of a manifest is stored here, in seconds since 1970.
+    #[must_use]
+    pub fn here_since(&self, manifest: &Cid) -> i64 {
+        self.blobs.since(manifest)
+    }
+
+    /// Counts the stored blobs of a manifest and saves the result, which replaces those of older revisions.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn count(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
+        let mut totals = self.locked();
+        let mut row = Holding::default();
+        for blob in manifest.blobs() {
+            row.of_blobs += 1;
+            row.of_bytes += blob.bytes;
+            if self.blobs.has(&blob.cid) {
+                row.blobs += 1;
+                row.bytes += blob.bytes;
+            }
+        }
+        if !row.is_whole() && self.blobs.is_disk_missing() {
+            return self.holding(&cid);
+        }
+        let mut batch = Batch::default();
+        let capture: Option<CaptureRow> = self.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
+        let revisions = capture.map_or_else(Vec::new, |row| row.revisions);
+        // The counts of older revisions stay until the new revision is published.
+        let published = revisions.contains(&cid);
+        let mut changes = vec![(self.store.get(&HOLDINGS, &cid.to_bytes())?, Some(row))];
+        for older in revisions.iter().filter(|_| published).take_while(|revision| **revision != cid) {
+            let key = older.to_bytes();
+            changes.push((self.store.get(&HOLDINGS, &key)?, None));
+            batch.remove(&HOLDINGS, &key);
+        }
+        batch.put(&HOLDINGS, &cid.to_bytes(), &row);
+        self.store.write(batch)?;
+        let groups = self.groups_of(&manifest.capture)?;
+        for (old, new) in changes {
+            change(&mut totals, &groups, old, new);
+        }
+        // An unpublished revision is not the latest one yet.
+        if published {
+            let whole = row.is_whole() && !self.is_taken_down(&manifest.video)?;
+            self.copies.set_own(&groups, &manifest.capture, whole);
+        }
+        drop(totals);
+        self.announce(cid, manifest, &row)?;
+        Ok(row)
+    }
+
+    /// Updates the counts after one more blob of a manifest was stored.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn gained(&self, manifest: &Cid, blob: &Cid, bytes: u64) -> Result<(), StoreError> {
+        let mut totals = self.locked();
+        let Some(old) = self.store.get(&HOLDINGS, &manifest.to_bytes())? else { return Ok(()) };
+        let new = Holding {
+            blobs: (old.blobs + 1).min(old.of_blobs),
+            bytes: (old.bytes + bytes).min(old.of_bytes),
+            ..old
+        };
+        let mut batch = Batch::default();
+        batch.put(&HOLDINGS, &manifest.to_bytes(), &new);
+        self.store.write(batch)?;
+        let groups = self.groups_of_manifest(manifest)?;
+        change(&mut totals, &groups, Some(old), Some(new));
+        drop(totals);
+        if let Some(made) = self.manifest(manifest)? {
+            if new.is_whole() && !self.is_taken_down(&made.video)? {
+                self.copies.set_own(&groups, &made.capture, true);
+            }
+            self.announce_video(&made.video, manifest)?;
+        }
+        self.announce_pieces(manifest, std::iter::once(*blob))
+    }
+
+    /// Whether parts of an earlier revision are stored here.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn holds_earlier(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        for revision in row.iter().flat_map(|row| &row.revisions).filter(|revision| *revision != manifest) {
+            if self.holding(revision)?.blobs > 0 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Removes the counts of manifests whose blobs are about to be deleted. They are not announced to other nodes until they are
+    /// recounted, even after a crash.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn uncount(&self, manifests: impl IntoIterator<Item = (Cid, Cid)>) -> Result<(), StoreError> {
+        for (cid, capture) in manifests {
+            let mut totals = self.locked();
+            let (key, mut batch) = (cid.to_bytes(), Batch::default());
+            let old = self.store.get(&HOLDINGS, &key)?;
+            batch.remove(&HOLDINGS, &key);
+            self.store.write(batch)?;
+            let groups = self.groups_of(&capture)?;
+            change(&mut totals, &groups, old, None);
+            self.copies.set_own(&groups, &capture, false);
+        }
+        Ok(())
+    }
+
+    fn locked(&self) -> MutexGuard<'_, Sums> {
+        self.totals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn change(sums: &mut Sums, groups: &[GroupId], old: Option<Holding>, new: Option<Holding>) {
+    for group in groups.iter().copied().map(Some).chain([None]) {
+        sums.entry(group).or_default().change(old, new);
+    }
+}

@@ -1,0 +1,174 @@
+//! Corrected tags: the tags from the original site with the additions and removals by moderators.
+
+use std::collections::BTreeMap;
+
+use horahora_protocol::{NodeId, Timestamp, group::GroupId, limits, moderation::Tags};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{CAPTURES, CaptureRow, VIDEOS, VideoRow},
+};
+use horahora_system::text::fold;
+use serde::{Deserialize, Serialize};
+
+use super::{Catalogue, TAGS};
+
+/// Maximum number of corrections per video.
+const MAX_CORRECTIONS: usize = 4 * limits::TAGS;
+
+/// A row of [`TAGS`]: the latest correction of each case-folded tag in each group.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct TagsRow(Vec<Correction>);
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Correction {
+    key: String,
+    tag: String,
+    /// Group of the correction. `None` is a correction by moderators of this node, which applies to every video.
+    group: Option<GroupId>,
+    on: bool,
+    at: Timestamp,
+    by: NodeId,
+}
+
+impl TagsRow {
+    /// Whether the row has a correction by this node.
+    #[must_use]
+    pub fn is_by(&self, node: &NodeId) -> bool {
+        self.0.iter().any(|said| said.by == *node)
+    }
+
+    fn record(&mut self, tag: &str, on: bool, group: Option<GroupId>, (at, by): (Timestamp, NodeId)) {
+        let (key, tag) = (fold(tag.trim()), tag.trim().to_owned());
+        if key.is_empty() {
+            return;
+        }
+        let said = Correction { key, tag, group, on, at, by };
+        match self.0.iter().position(|known| known.key == said.key && known.group == group) {
+            Some(place) if (self.0[place].at, self.0[place].by) < (at, by) => self.0[place] = said,
+            None if self.0.len() < MAX_CORRECTIONS => self.0.push(said),
+            _ => {}
+        }
+    }
+
+    /// Applies the latest correction of each tag among these groups.
+    fn apply(&self, tags: &[String], groups: &[GroupId]) -> Vec<String> {
+        let mut last = BTreeMap::<&str, &Correction>::new();
+        for said in self.0.iter().filter(|said| said.group.is_none_or(|group| groups.contains(&group))) {
+            let known = last.entry(&said.key).or_insert(said);
+            if (known.at, known.by) < (said.at, said.by) {
+                *known = said;
+            }
+        }
+        let known: Vec<_> = tags.iter().map(|tag| fold(tag)).collect();
+        let stays = |key: &String| last.get(key.as_str()).is_none_or(|said| said.on);
+        let kept = tags.iter().zip(&known).filter(|(_, key)| stays(key)).map(|(tag, _)| tag);
+        let added = last.values().filter(|said| said.on && !known.contains(&said.key));
+        kept.chain(added.map(|said| &said.tag)).cloned().collect()
+    }
+}
+
+/// Groups of a video, as they will be once the batch is written.
+fn groups_of(store: &Store, video: &VideoRow, batch: &Batch) -> Result<Vec<GroupId>, StoreError> {
+    let mut groups = video.groups.clone();
+    for capture in video.all_captures() {
+        let row: Option<CaptureRow> = store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
+        groups.extend(row.map(|row| row.groups).unwrap_or_default());
+    }
+    Ok(groups)
+}
+
+/// Applies the corrections to the tags from the original site.
+///
+/// # Errors
+/// When the database fails.
+pub(super) fn corrected(
+    store: &Store,
+    video: &VideoRow,
+    tags: &[String],
+    batch: &Batch,
+) -> Result<Vec<String>, StoreError> {
+    let row: Option<TagsRow> = store.get_after(batch, &TAGS, video.id.as_str().as_bytes())?;
+    let Some(row) = row else { return Ok(tags.to_vec()) };
+    Ok(row.apply(tags, &groups_of(store, video, batch)?))
+}
+
+impl Catalogue {
+    /// Applies the corrections to a video's tags.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn tags(&self, video: &VideoRow, tags: &[String]) -> Result<Vec<String>, StoreError> {
+        corrected(&self.store, video, tags, &Batch::default())
+    }
+
+    /// Adds tag corrections by a group or by moderators of this node to the batch. Corrections of a group apply only to
+    /// its own videos, including later ones.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn apply_tags(
+        &self,
+        said: (Timestamp, NodeId),
+        group: Option<GroupId>,
+        tags: &Tags,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        for id in &tags.videos {
+            let key = id.as_str().as_bytes();
+            let mut row: TagsRow = self.store.get_after(batch, &TAGS, key)?.unwrap_or_default();
+            tags.add.iter().for_each(|tag| row.record(tag, true, group, said));
+            tags.remove.iter().for_each(|tag| row.record(tag, false, group, said));
+            let video: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, key)?;
+            if let Some(mut video) = video {
+                video.tags = row.apply(&video.tags, &groups_of(&self.store, &video, batch)?);
+                video.unseen = self.approvals.unseen(batch, &video)?;
+                self.put_video(batch, &video, false);
+            }
+            batch.put(&TAGS, key, &row);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::NodeKey;
+
+    use super::*;
+
+    #[test]
+    fn the_latest_correction_counts_whatever_the_case_and_the_order_of_arrival() {
+        let node = NodeKey::from_secret(&[7; 32]).node_id();
+        let said = [
+            ("音MAD", true, 1),
+            ("Spam", false, 2),
+            ("音ｍａｄ", false, 3),
+            ("Piano", true, 4),
+            ("piano", true, 2),
+        ];
+        for turn in 0..said.len() {
+            let mut order = said;
+            order.rotate_left(turn);
+            let mut row = TagsRow::default();
+            for (tag, on, at) in order {
+                row.record(tag, on, None, (Timestamp(at), node));
+            }
+            let tags = ["音MAD".to_owned(), "SPAM".to_owned(), "Kettle".to_owned()];
+            assert_eq!(row.apply(&tags, &[]), ["Kettle", "Piano"], "turn {turn}");
+            assert_eq!(row.apply(&row.apply(&tags, &[]), &[]), ["Kettle", "Piano"]);
+        }
+    }
+
+    #[test]
+    fn corrections_of_a_group_apply_only_to_its_videos() {
+        let [node, group] = [7, 8].map(|n| NodeKey::from_secret(&[n; 32]).node_id());
+        let groups =
+            [b"one", b"two"].map(|name| horahora_protocol::Cid::of(horahora_protocol::Codec::DagCbor, name));
+        let mut row = TagsRow::default();
+        row.record("a", true, Some(groups[0]), (Timestamp(1), node));
+        row.record("a", false, Some(groups[1]), (Timestamp(2), group));
+        assert_eq!(row.apply(&[], &groups[..1]), ["a"]);
+        assert!(row.apply(&[], &groups).is_empty(), "the latest of both groups");
+        assert!(row.apply(&[], &[]).is_empty());
+    }
+}

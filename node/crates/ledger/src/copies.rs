@@ -1,0 +1,419 @@
+//! Complete copies of captures on each node: the latest reports of other nodes, and this node's own count. Stored in
+//! the database, because a node that is offline for an hour still has its copies.
+//!
+//! Nodes exchange this information in a compact form with three terms:
+//! - a **mark** stands for a capture: the first eight bytes of its hash;
+//! - a **shelf** is the set of a node's marks that start with the same byte, so there are 256 shelves;
+//! - a **print** is an eight-byte hash of a shelf: two nodes with the same print have the same marks in it.
+//!
+//! Example: node A has 200,000 captures and archives one more, with the mark `3f9c…`. B sends A the prints of what it
+//! knows of A ([`Copies::known`], 2 kB). Only the print of shelf `3f` has changed. A therefore answers with its own
+//! prints, signed, and the 780 marks of that shelf ([`Copies::answer`], 6 kB instead of 1.6 MB). B checks the marks
+//! against the signed print and stores them ([`Copies::apply`]). From then on A is among the [`Copies::holders`] of the
+//! new capture.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, PoisonError, RwLock},
+};
+
+use horahora_protocol::{
+    Cid, NodeId, NodeKey, Timestamp,
+    audit::Audited,
+    group::GroupId,
+    holdings::{Holdings, mark, marks, write},
+    limits,
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::copies_key,
+};
+use horahora_system::clock;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use tokio::sync::watch;
+
+mod audits;
+mod held;
+
+pub use held::ToldShelf;
+
+use held::HeldCaptures;
+
+/// Reported copies of all nodes, under `group ‖ node`.
+pub const COPIES: Table<CopiesRow> = Table::named("copies");
+
+/// Time after the entry of a capture in which the reports of its author may still lack it.
+const REPORT_DELAY_MS: u64 = 5_000;
+
+/// A row of [`COPIES`]: the latest report of a node about a group.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopiesRow {
+    /// Time of the report.
+    pub at: Timestamp,
+    /// Disk space for copies, including the part in use, in bytes.
+    pub capacity: u64,
+    /// Unused part of that space in bytes.
+    pub room: u64,
+    /// Failure domain of the node.
+    pub domain: String,
+    /// Marks of captures that the node refuses to store.
+    #[serde(default)]
+    never: ByteBuf,
+    /// Results of the node's latest storage checks of others.
+    #[serde(default)]
+    audits: Vec<Audited>,
+    /// Marks of complete copies, one list per shelf, in the form in which they are sent.
+    shelves: Vec<ByteBuf>,
+}
+
+impl CopiesRow {
+    /// Whether the node refuses to store one of these captures.
+    #[must_use]
+    pub fn refuses(&self, captures: &[Cid]) -> bool {
+        marks(&self.never).any(|never| captures.iter().any(|capture| mark(capture) == never))
+    }
+}
+
+/// Known copies of one node in one group.
+#[derive(Debug, Clone, Default)]
+struct NodeCopies {
+    /// The other fields of the report. The list of shelves is empty here.
+    row: CopiesRow,
+    held: HeldCaptures,
+    /// Captures that the node published after its latest report, each with the time of its entry.
+    published: BTreeMap<u64, Timestamp>,
+}
+
+type All = BTreeMap<GroupId, BTreeMap<NodeId, NodeCopies>>;
+
+/// Result of processing a report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CopiesUpdate {
+    /// All copies of the node are known now.
+    Complete,
+    /// The node has more than fits into one answer. Ask it again.
+    Partial,
+    /// Nothing changed: a later report is known, or the group has too many captures.
+    Ignored,
+    /// The marks do not match the signed prints.
+    Forged,
+}
+
+/// Status of this node that is sent along with its copies.
+#[derive(Debug, Clone, Default)]
+pub struct OwnStatus {
+    /// Disk space for copies, including the part in use, in bytes.
+    pub capacity: u64,
+    /// Unused part of that space in bytes.
+    pub room: u64,
+    /// Failure domain of this node.
+    pub domain: String,
+    /// Captures that this node refuses to store.
+    pub never: Vec<Cid>,
+    /// Results of this node's latest storage checks of others.
+    pub audits: Vec<Audited>,
+}
+
+/// Handle to the known copies. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Copies {
+    store: Store,
+    me: NodeId,
+    all: Arc<RwLock<All>>,
+    audits: Arc<Mutex<audits::Audits>>,
+    /// Change counters: one for this node's own copies, one for those of other nodes.
+    own: watch::Sender<u64>,
+    others: watch::Sender<u64>,
+}
+
+impl Copies {
+    /// Loads the known copies from the database.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
+        let mut all = All::new();
+        for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
+            let Some((group, node)) = copies_of(&key) else { continue };
+            let held = HeldCaptures::from_stored(&std::mem::take(&mut row.shelves));
+            all.entry(group).or_default().insert(node, NodeCopies { row, held, ..NodeCopies::default() });
+        }
+        Ok(Self {
+            audits: Arc::new(Mutex::new(audits::read(&store)?)),
+            store,
+            me,
+            all: Arc::new(RwLock::new(all)),
+            own: watch::Sender::new(0),
+            others: watch::Sender::new(0),
+        })
+    }
+
+    /// Removes the reports of nodes for which `counts` is false.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn forget(&self, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        for (group, nodes) in &mut *all {
+            nodes.retain(|node, _| {
+                let stays = *node == self.me || counts(group, node);
+                if !stays {
+                    batch.remove(&COPIES, &copies_key(group, node));
+                }
+                stays
+            });
+        }
+        drop(all);
+        self.store.write(batch)
+    }
+
+    /// Notifies when this node has a new report: its copies changed, or it checked another node.
+    #[must_use]
+    pub fn own_changed(&self) -> watch::Receiver<u64> {
+        self.own.subscribe()
+    }
+
+    /// Triggers a new report of this node.
+    pub fn announce(&self) {
+        self.own.send_modify(|count| *count += 1);
+    }
+
+    /// Notifies when the report of another node changes something.
+    #[must_use]
+    pub fn others_changed(&self) -> watch::Receiver<u64> {
+        self.others.subscribe()
+    }
+
+    /// Records whether this node has a complete copy of a capture, for each of the capture's groups.
+    pub fn set_own(&self, groups: &[GroupId], capture: &Cid, whole: bool) {
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut changed = false;
+        for group in groups {
+            changed |= all.entry(*group).or_default().entry(self.me).or_default().held.set(capture, whole);
+        }
+        if changed {
+            self.own.send_modify(|count| *count += 1);
+        }
+    }
+
+    /// Replaces the set of captures of which this node has complete copies.
+    pub fn replace_own(&self, whole: &[(Vec<GroupId>, Cid)]) {
+        let mut own = BTreeMap::<GroupId, NodeCopies>::new();
+        for (groups, capture) in whole {
+            for group in groups {
+                own.entry(*group).or_default().held.set(capture, true);
+            }
+        }
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut changed = false;
+        for group in all.keys().copied().chain(own.keys().copied()).collect::<BTreeSet<_>>() {
+            let (nodes, now) = (all.entry(group).or_default(), own.remove(&group));
+            let before = nodes.remove(&self.me);
+            changed |= before.unwrap_or_default().held != now.clone().unwrap_or_default().held;
+            nodes.extend(now.map(|now| (self.me, now)));
+        }
+        if changed {
+            self.own.send_modify(|count| *count += 1);
+        }
+    }
+
+    /// Nodes with a complete copy of a capture, in any group for which `counts` is true.
+    #[must_use]
+    pub fn holders(&self, capture: &Cid, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Vec<NodeId> {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let mut holders = Vec::new();
+        for (group, nodes) in &*all {
+            for (node, known) in nodes {
+                if known.held.contains(capture) && !holders.contains(node) && counts(group, node) {
+                    holders.push(*node);
+                }
+            }
+        }
+        holders
+    }
+
+    /// Records that a node published a capture. A node publishes only what it has, but its next report arrives later.
+    pub fn note_published(&self, group: &GroupId, node: &NodeId, capture: &Cid, at: Timestamp) {
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let known = all.get_mut(group).and_then(|nodes| nodes.get_mut(node));
+        if let Some(known) = known.filter(|known| at.plus_ms(REPORT_DELAY_MS) > known.row.at) {
+            known.published.insert(mark(capture), at);
+        }
+    }
+
+    /// Whether the author of a capture has not reported its copies since it made the capture at `made`.
+    #[must_use]
+    pub fn is_unreported(&self, group: &GroupId, author: &NodeId, capture: &Cid, made: Timestamp) -> bool {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        all.get(group).and_then(|nodes| nodes.get(author)).is_none_or(|known| {
+            let is_newer = known.row.at < made || known.published.contains_key(&mark(capture));
+            is_newer && !known.row.refuses(&[*capture])
+        })
+    }
+
+    /// Whether a node has reported that it deleted one of these captures.
+    #[must_use]
+    pub fn is_deleted_somewhere(&self, groups: &[GroupId], captures: &[Cid]) -> bool {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let mut nodes = groups.iter().filter_map(|group| all.get(group)).flat_map(BTreeMap::values);
+        nodes.any(|known| known.row.refuses(captures))
+    }
+
+    /// BLAKE3 hash of all copies in a group on nodes for which `counts` is true. Nodes with the same information get
+    /// the same hash.
+    #[must_use]
+    pub fn digest(&self, group: &GroupId, counts: impl Fn(&NodeId) -> bool) -> blake3::Hash {
+        let mut hash = blake3::Hasher::new();
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        // A node without copies may not have reported yet.
+        let holds = |(node, known): &(&NodeId, &NodeCopies)| known.held.count() > 0 && counts(node);
+        for (node, known) in all.get(group).into_iter().flatten().filter(holds) {
+            hash.update(node.public_key()).update(&known.held.prints());
+        }
+        hash.finalize()
+    }
+
+    /// Latest reports of all nodes of a group.
+    #[must_use]
+    pub fn nodes(&self, group: &GroupId) -> BTreeMap<NodeId, CopiesRow> {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let nodes = all.get(group).into_iter().flatten();
+        nodes.map(|(node, known)| (*node, known.row.clone())).collect()
+    }
+
+    /// Prints of the known copies of a node in a group, for [`horahora_protocol::message::Request::Kept`].
+    #[must_use]
+    pub fn known(&self, group: &GroupId, node: &NodeId) -> Vec<u8> {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        all.get(group).and_then(|nodes| nodes.get(node)).map(|known| known.held.prints()).unwrap_or_default()
+    }
+
+    /// Signed report of this node's copies in a group, and the shelves that the requesting node lacks, as many as fit.
+    #[must_use]
+    pub fn answer(
+        &self,
+        key: &NodeKey,
+        group: &GroupId,
+        status: OwnStatus,
+        known: &[u8],
+    ) -> (Vec<u8>, Vec<ToldShelf>) {
+        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let own = all.get(group).and_then(|nodes| nodes.get(&self.me)).map(|own| own.held.clone());
+        drop(all);
+        let own = own.unwrap_or_default();
+        let OwnStatus { capacity, room, domain, never, audits } = status;
+        let never: Vec<_> = never.iter().take(limits::NEVER).map(mark).collect();
+        let said = Holdings {
+            v: 1,
+            node: self.me,
+            group: *group,
+            at: clock::now(),
+            shelves: ByteBuf::from(own.prints()),
+            capacity,
+            room,
+            domain,
+            never: ByteBuf::from(write(&never)),
+            audits,
+        };
+        (key.sign(said).block().1, own.shelves_unlike(known))
+    }
+
+    /// Stores the report of another node.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn apply(&self, said: &Holdings, shelves: &[ToldShelf]) -> Result<CopiesUpdate, StoreError> {
+        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let nodes = all.entry(said.group).or_default();
+        let others = nodes.iter().filter(|(node, _)| **node != said.node);
+        let others: usize = others.map(|(_, other)| other.held.count()).sum();
+        let known = nodes.entry(said.node).or_default();
+        if known.row.at > said.at {
+            return Ok(CopiesUpdate::Ignored);
+        }
+        let Some(held) = known.held.with_shelves(shelves, &said.shelves) else {
+            return Ok(CopiesUpdate::Forged);
+        };
+        if others + held.count() > limits::GROUP_MARKS {
+            tracing::warn!(node = %said.node, "ignored a report of copies: the group has too many captures");
+            return Ok(CopiesUpdate::Ignored);
+        }
+        let is_partial = held.prints() != **said.shelves && !shelves.is_empty();
+        let row = CopiesRow {
+            // An incomplete report keeps the old time, so that the next part is accepted. A time in the future is
+            // limited to now, so that a temporarily wrong clock does not block later reports.
+            at: if is_partial { known.row.at } else { said.at.min(clock::now()) },
+            capacity: said.capacity,
+            room: said.room,
+            domain: said.domain.clone(),
+            never: said.never.clone(),
+            audits: said.audits.clone(),
+            shelves: Vec::new(),
+        };
+        let changed = held != known.held
+            || row.domain != known.row.domain
+            || row.never != known.row.never
+            || row.audits != known.row.audits;
+        known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > said.at);
+        (known.row, known.held) = (row, held);
+        if changed {
+            let row = CopiesRow { shelves: known.held.to_stored(), ..known.row.clone() };
+            drop(all);
+            let mut batch = Batch::default();
+            batch.put(&COPIES, &copies_key(&said.group, &said.node), &row);
+            self.store.write(batch)?;
+            self.others.send_modify(|count| *count += 1);
+        }
+        Ok(if is_partial { CopiesUpdate::Partial } else { CopiesUpdate::Complete })
+    }
+}
+
+fn copies_of(key: &[u8]) -> Option<(GroupId, NodeId)> {
+    let (group, node) = key.split_at_checked(36)?;
+    Some((Cid::from_bytes(group).ok()?, NodeId::from_public_key(node.try_into().ok()?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Codec;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_changed_shelves_are_sent_and_they_are_stored() {
+        let group = Cid::of(Codec::DagCbor, b"group");
+        let captures: Vec<_> = (0..600_u32).map(|n| Cid::of(Codec::DagCbor, &n.to_be_bytes())).collect();
+        let (dirs, keys) = (
+            [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()],
+            [1, 2].map(|n| NodeKey::from_secret(&[n; 32])),
+        );
+        let [maker, reader] = [0, 1]
+            .map(|n: usize| Copies::open(Store::open(dirs[n].path()).unwrap(), keys[n].node_id()).unwrap());
+        let tell = || {
+            let known = reader.known(&group, &keys[0].node_id());
+            let (record, shelves) = maker.answer(&keys[0], &group, OwnStatus::default(), &known);
+            let said = Holdings::decode(&record).unwrap();
+            (reader.apply(&said, &shelves).unwrap(), shelves.len())
+        };
+        captures.iter().for_each(|capture| maker.set_own(&[group], capture, true));
+        assert_eq!(tell().0, CopiesUpdate::Complete);
+        let anybody = |_: &GroupId, _: &NodeId| true;
+        assert_eq!(reader.holders(&captures[7], anybody), [keys[0].node_id()]);
+        maker.set_own(&[group], &captures[7], false);
+        assert_eq!(tell(), (CopiesUpdate::Complete, 1), "one shelf changed");
+        assert!(reader.holders(&captures[7], anybody).is_empty());
+        let (record, mut shelves) = maker.answer(&keys[0], &group, OwnStatus::default(), b"");
+        shelves[0].1.truncate(8);
+        let said = Holdings::decode(&record).unwrap();
+        assert_eq!(
+            reader.apply(&said, &shelves).unwrap(),
+            CopiesUpdate::Forged,
+            "marks without a matching signed print are refused"
+        );
+        drop(reader);
+        let again = Copies::open(Store::open(dirs[1].path()).unwrap(), keys[1].node_id()).unwrap();
+        assert_eq!(again.holders(&captures[8], anybody), [keys[0].node_id()]);
+    }
+}

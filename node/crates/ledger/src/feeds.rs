@@ -1,0 +1,471 @@
+//! This node's own feeds: one in its own first group, and one in each group that it joined. `remote` handles the feeds
+//! of other nodes, `membership` creates and changes groups.
+//!
+//! An entry and its effects are written in one transaction and synced to disk before they are sent. Own entries are
+//! also stored as blobs, so that the database can be rebuilt from the blobs.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use horahora_protocol::{
+    Cid, Codec, NodeId, NodeKey, Timestamp, Verified,
+    entry::{Body, BodyError, Entry, Profile},
+    feed::{Feed, FeedId, Head},
+    group::{Genesis, GroupId, Role},
+    message::EntryBlocks,
+};
+use serde_bytes::ByteBuf;
+use thiserror::Error;
+use tokio::sync::{Mutex, broadcast, watch};
+
+mod changes;
+mod key_use;
+mod membership;
+mod remote;
+
+pub use key_use::KeyUse;
+pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
+pub use remote::{AcceptError, Followed};
+
+use horahora_storage::{
+    blobs::{BlobError, Blobs},
+    db::{Batch, RESTORED, RESTORED_KEY, Store, StoreError},
+    tables::{Block, ENTRIES, FEEDS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PEERS, entry_key, feed_key},
+};
+use horahora_system::clock;
+
+use crate::{catalogue::Catalogue, groups::Groups};
+
+/// Number of last entries in each own feed whose blobs may be missing after a crash.
+const RESTORED_ENTRIES: usize = 64;
+/// Maximum time that the first write after a start waits for another node to confirm the head of the own feed.
+const CONFIRM_LIMIT: Duration = Duration::from_secs(10);
+
+/// Capacity of the channel for applied entries. A receiver that falls behind misses some.
+const APPLIED: usize = 4096;
+
+/// Content of an entry that was just stored.
+#[derive(Debug, Clone)]
+pub struct AppliedEntry {
+    /// Group of the entry.
+    pub group: GroupId,
+    /// Author of the entry.
+    pub node: NodeId,
+    /// Body of the entry.
+    pub body: Arc<Body>,
+}
+
+/// Handle to this node's own feeds and those it follows. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Feeds {
+    key: Arc<NodeKey>,
+    store: Store,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    groups: Groups,
+    own: Arc<Mutex<BTreeMap<GroupId, OwnFeed>>>,
+    home: GroupId,
+
+    name: Arc<str>,
+    moved: watch::Sender<()>,
+    applied: broadcast::Sender<AppliedEntry>,
+    /// Own feeds of which other nodes may have later entries, because none was asked since the start.
+    unsure: watch::Sender<BTreeSet<GroupId>>,
+    /// Locked while entries of other nodes are stored.
+    accepting: Arc<Mutex<()>>,
+    key_use: KeyUse,
+}
+
+/// Reason why an entry could not be written.
+#[derive(Debug, Error)]
+pub enum FeedsError {
+    /// The key file does not match the author of the stored feed.
+    #[error(
+        "identity.key does not belong to this data folder. Restore the original file from a backup, \
+         or start with an empty data folder."
+    )]
+    OtherKey,
+    /// This node may not write to the group.
+    #[error("this node is not a member of that group; join it with a ticket first")]
+    NotAMember,
+    /// Other nodes would reject the entry and all later entries of this node.
+    #[error("could not publish to the group: {0}")]
+    Unsayable(BodyError),
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The disk failed.
+    #[error(transparent)]
+    Blobs(#[from] BlobError),
+}
+
+impl Feeds {
+    /// Id of this node, which writes the feeds.
+    #[must_use]
+    pub fn node(&self) -> NodeId {
+        self.key.node_id()
+    }
+
+    /// Opens the node's feeds. The first start creates the node's own group and publishes its profile.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn open(
+        key: Arc<NodeKey>,
+        store: Store,
+        blobs: Blobs,
+        catalogue: Catalogue,
+        groups: Groups,
+        node_name: &str,
+    ) -> Result<Self, FeedsError> {
+        let known: Option<OwnFeed> = store.get(&OWN_FEED, OWN_FEED_KEY)?;
+        let first = known.is_none();
+        if let Some(own) = &known
+            && own.head.is_some()
+            && store.scan(&ENTRIES, &feed_key(&feed_id(&key, own)), None, 1)?.is_empty()
+        {
+            return Err(FeedsError::OtherKey);
+        }
+        let home = known.unwrap_or_else(|| own_feed(&new_genesis(&key, node_name, true)));
+        groups.add(&home.genesis.0)?;
+        let group = home.group;
+        let joined: Vec<(Vec<u8>, OwnFeed)> = store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
+        let own: BTreeMap<_, _> =
+            joined.into_iter().map(|(_, own)| own).chain([home]).map(|own| (own.group, own)).collect();
+        let met = !store.scan(&PEERS, b"", None, 1)?.is_empty();
+        let is_shared = |own: &&OwnFeed| met && own.head.is_some() && own.group != groups.local();
+        let written = own.values().filter(is_shared).map(|own| own.group).collect();
+        let feeds = Self {
+            key,
+            store,
+            blobs,
+            catalogue,
+            groups,
+            own: Arc::new(Mutex::new(own)),
+            home: group,
+            name: node_name.into(),
+            moved: watch::Sender::new(()),
+            applied: broadcast::Sender::new(APPLIED),
+            unsure: watch::Sender::new(written),
+            accepting: Arc::default(),
+            key_use: KeyUse::default(),
+        };
+        if first {
+            feeds.publish(&[group], feeds.profile(), |_, _| ()).await?;
+        }
+        feeds.restore_blobs().await?;
+        if feeds.store.get(&RESTORED, RESTORED_KEY)? == Some(true) {
+            // Other nodes may have later entries of these feeds than the backup. Always start new feeds.
+            let groups: Vec<_> = feeds.own.lock().await.keys().copied().collect();
+            for group in groups {
+                feeds.reincarnate(&group).await?;
+            }
+            let mut batch = Batch::default();
+            batch.remove(&RESTORED, RESTORED_KEY);
+            feeds.store.write(batch)?;
+            feeds.store.durable().await?;
+        }
+        Ok(feeds)
+    }
+
+    fn profile(&self) -> Body {
+        let software = concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned();
+        Body::Profile(Profile { v: 1, name: self.name.to_string(), software })
+    }
+
+    /// Id of this node.
+    #[must_use]
+    pub fn me(&self) -> NodeId {
+        self.key.node_id()
+    }
+
+    /// Detects whether another machine uses this node's key.
+    #[must_use]
+    pub fn key_use(&self) -> &KeyUse {
+        &self.key_use
+    }
+
+    /// Id of this node's own first group.
+    #[must_use]
+    pub fn home(&self) -> GroupId {
+        self.home
+    }
+
+    /// Groups that this node writes to, its own first one first.
+    pub async fn writable(&self) -> Vec<GroupId> {
+        let own = self.own.lock().await;
+        let member = |group: &GroupId| self.groups.role(group) >= Some(Role::Member);
+        let joined = own.values().filter(|own| !own.left).map(|own| own.group);
+        let mut all: Vec<_> = joined.filter(member).collect();
+        all.sort_by_key(|group| *group != self.home);
+        all
+    }
+
+    /// Groups to which an entry about a video of `groups` is written: those that this node writes to. For a public
+    /// video without such a group, the node's own first group.
+    pub async fn places(&self, mut groups: Vec<GroupId>, public: bool) -> Vec<GroupId> {
+        let writable = self.writable().await;
+        groups.retain(|group| writable.contains(group));
+        if groups.is_empty() && public {
+            groups.push(self.home);
+        }
+        groups
+    }
+
+    /// Notifies when a feed has new entries or a group was added.
+    #[must_use]
+    pub fn moved(&self) -> watch::Receiver<()> {
+        self.moved.subscribe()
+    }
+
+    /// Receives the content of stored entries, both this node's and those of others.
+    #[must_use]
+    pub fn applied(&self) -> broadcast::Receiver<AppliedEntry> {
+        self.applied.subscribe()
+    }
+
+    /// Writes an entry to each of these groups, together with the changes that `with` adds to the batch. Everything is
+    /// synced to disk when this returns. `with` gets the first entry, or `None` if there are no groups.
+    ///
+    /// Not cancel-safe: call it from a task that runs to its end.
+    ///
+    /// # Errors
+    /// When this node may not write to a group, or the disk fails. Nothing was written in this case.
+    pub async fn publish(
+        &self,
+        groups: &[GroupId],
+        body: Body,
+        with: impl FnOnce(Option<&Verified<Entry>>, &mut Batch),
+    ) -> Result<Option<Verified<Entry>>, FeedsError> {
+        for group in groups {
+            self.wait_until_vouched(group).await?;
+        }
+        let mut own = self.own.lock().await;
+        let (body_cid, body_block) = body.block();
+        Body::decode(body.kind(), &body_block).map_err(FeedsError::Unsayable)?;
+        let mut batch = Batch::default();
+        let (mut entries, mut nexts, mut facts) = (Vec::new(), Vec::new(), Vec::new());
+        for group in groups {
+            let known = own.get(group).filter(|own| !own.left).ok_or(FeedsError::NotAMember)?;
+            let mut feed = Feed::new(feed_id(&self.key, known), known.head);
+            let entry = feed.append(&self.key, &body, clock::now());
+            let next = OwnFeed { head: feed.head(), ..known.clone() };
+            let blocks = EntryBlocks {
+                entry: ByteBuf::from(entry.block().1),
+                body: Some(ByteBuf::from(body_block.clone())),
+            };
+            batch.put(&ENTRIES, &entry_key(&feed.id(), entry.seq), &blocks);
+            self.put_own(&mut batch, &next);
+            if let Body::Group(said) = &body {
+                let fact = Groups::note(&entry, &said.change, &body_block, &mut batch);
+                facts.extend(fact.map(|fact| (*group, fact)));
+            }
+            entries.push(entry);
+            nexts.push(next);
+        }
+        {
+            let _changing = self.store.changing();
+            with(entries.first(), &mut batch);
+            self.store.write(batch)?;
+        }
+        for next in nexts {
+            own.insert(next.group, next);
+        }
+        self.store.durable().await?;
+        for entry in &entries {
+            let (cid, block) = entry.block();
+            self.keep(cid, block).await?;
+        }
+        if !entries.is_empty() {
+            self.keep(body_cid, body_block).await?;
+        }
+        drop(own);
+        for (group, fact) in facts {
+            self.apply_facts(&group, vec![fact])?;
+        }
+        self.moved.send_replace(());
+        let (body, node) = (Arc::new(body), self.key.node_id());
+        for group in groups {
+            // An error only means that there are no receivers.
+            let _ = self.applied.send(AppliedEntry { group: *group, node, body: Arc::clone(&body) });
+        }
+        Ok(entries.into_iter().next())
+    }
+
+    fn put_own(&self, batch: &mut Batch, own: &OwnFeed) {
+        if own.group == self.home {
+            batch.put(&OWN_FEED, OWN_FEED_KEY, own);
+        } else {
+            batch.put(&OWN_FEEDS, &own.group.to_bytes(), own);
+        }
+    }
+
+    /// Waits until another node has confirmed the head of this node's own feed after a start. After a restored backup
+    /// others may know later entries, and writing would create a conflicting history. If no node answers in time, a new
+    /// incarnation starts.
+    async fn wait_until_vouched(&self, group: &GroupId) -> Result<(), FeedsError> {
+        let mut unsure = self.unsure.subscribe();
+        let vouched = unsure.wait_for(|unsure| !unsure.contains(group));
+        if tokio::time::timeout(CONFIRM_LIMIT, vouched).await.is_err() {
+            tracing::info!(%group, "no other node confirmed the end of this node's feed; starting a new incarnation");
+            self.reincarnate(group).await?;
+        }
+        Ok(())
+    }
+
+    /// Handles another node's report of this node's feed head. `None` means that the node knows the same head.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn vouched(&self, group: &GroupId, theirs: Option<Head>) -> Result<(), FeedsError> {
+        let ours = self.own.lock().await.get(group).and_then(|own| own.head);
+        let later = theirs.is_some_and(|theirs| {
+            ours.is_none_or(|ours| {
+                theirs.seq > ours.seq || (theirs.seq == ours.seq && theirs.entry != ours.entry)
+            })
+        });
+        if later {
+            tracing::warn!(
+                %group,
+                "other nodes have later entries of this node's feed, as after a restored backup; starting a \
+                 new incarnation"
+            );
+            self.reincarnate(group).await?;
+        }
+        self.note_vouched(group);
+        Ok(())
+    }
+
+    fn note_vouched(&self, group: &GroupId) {
+        self.unsure.send_if_modified(|unsure| unsure.remove(group));
+    }
+
+    async fn reincarnate(&self, group: &GroupId) -> Result<(), FeedsError> {
+        let mut own = self.own.lock().await;
+        if let Some(known) = own.get(group) {
+            let Timestamp(now) = clock::now();
+            let next = OwnFeed { incarnation: now.max(known.incarnation + 1), head: None, ..known.clone() };
+            let mut batch = Batch::default();
+            // Keep the head of the old feed, so that its missing entries are fetched from others.
+            if let Some(head) = known.head {
+                batch.put(&FEEDS, &feed_key(&feed_id(&self.key, known)), &head);
+            }
+            self.put_own(&mut batch, &next);
+            self.store.write(batch)?;
+            self.store.durable().await?;
+            own.insert(*group, next);
+        }
+        self.note_vouched(group);
+        Ok(())
+    }
+
+    /// All blocks of the own feeds (geneses, entries, bodies), and the entries of others that changed their groups.
+    ///
+    /// # Errors
+    /// When the database fails or an entry cannot be read.
+    pub async fn blocks(&self) -> Result<Vec<Vec<u8>>, StoreError> {
+        let mut blocks = self.last_blocks(usize::MAX).await?;
+        let groups: Vec<_> = self.own.lock().await.keys().copied().collect();
+        for group in groups {
+            blocks.extend(self.changes(&group)?);
+        }
+        Ok(blocks)
+    }
+
+    async fn last_blocks(&self, entries: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        let mut blocks = Vec::new();
+        for (feed, head, genesis) in self.own_feeds().await? {
+            blocks.extend(genesis);
+            let after = head.seq.checked_sub(entries as u64).map(|seq| entry_key(&feed, seq));
+            for (_, row) in self.store.scan(&ENTRIES, &feed_key(&feed), after.as_deref(), usize::MAX)? {
+                blocks.extend(row.body.map(ByteBuf::into_vec));
+                blocks.push(row.entry.into_vec());
+            }
+        }
+        Ok(blocks)
+    }
+
+    /// All feeds that this node has written, including earlier incarnations, with their heads and the groups' geneses.
+    async fn own_feeds(&self) -> Result<Vec<(FeedId, Head, Option<Vec<u8>>)>, StoreError> {
+        let own = self.own.lock().await.clone();
+        let me = self.key.node_id();
+        let mut feeds = Vec::new();
+        for own in own.values() {
+            let genesis = Some(own.genesis.0.clone());
+            feeds.extend(own.head.map(|head| (feed_id(&self.key, own), head, genesis)));
+            for (feed, head) in self.remote_heads(&own.group)? {
+                if feed.node == me {
+                    feeds.push((feed, head, None));
+                }
+            }
+        }
+        Ok(feeds)
+    }
+
+    /// Verifies the hash chain and all signatures of the own feeds. Returns the number of entries.
+    ///
+    /// # Errors
+    /// When an entry is missing or invalid. The message describes the first problem.
+    pub async fn check(&self) -> Result<u64, String> {
+        let mut count = 0;
+        for (id, head, genesis) in self.own_feeds().await.map_err(|error| error.to_string())? {
+            let entries = self.store.scan(&ENTRIES, &feed_key(&id), None, usize::MAX);
+            let mut feed = Feed::new(id, None);
+            for (_, row) in entries.map_err(|error| error.to_string())? {
+                let entry = feed.accept(&row.entry).map_err(|error| error.to_string())?;
+                // Feeds that came back from other nodes lack the bodies of withdrawn entries.
+                if !row.body.map_or(genesis.is_none(), |body| entry.body.matches(&body)) {
+                    return Err(format!("the body of entry {} is missing or changed", entry.seq));
+                }
+            }
+            if feed.head() != Some(head) {
+                return Err("a feed ends before its head; entries are missing".to_owned());
+            }
+            count += feed.next_seq();
+        }
+        Ok(count)
+    }
+
+    /// Writes missing blobs of the last entries again after a crash. Earlier blobs are already synced.
+    async fn restore_blobs(&self) -> Result<(), FeedsError> {
+        for block in self.last_blocks(RESTORED_ENTRIES).await? {
+            let cid = Cid::of(Codec::DagCbor, &block);
+            if !self.blobs.has(&cid) {
+                self.keep(cid, block).await?;
+            }
+        }
+        let own = self.own.lock().await.clone();
+        for (group, OwnFeed { genesis: Block(genesis), .. }) in own {
+            // After a restore the blocks are only in the database.
+            if !self.blobs.has(&group) {
+                self.keep(group, genesis).await?;
+            }
+            self.keep_changes(&group).await?;
+        }
+        Ok(())
+    }
+
+    async fn keep(&self, cid: Cid, block: Vec<u8>) -> Result<(), BlobError> {
+        let kept = self.blobs.put(Codec::DagCbor, block.into(), None).await?;
+        debug_assert_eq!(kept, cid, "the blob is kept under the address that the feed links");
+        Ok(())
+    }
+}
+
+fn new_genesis(key: &NodeKey, name: &str, public: bool) -> Verified<Genesis> {
+    let (founder, nonce) = (key.node_id(), clock::random::<16>().to_vec());
+    key.sign(Genesis { v: 1, founder, name: name.to_owned(), public, at: clock::now(), nonce })
+}
+
+fn own_feed(genesis: &Verified<Genesis>) -> OwnFeed {
+    let ((group, block), Timestamp(incarnation)) = (genesis.block(), clock::now());
+    let group_name = genesis.name.clone();
+    OwnFeed { group, genesis: Block(block), group_name, incarnation, head: None, left: false }
+}
+
+fn feed_id(key: &NodeKey, own: &OwnFeed) -> FeedId {
+    FeedId { group: own.group, node: key.node_id(), incarnation: own.incarnation }
+}

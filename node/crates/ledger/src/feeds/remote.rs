@@ -1,0 +1,202 @@
+//! Feeds of other nodes: checks, stores and applies their entries.
+//!
+//! An entry is stored only after its signature and its place in the hash chain were checked:
+//! - [`Feeds::accept`] checks the chain and the signatures, and writes the entries with their effects;
+//! - `revert` applies changes to the group, and reverts entries that no longer count because of them;
+//! - `forks` does the same if a node signed two entries with the same number.
+//!
+//! `follow` manages the followed groups, `known` reads stored feeds, and `reapply` applies earlier entries after this
+//! node became a member.
+
+use std::sync::Arc;
+
+use horahora_protocol::{
+    Cid, Codec, Verified,
+    entry::{Body, BodyError, Entry},
+    feed::{Feed, FeedError, FeedId, Head},
+    group::{Fact, Limit, Place},
+    limits,
+    message::EntryBlocks,
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{ENTRIES, FEEDS, entry_key, feed_key},
+};
+use thiserror::Error;
+
+use super::{AppliedEntry, Feeds, feed_id};
+use crate::groups::{Groups, View};
+
+mod follow;
+mod forks;
+mod known;
+mod reapply;
+mod revert;
+
+pub use follow::Followed;
+
+/// Reason why entries of another node were refused.
+#[derive(Debug, Error)]
+pub enum AcceptError {
+    /// The group is unknown, or the node may not write to it.
+    #[error("the node may not write to this feed")]
+    NotAllowed,
+    /// An entry does not continue its feed.
+    #[error(transparent)]
+    Feed(#[from] FeedError),
+    /// A body does not match the hash or the kind in its entry.
+    #[error("the body of entry {0} does not match the entry")]
+    Body(u64),
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl Feeds {
+    /// Checks entries and writes them with their effects. Returns the number of new entries. Entries before an invalid
+    /// one are kept; those that do not count for their group are skipped.
+    ///
+    /// Cancel-safe: the effects are applied as soon as the entries are written, because the same entries never arrive
+    /// again.
+    ///
+    /// # Errors
+    /// See [`AcceptError`].
+    pub async fn accept(&self, id: FeedId, blocks: &[EntryBlocks]) -> Result<usize, AcceptError> {
+        let _one = self.accepting.lock().await;
+        let own = self.own.lock().await.get(&id.group).map(|own| feed_id(&self.key, own));
+        let view = self.groups.get(&id.group).filter(|_| own != Some(id)).ok_or(AcceptError::NotAllowed)?;
+        let mut feed = Feed::new(id, self.head(&id)?);
+        let room = match view.group.limit(&id) {
+            Limit::Open => usize::MAX,
+            Limit::UpTo(last) => {
+                usize::try_from(last.saturating_add(1).saturating_sub(feed.next_seq())).unwrap_or(usize::MAX)
+            }
+            Limit::Nothing => return Err(AcceptError::NotAllowed),
+        };
+        let blocks = &blocks[..blocks.len().min(room)];
+        let signed: Vec<&[u8]> = blocks.iter().map(|block| block.entry.as_slice()).collect();
+        let known = feed.head();
+        let (entries, failed) = feed.accept_all(&signed);
+        if id.node == self.me() {
+            entries.iter().for_each(|entry| self.key_use.check_entry_time(entry.at));
+        }
+        let mut failed = failed.map(AcceptError::from);
+        let (mut batch, mut facts, mut last) = (Batch::default(), Vec::new(), known);
+        let mut applied = Vec::new();
+        let changing = self.store.changing();
+        for (entry, blocks) in entries.iter().zip(blocks) {
+            match self.apply_entry(&view, entry, blocks, &mut batch, &mut applied) {
+                Ok(fact) => facts.extend(fact),
+                Err(error) => {
+                    failed = Some(error);
+                    break;
+                }
+            }
+            last = Some(Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) });
+        }
+        let new = last.map_or(0, |last| last.seq + 1) - known.map_or(0, |known| known.seq + 1);
+        if let Some(last) = last.filter(|_| new > 0) {
+            batch.put(&FEEDS, &feed_key(&id), &last);
+            self.store.write(batch)?;
+        }
+        drop(changing);
+        if new > 0 {
+            let changed = !facts.is_empty();
+            self.apply_facts(&id.group, facts)?;
+            self.moved.send_replace(());
+            for body in applied {
+                // An error only means that there are no receivers.
+                let _ =
+                    self.applied.send(AppliedEntry { group: id.group, node: id.node, body: Arc::new(body) });
+            }
+            self.store.durable().await?;
+            if changed && let Err(error) = self.keep_changes(&id.group).await {
+                // The next start stores them as blobs.
+                tracing::error!(
+                    "could not store changes of a group as blobs; the next start retries: {error}"
+                );
+            }
+        }
+        failed.map_or(Ok(usize::try_from(new).unwrap_or(usize::MAX)), Err)
+    }
+
+    /// Checks an entry's body, and adds the entry with its effects to the batch. Returns its change to the group, if
+    /// any. Other bodies that count are added to `applied`.
+    fn apply_entry(
+        &self,
+        view: &View,
+        entry: &Verified<Entry>,
+        blocks: &EntryBlocks,
+        batch: &mut Batch,
+        applied: &mut Vec<Body>,
+    ) -> Result<Option<(Place, Fact)>, AcceptError> {
+        let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
+        let mut fact = None;
+        // Bodies that change a group are never erased. A missing one means that the sender hides it.
+        if blocks.body.is_none() && entry.kind == Body::GROUP {
+            return Err(AcceptError::Body(entry.seq));
+        }
+        if let Some(body) = &blocks.body {
+            if body.len() > limits::BODY_BYTES || !entry.body.matches(body) {
+                return Err(AcceptError::Body(entry.seq));
+            }
+            match Body::decode(&entry.kind, body) {
+                Ok(Body::Group(said)) => fact = Groups::note(entry, &said.change, body, batch),
+                Ok(said) => {
+                    self.catalogue.apply(view, entry, &said, batch)?;
+                    if view.group.counts(&entry.node) {
+                        applied.push(said);
+                    }
+                }
+                // Later versions of this program can read them.
+                Err(BodyError::UnknownKind(_) | BodyError::UnknownVersion(_)) => {}
+                Err(BodyError::TooLong(_) | BodyError::Codec(_)) => {
+                    return Err(AcceptError::Body(entry.seq));
+                }
+            }
+        }
+        batch.put(&ENTRIES, &entry_key(&feed, entry.seq), blocks);
+        Ok(fact)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use futures::FutureExt;
+    use horahora_storage::{blobs::Blobs, db::Store};
+    use horahora_system::{events::Events, identity};
+
+    use super::*;
+    use crate::{announce::DhtAnnouncer, catalogue::Catalogue};
+
+    async fn feeds(dir: &std::path::Path) -> Feeds {
+        let store = Store::open(&dir.join("db")).unwrap();
+        let blobs = Blobs::open(&dir.join("blobs")).unwrap();
+        let key = Arc::new(identity::load_or_create(&dir.join("identity.key")).unwrap());
+        let me = key.node_id();
+        let groups = Groups::open(store.clone(), &key).unwrap();
+        let (live, announcer) = (Events::default(), DhtAnnouncer::default());
+        let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups.clone(), me);
+        let catalogue = catalogue.await.unwrap();
+        Feeds::open(key, store, blobs, catalogue, groups, "n").await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn effects_of_entries_are_applied_even_if_the_call_is_cancelled() {
+        let (home, away) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (here, there) = (feeds(home.path()).await, feeds(away.path()).await);
+        let group = there.create("Keepers", false, 0).await.unwrap();
+        there.set_policy(&group, false).await.unwrap();
+        let genesis = there.groups.get(&group).unwrap().genesis.clone();
+        let writer = there.key.node_id();
+        assert!(here.follow(&genesis, writer).await.unwrap());
+        let (feed, head) = there.own_head_in(&group).await.unwrap();
+        let blocks = there.entries(&here.key.node_id(), &feed, 0).unwrap();
+        // The call is dropped after its first step, in which a fast computer can already finish the work.
+        let _ = here.accept(feed, &blocks).now_or_never();
+        assert_eq!(here.head(&feed).unwrap(), Some(head));
+        assert!(!here.groups.get(&group).unwrap().group.members_invite, "the policy applies");
+    }
+}

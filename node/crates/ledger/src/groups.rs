@@ -1,0 +1,367 @@
+//! Groups according to their feeds: members, roles and read access.
+//!
+//! The state of each group is kept in memory and recomputed when a feed has a change. The rules are in the `protocol`
+//! crate.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use horahora_protocol::{
+    Cid, NodeId, NodeKey, Timestamp, Verified,
+    approval::Rules,
+    community::Talk,
+    entry::{Body, Entry},
+    feed::FeedId,
+    group::{Change, Fact, Facts, Fork, Forks, Genesis, Group, GroupChange, GroupId, Place, Role, fold},
+    message::Names,
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        Block, CHANGES, FORKS, GROUPS, GroupRow, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, entry_key,
+        entry_of,
+    },
+};
+
+/// The widest audience of some content. Earlier variants are wider.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, serde::Serialize, serde::Deserialize,
+)]
+pub enum Visibility {
+    /// Every node and every visitor.
+    #[default]
+    Public,
+    /// Every user with an account on this node.
+    Accounts,
+    /// Users of this node who have at least the role `trusted`.
+    Trusted,
+}
+
+impl Visibility {
+    /// All variants, the widest first.
+    pub const ALL: [Self; 3] = [Self::Public, Self::Accounts, Self::Trusted];
+}
+
+/// Genesis of the group for content that stays on one node. It depends only on the key, so that the group keeps its id after
+/// every kind of restore.
+pub(super) fn local_genesis(key: &NodeKey) -> Verified<Genesis> {
+    key.sign(Genesis {
+        v: 1,
+        founder: key.node_id(),
+        name: "Only this node".to_owned(),
+        public: false,
+        at: Timestamp::default(),
+        nonce: b"horahora/local/1".to_vec(),
+    })
+}
+
+/// Handle to all known groups. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Groups {
+    me: NodeId,
+    local: GroupId,
+    store: Store,
+    known: Arc<Mutex<BTreeMap<GroupId, Arc<View>>>>,
+}
+
+/// State of a group according to the feeds known here.
+#[derive(Debug, Clone)]
+pub struct View {
+    /// Id of the group.
+    pub id: GroupId,
+    /// Name of the group.
+    pub name: String,
+    /// Signed genesis.
+    pub genesis: Vec<u8>,
+    /// Members, roles and policy.
+    pub group: Group,
+    /// Encoded proofs of forks.
+    pub proofs: Vec<Vec<u8>>,
+    first: Genesis,
+    facts: Facts,
+}
+
+impl View {
+    fn new(genesis: &[u8]) -> Option<Self> {
+        let first: Genesis = (*Genesis::decode(genesis).ok()?).clone();
+        let (facts, forks) = (Facts::new(), Forks::new());
+        Some(Self {
+            id: Cid::of(horahora_protocol::Codec::DagCbor, genesis),
+            name: first.name.clone(),
+            genesis: genesis.to_vec(),
+            group: fold(&first, &facts, &forks),
+            proofs: Vec::new(),
+            first,
+            facts,
+        })
+    }
+
+    fn fold(&mut self) {
+        self.group = fold(&self.first, &self.facts, &self.group.forks);
+    }
+
+    /// DHT names for the content of this group. `None` for a private group whose key is unknown.
+    #[must_use]
+    pub fn names(&self) -> Option<Names<'_>> {
+        match (&self.group.key, self.group.public) {
+            (_, true) => Some(Names::public()),
+            (Some(key), false) => Some(Names::private(key)),
+            (None, false) => None,
+        }
+    }
+
+    /// Last entry in each feed that admitted a node. Needed for a new policy.
+    #[must_use]
+    pub fn admissions(&self) -> Vec<(NodeId, u64, u64)> {
+        let last = self.group.admitted.iter();
+        last.map(|((node, incarnation), seq)| (*node, *incarnation, *seq)).collect()
+    }
+
+    /// The latest rules that `admin` wrote, if another admin changed the rules at the same time: their number, the rules
+    /// that both started from, and the rules of `admin`.
+    #[must_use]
+    pub fn contested_rules(&self, admin: &NodeId) -> Option<(u32, Rules, &Rules)> {
+        let all = self.facts.iter().filter_map(|(place, fact)| match fact {
+            Fact::Rules { number, rules } => Some((place, *number, rules)),
+            _ => None,
+        });
+        let (own, others): (Vec<_>, Vec<_>) = all.partition(|(place, ..)| place.node == *admin);
+        let is_contested =
+            |number: &u32| [&own, &others].iter().all(|side| side.iter().any(|one| one.1 == *number));
+        let (_, latest, mine) = own.iter().max_by_key(|one| one.1).filter(|one| is_contested(&one.1))?;
+        let first = (1..=*latest).rev().take_while(is_contested).last()?;
+        let mut earlier = self.facts.clone();
+        earlier.retain(|_, fact| !matches!(fact, Fact::Rules { number, .. } if *number >= first));
+        Some((*latest, fold(&self.first, &earlier, &self.group.forks).rules, mine))
+    }
+
+    /// Number of nodes that used an invitation, and whether `comer` is one of them.
+    #[must_use]
+    pub fn used(&self, invitation: &Cid, comer: &NodeId) -> (usize, bool) {
+        let comers = self.group.used.get(invitation);
+        (comers.map_or(0, |comers| comers.len()), comers.is_some_and(|comers| comers.contains(comer)))
+    }
+}
+
+impl Groups {
+    /// Loads all known groups from the database.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
+        let groups =
+            Self { me: key.node_id(), local: local_genesis(key).block().0, store, known: Arc::default() };
+        let rows: Vec<(Vec<u8>, GroupRow)> = groups.store.scan(&GROUPS, b"", None, usize::MAX)?;
+        let mut geneses: Vec<_> = rows.into_iter().map(|(_, row)| row.genesis).collect();
+        let own: Option<OwnFeed> = groups.store.get(&OWN_FEED, OWN_FEED_KEY)?;
+        geneses.extend(own.map(|own| own.genesis));
+        let more: Vec<(Vec<u8>, OwnFeed)> = groups.store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
+        geneses.extend(more.into_iter().map(|(_, own)| own.genesis));
+        for genesis in geneses {
+            groups.add(&genesis.0)?;
+        }
+        Ok(groups)
+    }
+
+    /// Adds a group with its stored changes.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn add(&self, genesis: &[u8]) -> Result<(), StoreError> {
+        let Some(mut view) = View::new(genesis) else { return Ok(()) };
+        for (key, Block(body)) in self.store.scan(&CHANGES, &view.id.to_bytes(), None, usize::MAX)? {
+            let Some((feed, seq)) = entry_of(&key) else { continue };
+            if let Ok(Body::Group(GroupChange { change, .. })) = Body::decode(Body::GROUP, &body)
+                && let Some(fact) = Fact::of(&view.id, &change)
+            {
+                view.facts.insert(place(&feed, seq), fact);
+            }
+        }
+        for (_, Block(proof)) in self.store.scan(&FORKS, &view.id.to_bytes(), None, usize::MAX)? {
+            note_fork(&mut view, &proof);
+        }
+        view.fold();
+        self.locked().entry(view.id).or_insert_with(|| Arc::new(view));
+        Ok(())
+    }
+
+    /// Removes a group.
+    pub fn remove(&self, group: &GroupId) {
+        self.locked().remove(group);
+    }
+
+    /// State of a group.
+    #[must_use]
+    pub fn get(&self, group: &GroupId) -> Option<Arc<View>> {
+        self.locked().get(group).cloned()
+    }
+
+    /// States of all groups.
+    #[must_use]
+    pub fn all(&self) -> Vec<Arc<View>> {
+        self.locked().values().cloned().collect()
+    }
+
+    /// Whether a condition holds for any group.
+    pub fn any(&self, is_so: impl Fn(&View) -> bool) -> bool {
+        self.locked().values().any(|view| is_so(view))
+    }
+
+    /// Whether a node may read the content of a group.
+    #[must_use]
+    pub fn may_read(&self, group: &GroupId, node: &NodeId) -> bool {
+        self.get(group).is_some_and(|view| view.group.may_read(node))
+    }
+
+    /// Whether a group is public.
+    #[must_use]
+    pub fn is_public(&self, group: &GroupId) -> bool {
+        self.get(group).is_some_and(|view| view.group.public)
+    }
+
+    /// Id of the local group: the private group for content that stays on this node. It is created when it is first needed.
+    #[must_use]
+    pub fn local(&self) -> GroupId {
+        self.local
+    }
+
+    /// The widest audience of content in these groups. Content without a group was made before groups existed and is public.
+    #[must_use]
+    pub fn visibility(&self, groups: &[GroupId]) -> Visibility {
+        let of = |group: &GroupId| match self.is_public(group) {
+            true => Visibility::Public,
+            false if *group == self.local => Visibility::Accounts,
+            false => Visibility::Trusted,
+        };
+        groups.iter().map(of).min().unwrap_or_default()
+    }
+
+    /// Whether a node's entries count for a group.
+    #[must_use]
+    pub fn counts(&self, group: &GroupId, node: &NodeId) -> bool {
+        self.get(group).is_some_and(|view| view.group.counts(node))
+    }
+
+    /// Groups that this node created or joined.
+    #[must_use]
+    pub fn joined(&self) -> Vec<GroupId> {
+        let home = self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten().map(|own| own.group);
+        let rows: Vec<(Vec<u8>, OwnFeed)> =
+            self.store.scan(&OWN_FEEDS, b"", None, usize::MAX).unwrap_or_default();
+        rows.into_iter().filter(|(_, own)| !own.left).map(|(_, own)| own.group).chain(home).collect()
+    }
+
+    /// Whether any of these groups allows this type of interaction with its videos. Without groups it is allowed.
+    #[must_use]
+    pub fn let_talk(&self, groups: &[GroupId], talk: Talk) -> bool {
+        groups.is_empty() || groups.iter().any(|group| self.lets_talk(group, talk))
+    }
+
+    /// Whether a group allows this type of interaction with its videos.
+    #[must_use]
+    pub fn lets_talk(&self, group: &GroupId, talk: Talk) -> bool {
+        self.get(group).is_none_or(|view| !view.group.rules.off.contains(&talk))
+    }
+
+    /// Role of this node in a group.
+    #[must_use]
+    pub fn role(&self, group: &GroupId) -> Option<Role> {
+        self.get(group)?.group.role(&self.me)
+    }
+
+    /// Whether this node is a member and chose to join. The founder of a group can add any node to it.
+    #[must_use]
+    pub fn takes_part(&self, view: &View) -> bool {
+        let own = || self.store.get(&OWN_FEEDS, &view.id.to_bytes()).ok().flatten();
+        let home = || self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten();
+        view.group.role(&self.me) >= Some(Role::Member)
+            && (own().is_some_and(|own| !own.left) || home().is_some_and(|own| own.group == view.id))
+    }
+
+    /// Whether this node and another one are members of the same group.
+    #[must_use]
+    pub fn is_fellow(&self, node: &NodeId) -> bool {
+        self.any(|view| view.group.counts(&self.me) && view.group.counts(node))
+    }
+
+    /// All other members of this node's groups.
+    #[must_use]
+    pub fn fellows(&self) -> Vec<NodeId> {
+        let all = self.all();
+        let mine = all.iter().filter(|view| view.group.members.contains_key(&self.me));
+        let mut nodes: Vec<_> = mine.flat_map(|view| view.group.members.keys().copied()).collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes.retain(|node| *node != self.me);
+        nodes
+    }
+
+    /// Adds a change of a group to the batch. Returns the fact that must be applied once the batch is written.
+    pub fn note(entry: &Entry, change: &Change, body: &[u8], batch: &mut Batch) -> Option<(Place, Fact)> {
+        let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
+        let fact = Fact::of(&entry.group, change)?;
+        batch.put(&CHANGES, &entry_key(&feed, entry.seq), &Block(body.to_vec()));
+        Some((place(&feed, entry.seq), fact))
+    }
+
+    /// Applies facts to a group. Returns its states before and after.
+    pub fn apply(&self, group: &GroupId, facts: Vec<(Place, Fact)>) -> Option<(Arc<View>, Arc<View>)> {
+        self.change(group, |view| view.facts.extend(facts))
+    }
+
+    /// Removes the facts at these places, because their entries no longer count.
+    pub fn revert(&self, group: &GroupId, places: &[Place]) {
+        self.change(group, |view| places.iter().for_each(|place| _ = view.facts.remove(place)));
+    }
+
+    /// Adds the proof of a fork to a group and to the batch. Returns the states before and after if the fork is new.
+    pub fn apply_fork(
+        &self,
+        group: &GroupId,
+        proof: &[u8],
+        batch: &mut Batch,
+    ) -> Option<(Arc<View>, Arc<View>)> {
+        let fork = Fork::decode(proof)?;
+        let (feed, seq) = fork.proven(group)?;
+        let known = self.get(group)?;
+        let first = known.group.forks.get(&feed.node);
+        // Ignore nodes that were never in the group: anyone could create such keys without limit.
+        let inside =
+            known.group.members.contains_key(&feed.node) || known.group.gone.contains_key(&feed.node);
+        if !inside || first.is_some_and(|first| *first <= (feed.incarnation, seq)) {
+            return None;
+        }
+        batch.put(&FORKS, &entry_key(&feed, seq), &Block(proof.to_vec()));
+        self.change(group, |view| note_fork(view, proof))
+    }
+
+    fn change(&self, group: &GroupId, change: impl FnOnce(&mut View)) -> Option<(Arc<View>, Arc<View>)> {
+        let mut known = self.locked();
+        let before = known.get(group)?.clone();
+        let mut view = (*before).clone();
+        change(&mut view);
+        view.fold();
+        let after = Arc::new(view);
+        known.insert(*group, Arc::clone(&after));
+        Some((before, after))
+    }
+
+    fn locked(&self) -> MutexGuard<'_, BTreeMap<GroupId, Arc<View>>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn note_fork(view: &mut View, proof: &[u8]) {
+    let Some((feed, seq)) = Fork::decode(proof).and_then(|fork| fork.proven(&view.id)) else { return };
+    let first = view.group.forks.entry(feed.node).or_insert((feed.incarnation, seq));
+    if (feed.incarnation, seq) <= *first {
+        *first = (feed.incarnation, seq);
+        view.proofs.push(proof.to_vec());
+    }
+}
+
+fn place(feed: &FeedId, seq: u64) -> Place {
+    Place { node: feed.node, incarnation: feed.incarnation, seq }
+}

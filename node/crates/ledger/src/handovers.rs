@@ -1,0 +1,57 @@
+//! Members that are about to leave a group, according to the group's entries.
+
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId, handover::Handover};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::copies_key,
+};
+use horahora_system::clock::{self, DAY_MS};
+use serde::{Deserialize, Serialize};
+
+use super::groups::Groups;
+
+/// Handovers that have started, under `group ‖ member`.
+const HANDOVERS: Table<HandoverRow> = Table::named("handovers");
+/// Time after which a handover no longer counts, because its author may be gone.
+pub const MAX_HANDOVER_MS: u64 = 30 * DAY_MS;
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct HandoverRow {
+    by: NodeId,
+    since: Timestamp,
+}
+
+/// A member that is about to leave a group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Leaving {
+    /// The group.
+    pub group: GroupId,
+    /// The member.
+    pub node: NodeId,
+    /// The node that started the handover: the member itself or an admin.
+    pub by: NodeId,
+}
+
+/// Adds the effect of an entry to the batch.
+pub fn apply(group: &GroupId, (since, by): (Timestamp, NodeId), handover: &Handover, batch: &mut Batch) {
+    let key = copies_key(group, &handover.node);
+    if handover.active {
+        batch.put(&HANDOVERS, &key, &HandoverRow { by, since });
+    } else {
+        batch.remove(&HANDOVERS, &key);
+    }
+}
+
+/// The members that are about to leave.
+///
+/// # Errors
+/// When the database fails.
+pub fn leaving(store: &Store, groups: &Groups) -> Result<Vec<Leaving>, StoreError> {
+    let read = |(key, row): (Vec<u8>, HandoverRow)| {
+        let (group, node) = key.split_last_chunk()?;
+        let (group, node) = (Cid::from_bytes(group).ok()?, NodeId::from_public_key(*node));
+        let is_current = clock::now().ms_since(row.since) < MAX_HANDOVER_MS && groups.counts(&group, &node);
+        is_current.then_some(Leaving { group, node, by: row.by })
+    };
+    Ok(store.scan(&HANDOVERS, b"", None, usize::MAX)?.into_iter().filter_map(read).collect())
+}

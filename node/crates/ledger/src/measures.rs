@@ -1,0 +1,235 @@
+//! Moderation measures in effect on this node against videos, creators, users and nodes. A decision of this node comes
+//! first; otherwise enough trusted lists must agree.
+//!
+//! The result is kept in memory because every video in a list needs it. It is recomputed from the stored measures.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc, PoisonError, RwLock,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use horahora_protocol::{
+    NodeId, Timestamp,
+    moderation::{Action, Measure, Target, outcome},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        CAPTURES, CaptureRow, HIDDEN, HiddenRow, MEASURES, MeasureRow, SaidRow, THRESHOLD, THRESHOLD_KEY,
+        TRUST, VideoRow, measure_key,
+    },
+};
+
+/// Stores a measure of another node, unless a later one is known.
+///
+/// # Errors
+/// When the database fails.
+pub fn record(store: &Store, node: NodeId, measure: &Measure, batch: &mut Batch) -> Result<(), StoreError> {
+    let row = MeasureRow {
+        node,
+        at: measure.at,
+        target: measure.target.clone(),
+        action: measure.action,
+        reason: measure.reason.clone(),
+        by: None,
+        told: true,
+    };
+    let key = measure_key(&row.target, &node);
+    let known: Option<MeasureRow> = store.get_after(batch, &MEASURES, &key)?;
+    if known.is_none_or(|known| (known.at, known.action) < (row.at, row.action)) {
+        batch.put(&MEASURES, &key, &row);
+    }
+    Ok(())
+}
+
+/// Default for the total weight of lists that must agree.
+const DEFAULT_THRESHOLD: u32 = 2;
+
+/// Measure in effect against one target.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EffectiveMeasure {
+    /// Target of the measure.
+    pub target: Target,
+    /// Action against the target. [`Action::Lift`] means that this node cancels the measures of others.
+    pub action: Action,
+    /// Nodes whose measures led to this result, or only this node if it has its own measure.
+    pub nodes: Vec<NodeId>,
+    /// Name of the moderator, if it was one of this node.
+    pub by: Option<String>,
+    /// Reason given in the latest measure.
+    pub reason: String,
+    /// Time of the latest measure.
+    pub at: Timestamp,
+    /// Whether the measure is published to other nodes.
+    pub told: bool,
+}
+
+/// Handle to the measures in effect. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct EffectiveMeasures {
+    store: Store,
+    me: NodeId,
+    found: Arc<RwLock<BTreeMap<Target, EffectiveMeasure>>>,
+    /// Number of changes so far.
+    number: Arc<AtomicU64>,
+}
+
+impl EffectiveMeasures {
+    /// Loads the measures from the database.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
+        let standings = Self { store, me, found: Arc::default(), number: Arc::default() };
+        standings.import_hidden()?;
+        standings.refresh()?;
+        Ok(standings)
+    }
+
+    /// Converts videos hidden by an earlier version into unpublished measures.
+    fn import_hidden(&self) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        for (key, HiddenRow { at, by, reason }) in self.store.scan(&HIDDEN, b"", None, usize::MAX)? {
+            let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse().ok());
+            if let Some(target) = id.map(Target::Video) {
+                let (node, action, by) = (self.me, Action::Hide, Some(by));
+                let row = MeasureRow { node, at, target, action, reason, by, told: false };
+                batch.put(&MEASURES, &measure_key(&row.target, &node), &row);
+            }
+            batch.remove(&HIDDEN, &key);
+        }
+        self.store.write(batch)
+    }
+
+    /// Total weight of trusted lists that must agree on a measure.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn threshold(&self) -> Result<u32, StoreError> {
+        Ok(self.store.get(&THRESHOLD, THRESHOLD_KEY)?.unwrap_or(DEFAULT_THRESHOLD))
+    }
+
+    /// Recomputes all measures. Returns the targets whose measure changed.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn refresh(&self) -> Result<Vec<Target>, StoreError> {
+        let threshold = self.threshold()?;
+        let trust: BTreeMap<Vec<u8>, _> =
+            self.store.scan(&TRUST, b"", None, usize::MAX)?.into_iter().collect();
+        let weight = |node: &NodeId| trust.get(node.public_key().as_slice()).map_or(0, |row| row.weight);
+        let mut words: BTreeMap<Target, Vec<MeasureRow>> = BTreeMap::new();
+        for (_, row) in self.store.scan(&MEASURES, b"", None, usize::MAX)? {
+            if row.node == self.me || weight(&row.node) > 0 {
+                words.entry(row.target.clone()).or_default().push(row);
+            }
+        }
+        let new: BTreeMap<_, _> = words
+            .into_iter()
+            .filter_map(|(target, rows)| Some((target, self.standing(rows, weight, threshold)?)))
+            .collect();
+        let mut found = self.found.write().unwrap_or_else(PoisonError::into_inner);
+        let old = std::mem::replace(&mut *found, new);
+        let targets = old.keys().chain(found.keys());
+        let changed: std::collections::BTreeSet<_> =
+            targets.filter(|target| old.get(*target) != found.get(*target)).cloned().collect();
+        if !changed.is_empty() {
+            self.number.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(changed.into_iter().collect())
+    }
+
+    /// Number that changes whenever a measure changes.
+    #[must_use]
+    pub fn number(&self) -> u64 {
+        self.number.load(Ordering::Relaxed)
+    }
+
+    fn standing(
+        &self,
+        mut rows: Vec<MeasureRow>,
+        weight: impl Fn(&NodeId) -> u32,
+        threshold: u32,
+    ) -> Option<EffectiveMeasure> {
+        let of = |row: &MeasureRow, action: Action, nodes: Vec<NodeId>| EffectiveMeasure {
+            target: row.target.clone(),
+            action,
+            nodes,
+            by: row.by.clone(),
+            reason: row.reason.clone(),
+            at: row.at,
+            told: row.told,
+        };
+        if let Some(own) = rows.iter().find(|row| row.node == self.me) {
+            return Some(of(own, own.action, vec![self.me]));
+        }
+        // Other nodes cannot hide this node and its users here.
+        if rows.first()?.target == Target::Node(self.me) {
+            return None;
+        }
+        let action = outcome(rows.iter().map(|row| (row.action, weight(&row.node))), threshold);
+        rows.retain(|row| row.action >= action);
+        let last = rows.iter().max_by_key(|row| (row.at, row.node))?;
+        (action > Action::Lift).then(|| of(last, action, rows.iter().map(|row| row.node).collect()))
+    }
+
+    /// Whether there are no measures at all.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.found.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+    }
+
+    /// All measures in effect.
+    #[must_use]
+    pub fn all(&self) -> Vec<EffectiveMeasure> {
+        self.found.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+    }
+
+    /// Measure against exactly this target.
+    #[must_use]
+    pub fn of(&self, target: &Target) -> Option<EffectiveMeasure> {
+        self.found.read().unwrap_or_else(PoisonError::into_inner).get(target).cloned()
+    }
+
+    /// Measure in effect for a video. One against the video itself takes precedence over those against its creator or
+    /// the node that archived it.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn of_video(&self, video: &VideoRow) -> Result<Option<EffectiveMeasure>, StoreError> {
+        if self.is_empty() {
+            return Ok(None);
+        }
+        if let Some(itself) = self.of(&Target::Video(video.id.clone())) {
+            return Ok(Some(itself).filter(|standing| standing.action > Action::Lift));
+        }
+        let creator = video
+            .creator_id
+            .as_ref()
+            .map(|id| Target::Creator { site: video.id.site().to_owned(), id: id.clone() });
+        let capture =
+            video.capture.map(|capture| self.store.get(&CAPTURES, &capture.to_bytes())).transpose()?;
+        let maker = capture.flatten().map(|row: CaptureRow| Target::Node(row.by.unwrap_or(self.me)));
+        Ok(self.strongest(creator.into_iter().chain(maker)))
+    }
+
+    /// Measure in effect for a comment or danmaku, through its author or their node.
+    #[must_use]
+    pub fn of_said(&self, said: &SaidRow) -> Option<EffectiveMeasure> {
+        self.strongest([Target::Person(said.who), Target::Node(said.home)])
+    }
+
+    /// Measure in effect against a user.
+    #[must_use]
+    pub fn of_person(&self, person: &NodeId) -> Option<EffectiveMeasure> {
+        self.strongest([Target::Person(*person)])
+    }
+
+    fn strongest(&self, targets: impl IntoIterator<Item = Target>) -> Option<EffectiveMeasure> {
+        let standings = targets.into_iter().filter_map(|target| self.of(&target));
+        standings.filter(|standing| standing.action > Action::Lift).max_by_key(|standing| standing.action)
+    }
+}

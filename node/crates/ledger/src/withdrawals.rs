@@ -1,0 +1,142 @@
+//! Videos and requests that a node keeps out of a group. They are not published there automatically, and other nodes get the
+//! earlier entries about them without their bodies.
+
+use horahora_protocol::{
+    Cid, Codec, NodeId, VideoId,
+    approval::Subject,
+    entry::{Body, kind_of},
+    feed::FeedId,
+    group::GroupId,
+    message::EntryBlocks,
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::copies_key,
+};
+use horahora_system::secrets::has_secret;
+
+/// Under `group ‖ node ‖ video` or `group ‖ node ‖ request`.
+const WITHDRAWN: Table<bool> = Table::named("withdrawn");
+/// Key in [`WITHDRAWN`], shorter than all others.
+const KEPT_COPIES: &[u8] = b"kept";
+
+/// The records of one node in one group.
+#[derive(Debug, Clone)]
+pub struct Withdrawn<'a> {
+    store: &'a Store,
+    prefix: Vec<u8>,
+}
+
+impl<'a> Withdrawn<'a> {
+    /// The records of `node` in `group`.
+    #[must_use]
+    pub fn of(store: &'a Store, group: &GroupId, node: &NodeId) -> Self {
+        Self { store, prefix: copies_key(group, node) }
+    }
+
+    /// Whether a video stays out of the group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn has_video(&self, video: &VideoId) -> Result<bool, StoreError> {
+        self.has(video.as_str().as_bytes())
+    }
+
+    /// Whether a request was taken out of the group.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
+        self.has(&request.to_bytes())
+    }
+
+    /// Records whether a video stays out of the group.
+    pub fn set_video(&self, video: &VideoId, withdrawn: bool, batch: &mut Batch) {
+        let key = self.key(video.as_str().as_bytes());
+        if withdrawn { batch.put(&WITHDRAWN, &key, &true) } else { batch.remove(&WITHDRAWN, &key) }
+    }
+
+    /// Records that a request was taken out of the group.
+    pub fn add_request(&self, request: &Cid, batch: &mut Batch) {
+        batch.put(&WITHDRAWN, &self.key(&request.to_bytes()), &true);
+    }
+
+    fn has(&self, subject: &[u8]) -> Result<bool, StoreError> {
+        Ok(self.store.get(&WITHDRAWN, &self.key(subject))?.is_some())
+    }
+
+    fn key(&self, subject: &[u8]) -> Vec<u8> {
+        [&self.prefix, subject].concat()
+    }
+
+    fn is_about(&self, entry: &[u8], body: &Body) -> Result<bool, StoreError> {
+        let videos = match body {
+            Body::Request(_) => return self.has_request(&Cid::of(Codec::DagCbor, entry)),
+            Body::RequestChange(change) => return self.has_request(&change.request),
+            Body::Listing(listing) if self.has_request(&listing.request)? => return Ok(true),
+            Body::Listing(listing) => listing.items.iter().map(|item| &item.video).collect(),
+            Body::Confirmation(confirmation) => vec![&confirmation.video],
+            Body::Capture(capture) => vec![&capture.video],
+            Body::Origin(origin) => vec![&origin.video],
+            Body::Said(post) => {
+                return post.act.clone().verify().map_or(Ok(false), |act| self.has_video(&act.video));
+            }
+            Body::Views(views) => views.videos.iter().map(|(video, _)| video).collect(),
+            Body::Tags(tags) => tags.videos.iter().collect(),
+            Body::Failure(failure) => {
+                let video = failure.job.strip_prefix("capture/").and_then(|video| video.parse().ok());
+                let request =
+                    failure.job.strip_prefix("list/").and_then(|rest| rest.split('/').next()?.parse().ok());
+                return Ok(video.map_or(Ok(false), |video| self.has_video(&video))?
+                    || request.map_or(Ok(false), |request| self.has_request(&request))?);
+            }
+            Body::Verdict(verdict) => {
+                let videos = verdict.subjects.iter().filter_map(|subject| match subject {
+                    Subject::Video(video) => Some(video),
+                    Subject::Creator { .. } | Subject::Tag(_) => None,
+                });
+                videos.collect()
+            }
+            _ => Vec::new(),
+        };
+        videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))
+    }
+}
+
+/// Records that this node keeps a copy of a capture that its author has withdrawn.
+pub fn note_kept_copy(batch: &mut Batch) {
+    batch.put(&WITHDRAWN, KEPT_COPIES, &true);
+}
+
+/// Whether this node has ever kept a copy of a withdrawn capture.
+///
+/// # Errors
+/// When the database fails.
+pub fn has_kept_copies(store: &Store) -> Result<bool, StoreError> {
+    Ok(store.get(&WITHDRAWN, KEPT_COPIES)?.is_some())
+}
+
+/// Removes the bodies of those entries of a public feed that are about something withdrawn. With `own_group`, also those of
+/// requests with a secret in their link, which earlier versions published.
+///
+/// # Errors
+/// When the database fails.
+pub fn hide_bodies(
+    store: &Store,
+    feed: &FeedId,
+    own_group: bool,
+    entries: &mut [EntryBlocks],
+) -> Result<(), StoreError> {
+    let withdrawn = Withdrawn::of(store, &feed.group, &feed.node);
+    let has_any = !store.scan(&WITHDRAWN, &withdrawn.prefix, None, 1)?.is_empty();
+    for blocks in entries.iter_mut().filter(|_| has_any || own_group) {
+        let Some(kind) = &kind_of(&blocks.entry) else { continue };
+        let body = blocks.body.as_ref().filter(|_| has_any || kind == "request");
+        let Some(Ok(body)) = body.map(|body| Body::decode(kind, body)) else { continue };
+        let is_secret = matches!(&body, Body::Request(request) if own_group && has_secret(&request.url));
+        if is_secret || withdrawn.is_about(&blocks.entry, &body)? {
+            blocks.body = None;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,333 @@
+//! Makes a rendition with one ffmpeg process. Its fragmented MP4 output is split, hashed and stored as it arrives.
+//! Progress arrives through standard error.
+
+use std::{path::Path, time::Duration};
+
+use horahora_protocol::{
+    Cid, Codec,
+    manifest::{Blob, MediaKind, Recipe, Rendition, Segment},
+};
+use horahora_storage::{
+    blobs::{Blobs, journal::Journal},
+    tables::{Code, Failure},
+};
+use horahora_system::{
+    process::{Invocation, ProcessError, tail},
+    tools::{Toolset, hardware::Hardware},
+};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt},
+    sync::{Notify, mpsc},
+};
+
+use super::{
+    CONTAINERS, codec, confinement, guarded,
+    ladder::{How, Rung},
+    probe::{HEADER_ALONE, has_streams_in_header},
+    split::{Piece, Splitter},
+};
+
+/// Time limit as a multiple of the source's duration.
+const SLOWEST: f64 = 5.0;
+const SHORTEST_LIMIT: f64 = 600.0;
+/// Time limit if the duration of the source is unknown.
+const UNKNOWN_LIMIT: f64 = 12.0 * 3600.0;
+const READ_BYTES: usize = 1 << 18;
+/// Segments up to this size are stored while the next one arrives. Larger ones are stored first, to limit memory use.
+const AHEAD_BYTES: usize = 2 << 20;
+/// Size of the pipe from ffmpeg: the largest that Linux allows every user (pipe(7)).
+const PIPE_BYTES: usize = 1 << 20;
+/// Queue size between two threads of ffmpeg. With the default of 8, copying spends half of its time on waking
+/// threads.
+const WAITING_PACKETS: &str = "64";
+
+/// An event while a rendition is made.
+#[derive(Debug)]
+pub enum Step<'a> {
+    /// The init segment is stored. Contains the rendition with an empty list of segments.
+    Begun(&'a Rendition),
+    /// Another segment is stored. Contains its index.
+    Grown(u32, Segment),
+    /// Position in the source in seconds.
+    At(f64),
+}
+
+/// The input and output of an encoding.
+#[derive(Debug)]
+pub struct Job<'a> {
+    /// The source file.
+    pub source: &'a Path,
+    /// The rendition to make.
+    pub rung: &'a Rung,
+    /// Frame rate of the source, for renditions that keep it.
+    pub frame_rate: (u32, u32),
+    /// Start time of the source in seconds. The rendition starts at 0.
+    pub start: f64,
+    /// Expected duration of the rendition in seconds, 0 if unknown.
+    pub duration: f64,
+    /// Whether the header of an MP4 source describes the stream completely, so that ffmpeg can copy it without reading packets
+    /// first.
+    pub described: bool,
+}
+
+/// Makes a rendition and reports every step.
+///
+/// # Errors
+/// [`Code::Damaged`] if ffmpeg cannot read the source, [`Code::LocalIo`] if the disk fails, [`Code::DiskFull`] if it
+/// is full, and [`Code::ToolBroken`] if ffmpeg does not run.
+pub async fn encode(
+    tools: &Toolset,
+    blobs: &Blobs,
+    journal: &Journal,
+    job: &Job<'_>,
+    mut report: impl FnMut(Step<'_>) -> Result<(), Failure> + Send,
+) -> Result<Rendition, Failure> {
+    let (args, hardware) = (job.rung.output_args(), job.rung.hardware());
+    let mut running = Invocation::new(&tools.ffmpeg)
+        .args(["-nostdin", "-v", "error", "-progress", "pipe:2", "-stats_period", "0.5"])
+        .args(hardware.map_or_else(Vec::new, Hardware::before_input))
+        .args(guarded(CONTAINERS))
+        .args((job.described && has_streams_in_header(job.source).await).then_some(HEADER_ALONE))
+        // Drop incomplete frames at the end of damaged files, because they make players stop.
+        .args(["-fflags", "+bitexact+discardcorrupt", "-i"])
+        .args([job.source])
+        .args(["-thread_queue_size", WAITING_PACKETS])
+        .args(&args)
+        .args(["pipe:1"])
+        // SVT-AV1 logs its own messages as errors by default.
+        .env("SVT_LOG", "1")
+        .confined(match hardware {
+            Some(_) => Hardware::confinement(tools, job.source),
+            None => confinement(tools, job.source),
+        })
+        .start()
+        .map_err(broken)?;
+    let (stdout, stderr) = running.pipes();
+    // A larger pipe needs fewer context switches. It also works if this fails.
+    let _ = rustix::pipe::fcntl_setpipe_size(&stdout, PIPE_BYTES);
+    let (position, mut positions) = tokio::sync::watch::channel(0.0);
+    let mut growing = Growing { recipe: recipe(tools, &args), job, rendition: None };
+    let ((pieces, mut cut), kept) = (mpsc::channel(1), Notify::new());
+    let keep = async {
+        loop {
+            tokio::select! {
+                piece = cut.recv() => match piece {
+                    Some(piece) => {
+                        let heavy = is_heavy(&piece);
+                        growing.take(piece, blobs, journal, &mut report).await?;
+                        if heavy {
+                            kept.notify_one();
+                        }
+                    }
+                    None => return Ok(()),
+                },
+                Ok(()) = positions.changed() => {
+                    let at = *positions.borrow_and_update();
+                    report(Step::At(at))?;
+                }
+            }
+        }
+    };
+    let read = async { tokio::try_join!(split(stdout, pieces, &kept), keep).map(|(whole, ())| whole) };
+    let complaints = tail(stderr, |line| progress_line(line, &position));
+    let seconds =
+        if job.duration > 0.0 { (job.duration * SLOWEST).max(SHORTEST_LIMIT) } else { UNKNOWN_LIMIT };
+    let limit = Duration::from_secs_f64(seconds);
+    let work = async {
+        tokio::pin!(read, complaints);
+        // If storing fails, keep reading ffmpeg's errors, so that it does not block on a full pipe.
+        tokio::select! {
+            biased;
+            failed = &mut read => match failed {
+                Ok(whole) => (Ok(whole), complaints.await),
+                Err(error) => (Err(error), String::new()),
+            },
+            text = &mut complaints => (read.await, text),
+        }
+    };
+    let (kept, complaints) = running.within(limit, work).await.map_err(broken)?;
+    let whole = kept?;
+    match running.finish(complaints).await {
+        Ok(()) => growing.finish(whole),
+        // Keep what ffmpeg made before it failed.
+        Err(error @ ProcessError::Failed { .. }) => growing.finish(whole).map_err(|_| broken(error)),
+        Err(error) => Err(broken(error)),
+    }
+}
+
+/// Splits ffmpeg's output and stays one piece ahead of storing. Returns whether the last piece is complete.
+async fn split(
+    mut output: impl AsyncRead + Unpin,
+    pieces: mpsc::Sender<Piece>,
+    kept: &Notify,
+) -> Result<bool, Failure> {
+    let (mut buffer, mut splitter) = (vec![0; READ_BYTES], Splitter::default());
+    loop {
+        match output.read(&mut buffer).await.map_err(|error| broken(error.into()))? {
+            0 => return Ok(splitter.is_empty()),
+            count => {
+                let cut = splitter.push(&buffer[..count]);
+                for piece in cut.map_err(|error| Failure::new(Code::ToolBroken, error.to_string()))? {
+                    let heavy = is_heavy(&piece);
+                    // Sending fails only if storing has failed. That error is reported instead.
+                    let _ = pieces.send(piece).await;
+                    // Wait until this piece is being stored. After a large piece, also wait until it has left the
+                    // memory.
+                    let _ = pieces.reserve().await;
+                    if heavy {
+                        kept.notified().await;
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn is_heavy(piece: &Piece) -> bool {
+    matches!(piece, Piece::Segment { bytes, .. } if bytes.len() > AHEAD_BYTES)
+}
+
+struct Growing<'a> {
+    recipe: Recipe,
+    job: &'a Job<'a>,
+    rendition: Option<Rendition>,
+}
+
+impl Growing<'_> {
+    async fn take(
+        &mut self,
+        piece: Piece,
+        blobs: &Blobs,
+        journal: &Journal,
+        report: &mut impl FnMut(Step<'_>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        match piece {
+            Piece::Init(bytes) => {
+                let size = bytes.len() as u64;
+                let begun = self.begin(&bytes)?;
+                let cid = keep(blobs, journal, bytes).await?;
+                begun.init = Blob { cid, bytes: size };
+                begun.bytes = size;
+                report(Step::Begun(begun))
+            }
+            Piece::Segment { bytes, time, duration } => {
+                let rendition = self.rendition.as_mut().ok_or_else(|| damaged("it has no header"))?;
+                let size = bytes.len() as u64;
+                let segment = Segment { cid: keep(blobs, journal, bytes).await?, bytes: size, duration };
+                if rendition.segments.is_empty() {
+                    rendition.start = time;
+                }
+                let n = u32::try_from(rendition.segments.len()).unwrap_or(u32::MAX);
+                rendition.segments.push(segment);
+                rendition.bytes += size;
+                if n == 0 {
+                    rendition.bandwidth = peak_bandwidth(rendition);
+                    let head = Rendition { segments: Vec::new(), ..rendition.clone() };
+                    report(Step::Begun(&head))?;
+                }
+                report(Step::Grown(n, segment))
+            }
+        }
+    }
+
+    fn begin(&mut self, init: &[u8]) -> Result<&mut Rendition, Failure> {
+        let track = codec::read_init(init).ok_or_else(|| {
+            Failure::new(Code::ToolBroken, "ffmpeg wrote a codec that players do not support.")
+        })?;
+        let frame_rate = match (&self.job.rung.how, self.job.rung.kind) {
+            (How::Encoded(settings), _) => settings.frame_rate.unwrap_or(self.job.frame_rate),
+            (_, MediaKind::Video) => self.job.frame_rate,
+            (_, MediaKind::Audio) => (0, 1),
+        };
+        Ok(self.rendition.insert(Rendition {
+            id: self.job.rung.id.clone(),
+            kind: self.job.rung.kind,
+            recipe: self.recipe.clone(),
+            codecs: track.codecs,
+            width: track.width,
+            height: track.height,
+            frame_rate,
+            sample_rate: track.sample_rate,
+            channels: track.channels,
+            lang: self.job.rung.lang.clone(),
+            name: self.job.rung.name.clone(),
+            bandwidth: 0,
+            bytes: 0,
+            timescale: track.timescale,
+            start: 0,
+            missing_ms: 0,
+            loudness: None,
+            init: Blob { cid: Cid::of(Codec::Raw, init), bytes: 0 },
+            segments: Vec::new(),
+        }))
+    }
+
+    /// Completes the rendition. ffmpeg's exit status does not show whether the end of the source was missing, so
+    /// compare the durations.
+    fn finish(self, whole: bool) -> Result<Rendition, Failure> {
+        let mut rendition = self.rendition.ok_or_else(|| damaged("it contains no readable data"))?;
+        if !whole || rendition.segments.is_empty() {
+            return Err(damaged("it contains no readable data"));
+        }
+        let (made, wanted) = (rendition.ticks() as f64 / f64::from(rendition.timescale), self.job.duration);
+        if wanted > 0.0 && made < wanted - (wanted * 0.02).max(1.0) {
+            rendition.missing_ms = ((wanted - made) * 1000.0) as u64;
+        }
+        rendition.bandwidth = peak_bandwidth(&rendition);
+        Ok(rendition)
+    }
+}
+
+async fn keep(blobs: &Blobs, journal: &Journal, bytes: Vec<u8>) -> Result<Cid, Failure> {
+    blobs.put(Codec::Raw, bytes.into(), Some(journal)).await.map_err(Failure::local)
+}
+
+fn peak_bandwidth(rendition: &Rendition) -> u64 {
+    let bits = |s: &Segment| s.bytes * 8 * u64::from(rendition.timescale) / s.duration.max(1);
+    rendition.segments.iter().map(bits).max().unwrap_or(0).max(1)
+}
+
+/// The recipe for a manifest: tool, version and arguments.
+#[must_use]
+pub fn recipe(tools: &Toolset, args: &[String]) -> Recipe {
+    let version = tools.versions.get("ffmpeg").map_or("unknown", String::as_str);
+    Recipe { tool: format!("ffmpeg {version}"), args: args.to_vec() }
+}
+
+fn damaged(why: &str) -> Failure {
+    Failure::new(Code::Damaged, format!("The file is damaged: {why}."))
+}
+
+fn broken(error: ProcessError) -> Failure {
+    match error {
+        ProcessError::Failed { tail, .. } => {
+            damaged(&format!("ffmpeg cannot read it ({})", tail.lines().next_back().unwrap_or("no reason")))
+        }
+        error => Failure::new(Code::ToolBroken, format!("ffmpeg did not run: {error}.")),
+    }
+}
+
+/// Reads the `key=value` lines of `-progress`. Returns false for all other lines, which are error messages.
+fn progress_line(line: &str, position: &tokio::sync::watch::Sender<f64>) -> bool {
+    const KEYS: [&str; 12] = [
+        "frame",
+        "fps",
+        "bitrate",
+        "total_size",
+        "out_time",
+        "out_time_us",
+        "out_time_ms",
+        "dup_frames",
+        "drop_frames",
+        "speed",
+        "progress",
+        "stream_0_0_q",
+    ];
+    let Some((key, value)) = line.split_once('=') else { return false };
+    if key == "out_time_us"
+        && let Ok(microseconds) = value.trim().parse::<f64>()
+    {
+        position.send_replace(microseconds.max(0.0) / 1e6);
+    }
+    KEYS.contains(&key)
+}

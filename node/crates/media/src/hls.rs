@@ -1,0 +1,250 @@
+//! HLS playlists for the renditions of a manifest. They use the same segments as the DASH description.
+//!
+//! Source: RFC 8216 and its revision (draft-pantos-hls-rfc8216bis), with `EXT-X-MAP` and fragmented MP4.
+
+use std::fmt::Write;
+
+use horahora_protocol::manifest::{MediaKind, Rendition};
+
+use super::{
+    mpd::Presentation,
+    tracks::{
+        rates::{average, peak},
+        tracks,
+    },
+};
+
+/// Groups of audio tracks: in stereo or mono, and with more channels.
+const GROUPS: [&str; 2] = ["stereo", "surround"];
+
+/// An audio track, with its rendition for each of [`GROUPS`].
+struct Member<'a> {
+    /// The rendition in stereo or mono, or the only one.
+    stereo: &'a Rendition,
+    /// The rendition with more channels.
+    surround: Option<&'a Rendition>,
+}
+
+impl<'a> Member<'a> {
+    /// Groups the audio renditions of a video. The rendition of `a1` with all its channels is called `a1s`.
+    fn all(sounds: &[&'a Rendition]) -> Vec<Self> {
+        let base = |sound: &Rendition| {
+            let id = sound.id.strip_suffix('s')?;
+            sounds.iter().position(|other| other.id == id)
+        };
+        let alone = sounds.iter().enumerate().filter(|(_, sound)| base(sound).is_none());
+        let member = |(number, &stereo): (usize, &&'a Rendition)| {
+            let surround = sounds.iter().find(|sound| base(sound) == Some(number)).copied();
+            Self { stereo, surround }
+        };
+        alone.map(member).collect()
+    }
+
+    /// The rendition for a group. All groups must have the same members (RFC 8216, section 4.3.4.1.1).
+    fn form(&self, group: usize) -> &'a Rendition {
+        self.surround.filter(|_| group == 1).unwrap_or(self.stereo)
+    }
+}
+
+/// The main playlist, which lists all renditions. The playlist of each rendition is at `<rendition>/playlist.m3u8`
+/// beside it. `target` is their common target duration in seconds.
+#[must_use]
+pub fn multivariant(renditions: &[Rendition], target: u64) -> String {
+    let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-INDEPENDENT-SEGMENTS\n");
+    write_variants(&mut text, renditions, target).expect("writing to a String cannot fail");
+    text
+}
+
+fn write_variants(text: &mut String, renditions: &[Rendition], target: u64) -> std::fmt::Result {
+    let (mut pictures, mut sounds) = (Vec::new(), Vec::new());
+    for track in tracks(renditions) {
+        match track.kind {
+            MediaKind::Video => pictures.extend(track.forms),
+            MediaKind::Audio => sounds.extend(track.forms),
+        }
+    }
+    if pictures.is_empty() {
+        return sounds.iter().try_for_each(|sound| {
+            writeln!(text, "#EXT-X-STREAM-INF:{},CODECS=\"{}\"", rate(sound, &[], target), codec(sound))?;
+            writeln!(text, "{}/playlist.m3u8", sound.id)
+        });
+    }
+    let members = Member::all(&sounds);
+    let groups = if members.iter().any(|member| member.surround.is_some()) { 2 } else { 1 };
+    for group in 0..groups {
+        write_group(text, &members, group)?;
+    }
+    for (group, name) in GROUPS.iter().enumerate().take(groups) {
+        let forms: Vec<_> = members.iter().map(|member| member.form(group)).collect();
+        for picture in &pictures {
+            let mut codecs = vec![codec(picture)];
+            for sound in &forms {
+                if !codecs.contains(&codec(sound)) {
+                    codecs.push(codec(sound));
+                }
+            }
+            let (n, d) = picture.frame_rate;
+            let audio = if forms.is_empty() { String::new() } else { format!(",AUDIO=\"{name}\"") };
+            writeln!(
+                text,
+                "#EXT-X-STREAM-INF:{},CODECS=\"{}\",RESOLUTION={}x{},FRAME-RATE={:.3}{audio}",
+                rate(picture, &forms, target),
+                codecs.join(","),
+                picture.width,
+                picture.height,
+                f64::from(n) / f64::from(d)
+            )?;
+            writeln!(text, "{}/playlist.m3u8", picture.id)?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes a group of audio tracks. The two groups differ only in numbers of channels and addresses.
+fn write_group(text: &mut String, members: &[Member<'_>], group: usize) -> std::fmt::Result {
+    for (number, member) in members.iter().enumerate() {
+        let (sound, stereo) = (member.form(group), member.stereo);
+        // Names must be unique within a group, so each begins with a number.
+        let name = match stereo.name.as_deref().or(stereo.lang.as_deref()) {
+            Some(name) => format!("{} {}", number + 1, quoted(name)),
+            None => format!("{}", number + 1),
+        };
+        let lang = stereo.lang.as_ref().map_or_else(String::new, |lang| format!(",LANGUAGE=\"{lang}\""));
+        // Players choose a track by language. If several have the same one, only the first may be chosen
+        // automatically.
+        let chosen = members[..number].iter().all(|earlier| earlier.stereo.lang != stereo.lang);
+        let yes = |is: bool| if is { "YES" } else { "NO" };
+        writeln!(
+            text,
+            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"{}\",NAME=\"{name}\"{lang},DEFAULT={},AUTOSELECT={},CHANNELS=\"{}\",URI=\"{}/playlist.m3u8\"",
+            GROUPS[group],
+            yes(number == 0),
+            yes(chosen),
+            sound.channels,
+            sound.id
+        )?;
+    }
+    Ok(())
+}
+
+/// The playlist of one rendition. Its segments are at `<number>.m4s` beside it, counted from 1. `target` is the same
+/// for all renditions of a video and must not change while players reload the playlist.
+#[must_use]
+pub fn media(rendition: &Rendition, target: u64, presentation: Presentation) -> String {
+    let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n");
+    write_media(&mut text, rendition, target, presentation).expect("writing to a String cannot fail");
+    text
+}
+
+fn write_media(
+    text: &mut String,
+    rendition: &Rendition,
+    target: u64,
+    presentation: Presentation,
+) -> std::fmt::Result {
+    // Videos that are still being archived start at the beginning, not at the latest segment as a live stream would.
+    let (kind, start, end) = match presentation {
+        Presentation::Static => ("VOD", "", "#EXT-X-ENDLIST\n"),
+        Presentation::Growing { .. } => ("EVENT", "#EXT-X-START:TIME-OFFSET=0\n", ""),
+    };
+    writeln!(
+        text,
+        "#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n#EXT-X-INDEPENDENT-SEGMENTS"
+    )?;
+    writeln!(text, "{start}#EXT-X-MAP:URI=\"init.mp4\"")?;
+    for (number, segment) in (1..).zip(&rendition.segments) {
+        let seconds = segment.duration as f64 / f64::from(rendition.timescale);
+        writeln!(text, "#EXTINF:{seconds:.6},\n{number}.m4s")?;
+    }
+    text.write_str(end)
+}
+
+/// The bit rates of a rendition together with the highest of the `others` that may play at the same time.
+fn rate(rendition: &Rendition, others: &[&Rendition], target: u64) -> String {
+    let heaviest = others.iter().map(|other| peak(other, target)).max().unwrap_or(0);
+    let mean = others.iter().map(|other| average(other)).max().unwrap_or(0);
+    format!(
+        "BANDWIDTH={},AVERAGE-BANDWIDTH={}",
+        peak(rendition, target) + heaviest,
+        average(rendition) + mean
+    )
+}
+
+/// The codec name from RFC 6381, which equals the name of the MP4 sample entry. Apple's players accept only that.
+/// Browsers expect the lower-case names in the manifest.
+fn codec(rendition: &Rendition) -> &str {
+    match rendition.codecs.as_str() {
+        "opus" => "Opus",
+        "flac" => "fLaC",
+        codec => codec,
+    }
+}
+
+/// Removes characters that are not allowed between quotation marks.
+fn quoted(text: &str) -> String {
+    text.chars().filter(|c| !c.is_control()).map(|c| if c == '"' { '\'' } else { c }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Timestamp;
+
+    use super::*;
+    use crate::tracks::{
+        rates::target,
+        tests::{picture, sound},
+    };
+
+    #[test]
+    fn each_video_is_listed_with_each_audio_group() {
+        let mut english = sound("a1", Some("en"), 2);
+        english.name = Some("say \"hi\"".to_owned());
+        let comments = Rendition { codecs: "opus".to_owned(), ..sound("a2", Some("en"), 1) };
+        let all = [
+            picture("v720", 720),
+            picture("v240", 240),
+            sound("a0", Some("ja"), 2),
+            sound("a0s", Some("ja"), 6),
+            english,
+            comments,
+        ];
+        let wanted = "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-INDEPENDENT-SEGMENTS\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"stereo\",NAME=\"1 ja\",LANGUAGE=\"ja\",DEFAULT=YES,AUTOSELECT=YES,CHANNELS=\"2\",URI=\"a0/playlist.m3u8\"\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"stereo\",NAME=\"2 say 'hi'\",LANGUAGE=\"en\",DEFAULT=NO,AUTOSELECT=YES,CHANNELS=\"2\",URI=\"a1/playlist.m3u8\"\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"stereo\",NAME=\"3 en\",LANGUAGE=\"en\",DEFAULT=NO,AUTOSELECT=NO,CHANNELS=\"1\",URI=\"a2/playlist.m3u8\"\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"surround\",NAME=\"1 ja\",LANGUAGE=\"ja\",DEFAULT=YES,AUTOSELECT=YES,CHANNELS=\"6\",URI=\"a0s/playlist.m3u8\"\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"surround\",NAME=\"2 say 'hi'\",LANGUAGE=\"en\",DEFAULT=NO,AUTOSELECT=YES,CHANNELS=\"2\",URI=\"a1/playlist.m3u8\"\n\
+            #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"surround\",NAME=\"3 en\",LANGUAGE=\"en\",DEFAULT=NO,AUTOSELECT=NO,CHANNELS=\"1\",URI=\"a2/playlist.m3u8\"\n\
+            #EXT-X-STREAM-INF:BANDWIDTH=1600000,AVERAGE-BANDWIDTH=1600000,CODECS=\"avc1.64001f,mp4a.40.2,Opus\",RESOLUTION=1280x720,FRAME-RATE=25.000,AUDIO=\"stereo\"\n\
+            v720/playlist.m3u8\n\
+            #EXT-X-STREAM-INF:BANDWIDTH=1600000,AVERAGE-BANDWIDTH=1600000,CODECS=\"avc1.64001f,mp4a.40.2,Opus\",RESOLUTION=426x240,FRAME-RATE=25.000,AUDIO=\"stereo\"\n\
+            v240/playlist.m3u8\n\
+            #EXT-X-STREAM-INF:BANDWIDTH=1600000,AVERAGE-BANDWIDTH=1600000,CODECS=\"avc1.64001f,mp4a.40.2,Opus\",RESOLUTION=1280x720,FRAME-RATE=25.000,AUDIO=\"surround\"\n\
+            v720/playlist.m3u8\n\
+            #EXT-X-STREAM-INF:BANDWIDTH=1600000,AVERAGE-BANDWIDTH=1600000,CODECS=\"avc1.64001f,mp4a.40.2,Opus\",RESOLUTION=426x240,FRAME-RATE=25.000,AUDIO=\"surround\"\n\
+            v240/playlist.m3u8\n";
+        assert_eq!(multivariant(&all, target(&all)), wanted);
+        let silent = multivariant(&all[..1], 4);
+        assert!(
+            silent.ends_with(
+                "CODECS=\"avc1.64001f\",RESOLUTION=1280x720,FRAME-RATE=25.000\nv720/playlist.m3u8\n"
+            ),
+            "{silent}"
+        );
+        let lossless = Rendition { codecs: "flac".to_owned(), ..sound("a0", None, 2) };
+        let alone = multivariant(&[lossless], 4);
+        assert!(alone.ends_with(",CODECS=\"fLaC\"\na0/playlist.m3u8\n"), "{alone}");
+    }
+
+    #[test]
+    fn media_playlists_list_segments_and_mark_the_end() {
+        let whole = media(&picture("v720", 720), 8, Presentation::Static);
+        let wanted = "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:8\n#EXT-X-PLAYLIST-TYPE:VOD\n\
+            #EXT-X-INDEPENDENT-SEGMENTS\n#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:4.000000,\n1.m4s\n#EXTINF:1.000000,\n2.m4s\n#EXT-X-ENDLIST\n";
+        assert_eq!(whole, wanted);
+        let began = Timestamp::default();
+        let growing = media(&picture("v720", 720), 8, Presentation::Growing { began, now: began });
+        assert!(growing.contains("TYPE:EVENT") && growing.ends_with("2.m4s\n"), "{growing}");
+        assert!(growing.contains("\n#EXT-X-START:TIME-OFFSET=0\n"), "{growing}");
+    }
+}

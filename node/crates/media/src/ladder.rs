@@ -1,0 +1,500 @@
+//! Chooses the renditions of a source and how each is made.
+//!
+//! Streams that browsers can play are copied: they are playable within seconds and lose no quality. Lower resolutions
+//! are encoded. They are never larger than the source, and their segments begin at the same times as the copied ones.
+
+use horahora_protocol::manifest::MediaKind;
+use horahora_system::tools::hardware::Hardware;
+
+use super::probe::{AudioStream, Light, Probe, Timing, VideoStream};
+
+/// Resolutions offered below that of the source, by the length of the shorter side.
+const STEPS: [u32; 3] = [720, 480, 240];
+/// Highest resolution if the source cannot be copied.
+const TALLEST: u32 = 1080;
+/// Longest time between key frames for which a stream is still copied. With more, players would take too long to
+/// change the quality.
+pub(super) const LONGEST_GOP: f64 = 10.0;
+/// Highest frame rate that is kept. Faster sources are reduced to [`SLOWER`].
+const FASTEST: f64 = 120.0;
+pub(super) const SLOWER: u32 = 60;
+/// Duration in seconds from which a video counts as long.
+const LONG: f64 = 600.0;
+/// Bytes of video per second from which long segments would be too large to hold in memory and send at once.
+const HEAVY: f64 = 1_000_000.0;
+/// Length of a segment in seconds if the video is encoded without a copied one.
+pub(super) const SEGMENT: f64 = 4.0;
+/// Number of channels in 5.1 sound.
+const SURROUND: u32 = 6;
+/// Maximum number of audio tracks. The first [`SURROUNDS`] with surround sound are also offered with all their
+/// channels.
+const SOUNDS: usize = 8;
+const SURROUNDS: usize = 2;
+/// Audio that starts later than this after the video is encoded with silence at its start instead of copied.
+const LATE: f64 = 0.05;
+
+/// A rendition to make.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Rung {
+    /// Its id in the manifest, for example `v480` or `a0`.
+    pub id: String,
+    /// Video or audio.
+    pub kind: MediaKind,
+    /// Index of the stream in the source file.
+    pub stream: u32,
+    /// The method.
+    pub how: How,
+    /// Language of an audio track.
+    pub lang: Option<String>,
+    /// Name of an audio track.
+    pub name: Option<String>,
+}
+
+/// The method with which a rendition is made.
+#[derive(Debug, Clone, PartialEq)]
+pub enum How {
+    /// Copies the source's audio.
+    Copy {
+        /// Whether to move the codec parameters from the packets to the header (ADTS, ISO/IEC 13818-7).
+        from_packets: bool,
+        /// Length of a segment in seconds.
+        every: u32,
+    },
+    /// Copies the source's video.
+    CopyVideo {
+        /// Minimum length of a segment in seconds. It ends at the next key frame.
+        shortest: f64,
+    },
+    /// Encodes the video.
+    Encoded(Encoded),
+    /// Encodes the audio as AAC.
+    Aac {
+        /// Number of channels.
+        channels: u32,
+        /// Length of a segment in seconds.
+        every: u32,
+    },
+}
+
+/// The encoder for a video.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Encoder {
+    /// H.264 with x264. Every browser plays it.
+    H264,
+    /// AV1 with SVT-AV1. The files are smaller; used only if the admin enables it.
+    Av1,
+    /// H.264 with a graphics card, to save processor time.
+    Hardware(Hardware),
+}
+
+/// Settings for encoding a video.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Encoded {
+    /// The encoder.
+    pub encoder: Encoder,
+    /// Width in pixels, an even number.
+    pub width: u32,
+    /// Height in pixels, an even number.
+    pub height: u32,
+    /// Frame rate, or `None` for a variable one.
+    pub frame_rate: Option<(u32, u32)>,
+    /// Maximum bit rate in kbit/s.
+    pub max_kbps: u32,
+    /// Start times of the segments. `None` means a segment every 4 s.
+    pub cuts: Option<Vec<f64>>,
+    /// Whether to reduce the frame rate because the source has more frames than screens show.
+    pub slower: bool,
+    /// Whether to deinterlace.
+    pub deinterlace: bool,
+    /// Brightness range of the source.
+    pub light: Light,
+    /// Whether to add black bars to parts with another aspect ratio.
+    pub framed: bool,
+}
+
+/// The renditions to make for a source.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Plan {
+    /// Renditions to make first, in order. With them the video is playable.
+    pub first: Vec<Rung>,
+    /// Renditions to make afterwards, in order.
+    pub later: Vec<Rung>,
+}
+
+impl Rung {
+    /// The same rendition encoded by a graphics card. `None` if it is not encoded with x264.
+    #[must_use]
+    pub fn in_hardware(&self, hardware: Hardware) -> Option<Self> {
+        let How::Encoded(settings) = &self.how else { return None };
+        let encoder = Encoder::Hardware(hardware);
+        (settings.encoder == Encoder::H264)
+            .then(|| Self { how: How::Encoded(Encoded { encoder, ..settings.clone() }), ..self.clone() })
+    }
+
+    /// The graphics card that encodes it, if any.
+    #[must_use]
+    pub fn hardware(&self) -> Option<Hardware> {
+        match &self.how {
+            How::Encoded(Encoded { encoder: Encoder::Hardware(hardware), .. }) => Some(*hardware),
+            _ => None,
+        }
+    }
+}
+
+impl Plan {
+    /// All renditions in order.
+    pub fn all(&self) -> impl Iterator<Item = &Rung> {
+        self.first.iter().chain(&self.later)
+    }
+}
+
+/// Plans the renditions of a source. With `av1`, all resolutions are also made in AV1, because players do not change
+/// between codecs.
+#[must_use]
+pub fn plan(probe: &Probe, timing: &Timing, av1: bool) -> Plan {
+    let key_frames = timing.keys.as_slice();
+    let mut plan = Plan::default();
+    // Some files have frames before the start that must not be shown. A copy would show them.
+    let trimmed = key_frames.first().is_some_and(|first| *first < -LATE);
+    let pace = pace(probe.duration, timing.bytes);
+    let mut sounds = sounds(&probe.audio, trimmed, pace.sound).into_iter();
+    plan.first.extend(sounds.next());
+    let Some(video) = &probe.video else {
+        plan.later.extend(sounds);
+        return plan;
+    };
+    let video = &timing.on_canvas(video);
+    let copied = copies_video(video, timing, probe.duration);
+    let short = video.width.min(video.height);
+    let cuts = copied.then(|| cuts(key_frames, pace.picture));
+    let mut rungs = Vec::new();
+    if !copied {
+        rungs.push(encoded(video, timing, short.min(TALLEST), None));
+    }
+    // Skip resolutions close to the highest one, because they cost much and save little.
+    let top = if copied { short } else { short.min(TALLEST) };
+    rungs.extend(
+        STEPS
+            .iter()
+            .filter(|step| **step * 10 <= top * 9)
+            .map(|step| encoded(video, timing, *step, cuts.clone())),
+    );
+    rungs.reverse();
+    if copied {
+        plan.first.push(picture(video, short, How::CopyVideo { shortest: pace.picture }));
+    } else {
+        plan.first.push(rungs.remove(0));
+    }
+    // Audio is encoded quickly, so do not let other languages wait for the last video rendition.
+    plan.later.extend(sounds);
+    plan.later.extend(rungs);
+    if av1 && !(copied && video.codec == "av1") {
+        let steps = STEPS.iter().copied().filter(|step| step * 10 <= top * 9);
+        let sizes = steps.chain([top.min(TALLEST)]).collect::<std::collections::BTreeSet<_>>();
+        plan.later.extend(sizes.into_iter().map(|step| in_av1(encoded(video, timing, step, None))));
+    }
+    plan
+}
+
+/// All audio tracks in stereo, and the first ones also with all their channels.
+fn sounds(streams: &[AudioStream], trimmed: bool, every: u32) -> Vec<Rung> {
+    let mut rungs = Vec::new();
+    let mut surrounds = 0;
+    for (place, audio) in streams.iter().take(SOUNDS).enumerate() {
+        let number = place + audio.skipped_before;
+        let rung = |id: String, how: How| Rung {
+            id,
+            kind: MediaKind::Audio,
+            stream: audio.index,
+            how,
+            lang: audio.lang.clone(),
+            name: audio.name.clone(),
+        };
+        let encoded = |channels| How::Aac { channels, every };
+        let copied = !trimmed && copies_audio(audio);
+        let copy = How::Copy { from_packets: audio.described_in_packets, every };
+        let stereo =
+            if copied && audio.channels <= 2 { copy.clone() } else { encoded(audio.channels.clamp(1, 2)) };
+        rungs.push(rung(format!("a{number}"), stereo));
+        if audio.channels >= SURROUND && surrounds < SURROUNDS {
+            surrounds += 1;
+            let all = if copied { copy } else { encoded(SURROUND) };
+            rungs.push(rung(format!("a{number}s"), all));
+        }
+    }
+    rungs
+}
+
+fn picture(video: &VideoStream, short: u32, how: How) -> Rung {
+    Rung { id: format!("v{short}"), kind: MediaKind::Video, stream: video.index, how, lang: None, name: None }
+}
+
+/// Segment lengths for copied video and for audio.
+struct Pace {
+    /// Minimum length of a video segment in seconds. It ends at the next key frame.
+    picture: f64,
+    /// Length of an audio segment in seconds.
+    sound: u32,
+}
+
+/// Chooses the segment lengths. Shorter segments would cost more requests and files than they save in waiting time.
+/// In long videos, segments are twice as long, because viewers wait only for the first one and each is a blob to
+/// store, announce and check (ADR 0024). In extremely long ones they are longer still, because the list of cuts has
+/// to fit into one program argument (128 KiB on Linux).
+fn pace(duration: f64, bytes: u64) -> Pace {
+    let heavy = bytes as f64 > duration * HEAVY;
+    let (picture, sound) = if duration < LONG || heavy { (1.9, 4) } else { (3.9, 8) };
+    Pace { picture: (duration / 9_000.0).max(picture), sound }
+}
+
+/// Start times of the segments of a copied video: the first key frame, and then the next one after each minimum
+/// length.
+fn cuts(key_frames: &[f64], shortest: f64) -> Vec<f64> {
+    let mut cuts: Vec<f64> = Vec::new();
+    for time in key_frames {
+        if cuts.last().is_none_or(|last| time - last >= shortest) {
+            cuts.push(*time);
+        }
+    }
+    cuts
+}
+
+/// Whether every current browser can play the video from fragmented MP4 without re-encoding.
+fn copies_video(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
+    let known = match video.codec.as_str() {
+        "h264" => matches!(video.pixels.as_str(), "yuv420p" | "yuvj420p"),
+        "vp9" | "av1" => video.pixels == "yuv420p",
+        _ => false,
+    };
+    let first = timing.keys.first().copied().unwrap_or(f64::MAX);
+    known
+        && timing.canvas.is_none()
+        && !video.transformed
+        && !video.interlaced
+        && (-LATE..1.0).contains(&first)
+        && video.start.abs() < LATE
+        && timing.longest_gop(duration) <= LONGEST_GOP
+}
+
+/// Whether browsers play the audio in sync without re-encoding.
+#[must_use]
+pub fn copies_audio(audio: &AudioStream) -> bool {
+    let known = match audio.codec.as_str() {
+        "aac" => audio.profile == "LC" && matches!(audio.channels, 1 | 2 | SURROUND | 8),
+        "opus" | "flac" => matches!(audio.channels, 1 | 2 | SURROUND),
+        _ => false,
+    };
+    known && audio.start.abs() < LATE && !audio.has_gaps
+}
+
+fn encoded(video: &VideoStream, timing: &Timing, short: u32, cuts: Option<Vec<f64>>) -> Rung {
+    let even = |length: f64| ((length / 2.0).round() as u32).max(1) * 2;
+    let (width, height) = (f64::from(video.width), f64::from(video.height));
+    let scale = f64::from(short) / width.min(height);
+    let (fast, slow) = video.frame_rate;
+    let slower = f64::from(fast) / f64::from(slow) > FASTEST;
+    let frame_rate =
+        if slower { Some((SLOWER, 1)) } else { (!video.is_uneven(timing)).then_some(video.frame_rate) };
+    let max_kbps = match short {
+        0..=300 => 450,
+        301..=500 => 1100,
+        501..=800 => 2800,
+        _ => 5500,
+    };
+    let how = How::Encoded(Encoded {
+        encoder: Encoder::H264,
+        width: even(width * scale),
+        height: even(height * scale),
+        frame_rate,
+        max_kbps,
+        cuts,
+        slower,
+        deinterlace: video.interlaced,
+        light: video.light,
+        framed: timing.canvas.is_some(),
+    });
+    picture(video, short, how)
+}
+
+fn in_av1(mut rung: Rung) -> Rung {
+    rung.id.push_str("av1");
+    if let How::Encoded(settings) = &mut rung.how {
+        settings.encoder = Encoder::Av1;
+    }
+    rung
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recipe::is_framed;
+
+    fn source(codec: &str, width: u32, height: u32) -> Probe {
+        let video = VideoStream {
+            index: 0,
+            codec: codec.to_owned(),
+            pixels: "yuv420p".to_owned(),
+            width,
+            height,
+            transformed: false,
+            interlaced: false,
+            light: Light::Standard,
+            frame_rate: (25, 1),
+            uneven: false,
+            start: 0.0,
+            duration: 20.0,
+        };
+        let audio = AudioStream {
+            index: 1,
+            codec: "aac".into(),
+            profile: "LC".into(),
+            described_in_packets: false,
+            has_gaps: false,
+            skipped_before: 0,
+            channels: 2,
+            sample_rate: 48_000,
+            start: 0.0,
+            duration: 20.0,
+            lang: None,
+            name: None,
+        };
+        Probe { video: Some(video), audio: vec![audio], duration: 20.0, ..Probe::default() }
+    }
+
+    /// The plan for a source with these key frames.
+    fn planned(probe: &Probe, keys: &[f64]) -> Plan {
+        super::plan(probe, &Timing { keys: keys.to_vec(), ..Timing::default() }, false)
+    }
+
+    fn names(rungs: &[Rung]) -> Vec<&str> {
+        rungs.iter().map(|rung| rung.id.as_str()).collect()
+    }
+
+    #[test]
+    fn playable_sources_are_copied_and_lower_resolutions_follow() {
+        let plan = planned(&source("h264", 1280, 720), &[0.0, 5.0, 10.0, 15.0]);
+        assert_eq!(names(&plan.first), ["a0", "v720"]);
+        assert!(matches!(plan.first[1].how, How::CopyVideo { .. }));
+        assert_eq!(names(&plan.later), ["v240", "v480"]);
+        let How::Encoded(settings) = &plan.later[1].how else { panic!("encoded") };
+        assert_eq!((settings.width, settings.height), (854, 480));
+        assert!(plan.later[1].output_args().contains(&"0.000000,5.000000,10.000000,15.000000".to_owned()));
+    }
+
+    #[test]
+    fn other_sources_are_encoded_lowest_resolution_first() {
+        let plan = planned(&source("hevc", 3840, 2160), &[0.0]);
+        assert_eq!(names(&plan.first), ["a0", "v240"]);
+        assert_eq!(names(&plan.later), ["v480", "v720", "v1080"]);
+        let small = planned(&source("mpeg4", 176, 144), &[0.0]);
+        assert_eq!(names(&small.first), ["a0", "v144"]);
+        assert!(small.later.is_empty());
+    }
+
+    #[test]
+    fn av1_is_made_in_all_resolutions_if_enabled() {
+        let timing = Timing { keys: vec![0.0, 5.0, 10.0, 15.0], longest: 0.04, ..Timing::default() };
+        let of = |probe: &Probe| names(&super::plan(probe, &timing, true).later).join(" ");
+        assert_eq!(of(&source("h264", 1280, 720)), "v240 v480 v240av1 v480av1 v720av1");
+        assert_eq!(of(&source("hevc", 3840, 2160)), "v480 v720 v1080 v240av1 v480av1 v720av1 v1080av1");
+        assert_eq!(of(&source("av1", 1280, 720)), "v240 v480");
+        let plan = super::plan(&source("h264", 1280, 720), &timing, true);
+        let args = plan.later[4].output_args().join(" ");
+        assert!(
+            args.contains("scale=1280:720") && args.contains("libsvtav1") && args.contains("-g 100"),
+            "{args}"
+        );
+    }
+
+    #[test]
+    fn sources_with_distant_key_frames_are_not_copied() {
+        let plan = planned(&source("h264", 1280, 720), &[0.0, 12.0]);
+        assert_eq!(names(&plan.first), ["a0", "v240"]);
+        for first in [3.0, -0.7] {
+            let late = planned(&source("h264", 1280, 720), &[first, 5.0]);
+            assert!(late.first.iter().all(|rung| !matches!(rung.how, How::CopyVideo { .. })), "{first}");
+            assert_eq!(matches!(late.first[0].how, How::Copy { .. }), first > 0.0);
+        }
+    }
+
+    #[test]
+    fn segments_have_a_minimum_length() {
+        let every_frame: Vec<f64> = (0..1000).map(|n| f64::from(n) / 25.0).collect();
+        let cuts = cuts(&every_frame, pace(40.0, 0).picture);
+        assert_eq!(&cuts[..3], [0.0, 1.92, 3.84]);
+        let day = pace(86_400.0, 0).picture;
+        let hour = |bytes| pace(3_600.0, bytes).picture;
+        assert_eq!((hour(540 << 20), hour(10 << 30)), (3.9, 1.9), "large films have short segments");
+        assert!(86_400.0 / day * 14.0 < 131_072.0, "a day's cuts fit into one argument");
+    }
+
+    #[test]
+    fn all_audio_tracks_have_stereo_and_the_first_ones_surround() {
+        let mut film = source("h264", 1280, 720);
+        film.audio[0].lang = Some("jpn".to_owned());
+        let (mut english, mut comments) = (film.audio[0].clone(), film.audio[0].clone());
+        (english.index, english.codec, english.channels) = (2, "ac3".to_owned(), 8);
+        english.lang = Some("eng".to_owned());
+        (comments.index, comments.channels, comments.name) = (3, 6, Some("comments".to_owned()));
+        film.audio.extend([english, comments]);
+        let plan = planned(&film, &[0.0, 5.0, 10.0, 15.0]);
+        assert_eq!(names(&plan.first), ["a0", "v720"]);
+        assert_eq!(names(&plan.later), ["a1", "a1s", "a2", "a2s", "v240", "v480"]);
+        let how = |n: usize| plan.later[n].how.clone();
+        assert_eq!(
+            (how(0), how(1)),
+            (How::Aac { channels: 2, every: 4 }, How::Aac { channels: 6, every: 4 })
+        );
+        assert_eq!(
+            (how(2), how(3)),
+            (How::Aac { channels: 2, every: 4 }, How::Copy { from_packets: false, every: 4 })
+        );
+        assert_eq!((plan.later[1].lang.as_deref(), plan.later[1].stream), (Some("eng"), 2));
+        assert_eq!(plan.later[3].output_args()[..2], ["-map", "0:3"]);
+        film.audio = vec![film.audio[0].clone(); 40];
+        assert_eq!(
+            planned(&film, &[0.0]).later.iter().filter(|rung| rung.kind == MediaKind::Audio).count(),
+            7
+        );
+    }
+
+    #[test]
+    fn variable_frame_rates_are_kept_and_hdr_is_converted() {
+        let mut film = source("hevc", 1280, 720);
+        let args = |film: &Probe| planned(film, &[0.0]).first[1].output_args().join(" ");
+        assert!(args(&film).contains("-fps_mode cfr -r 25/1") && !args(&film).contains("tonemap"));
+        let video = film.video.as_mut().unwrap();
+        (video.uneven, video.light) = (true, Light::Pq);
+        assert!(args(&film).contains("-fps_mode vfr") && args(&film).contains("tin=smpte2084"));
+        film.video.as_mut().unwrap().uneven = false;
+        let gap = Timing { keys: vec![0.0], longest: 0.08, ..Timing::default() };
+        assert!(super::plan(&film, &gap, false).first[1].output_args().join(" ").contains("-fps_mode vfr"));
+        film.video.as_mut().unwrap().frame_rate = (240, 1);
+        assert!(args(&film).contains("-fps_mode cfr -r 60/1"));
+    }
+
+    #[test]
+    fn videos_with_changing_aspect_ratio_get_black_bars() {
+        let phone = source("h264", 720, 1280);
+        let timing =
+            Timing { keys: vec![0.0, 5.0, 10.0, 15.0], canvas: Some((1280, 720)), ..Timing::default() };
+        let plan = super::plan(&phone, &timing, false);
+        assert_eq!((names(&plan.first), names(&plan.later)), (vec!["a0", "v240"], vec!["v480", "v720"]));
+        let args = plan.later[1].output_args();
+        let filter = "scale=1280:720:force_original_aspect_ratio=decrease:reset_sar=1:flags=bicubic+accurate_rnd+bitexact,\
+            setsar=1,format=yuv420p,pad=1280:720:-1:-1";
+        assert!(args.contains(&filter.to_owned()) && is_framed(&args), "{args:?}");
+        // The arguments of all other videos must stay the same, because recipes are compared between nodes.
+        let args = planned(&source("hevc", 1280, 720), &[0.0]).later[1].output_args();
+        let filter = "scale=1280:720:flags=bicubic+accurate_rnd+bitexact,setsar=1,format=yuv420p";
+        assert!(args.contains(&filter.to_owned()) && !is_framed(&args), "{args:?}");
+    }
+
+    #[test]
+    fn resolutions_of_portrait_videos_use_the_shorter_side() {
+        let plan = planned(&source("h264", 720, 1280), &[0.0, 4.0, 8.0, 12.0, 16.0]);
+        assert_eq!(names(&plan.first), ["a0", "v720"]);
+        let How::Encoded(settings) = &plan.later[0].how else { panic!("encoded") };
+        assert_eq!((settings.width, settings.height), (240, 426));
+    }
+}

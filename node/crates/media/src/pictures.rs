@@ -1,0 +1,101 @@
+//! Creates the poster image: a JPEG from the site's thumbnail or from a frame of the video.
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use horahora_system::{process::Invocation, tools::Toolset};
+
+use super::{
+    CONTAINERS, confinement, guarded,
+    probe::{HEADER_ALONE, Light, has_streams_in_header},
+};
+
+const PICTURES: &str = "jpeg_pipe,png_pipe,webp_pipe,gif,gif_pipe,bmp_pipe,image2";
+const TIMEOUT: Duration = Duration::from_secs(120);
+const BYTES: usize = 4 << 20;
+/// Smaller thumbnails are placeholders of the site.
+const LEAST_BYTES: usize = 1000;
+
+/// A frame of the video to use as the poster.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Frame {
+    /// The video file.
+    pub file: PathBuf,
+    /// Time of a key frame in seconds from the start, or `None` for the first frame.
+    pub at: Option<f64>,
+    /// The brightness range of the video.
+    pub light: Light,
+}
+
+/// Creates a JPEG of at most 1280 x 720 pixels from the site's thumbnail or else from the video. Returns `None` if
+/// neither works.
+pub async fn poster(tools: &Toolset, thumbnail: Option<&Path>, video: Option<Frame>) -> Option<Vec<u8>> {
+    if let Some(file) = thumbnail
+        && let Some(jpeg) =
+            jpeg(tools, PICTURES, file, None, FIT).await.filter(|jpeg| jpeg.len() >= LEAST_BYTES)
+    {
+        return Some(jpeg);
+    }
+    let Frame { file, at, light } = video?;
+    let fit = format!("{}{FIT}", light.filter());
+    // A frame that compresses to less than this shows nothing either, for example because it is black.
+    if at.is_some()
+        && let Some(jpeg) =
+            jpeg(tools, CONTAINERS, &file, at, &fit).await.filter(|jpeg| jpeg.len() >= LEAST_BYTES)
+    {
+        return Some(jpeg);
+    }
+    jpeg(tools, CONTAINERS, &file, None, &fit).await
+}
+
+/// Added to the time of a key frame. ffmpeg seeks to the last key frame before a time, so this finds the right one
+/// despite rounding.
+const AFTER_KEY: f64 = 0.02;
+const FIT: &str = "scale=w='min(1280,iw*sar)':h='min(720,ih)':force_original_aspect_ratio=decrease:force_divisible_by=2,setsar=1,format=yuvj420p";
+
+async fn jpeg(
+    tools: &Toolset,
+    containers: &str,
+    file: &Path,
+    key: Option<f64>,
+    filter: &str,
+) -> Option<Vec<u8>> {
+    let mut begin = Vec::new();
+    if has_streams_in_header(file).await {
+        begin.push(HEADER_ALONE.to_owned());
+    }
+    if let Some(at) = key {
+        let jump = ["-skip_frame", "nokey", "-noaccurate_seek", "-ss"].map(str::to_owned);
+        begin.extend(jump.into_iter().chain([format!("{:.3}", at + AFTER_KEY)]));
+    }
+    let invocation = Invocation::new(&tools.ffmpeg)
+        .args(["-nostdin", "-v", "error", "-threads", "1"])
+        .args(begin)
+        .args(guarded(containers))
+        .args(["-i"])
+        .args([file])
+        .args(["-map", "0:v:0", "-an", "-sn", "-dn", "-map_metadata", "-1", "-vf", filter, "-frames:v", "1"])
+        .args([
+            "-threads",
+            "1",
+            "-flags",
+            "+bitexact",
+            "-q:v",
+            "3",
+            "-f",
+            "image2pipe",
+            "-c:v",
+            "mjpeg",
+            "pipe:1",
+        ])
+        .confined(confinement(tools, file));
+    match invocation.output(TIMEOUT, BYTES).await {
+        Ok(bytes) => Some(bytes).filter(|bytes| !bytes.is_empty()),
+        Err(error) => {
+            tracing::debug!(file = %file.display(), "could not create a poster from this file: {error}");
+            None
+        }
+    }
+}

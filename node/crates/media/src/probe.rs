@@ -1,0 +1,204 @@
+//! Reads the properties of a media file with ffprobe.
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use horahora_protocol::manifest::Chapter;
+use horahora_storage::tables::{Code, Failure};
+use horahora_system::{
+    process::{Invocation, ProcessError},
+    tools::Toolset,
+};
+use tokio::io::AsyncReadExt;
+
+use super::{CONTAINERS, confinement, guarded, remember::remembered};
+
+mod gaps;
+mod index;
+mod report;
+mod shape;
+mod tags;
+mod timing;
+
+pub use gaps::with_gaps;
+use report::Report;
+pub use report::UNDECODABLE;
+pub use tags::{description, tags};
+pub use timing::{Packets, Timing};
+
+const TIMEOUT: Duration = Duration::from_secs(600);
+const REPORT_BYTES: usize = 4 << 20;
+/// Maximum number of pixels in a frame. 8K video has half as many.
+const PIXELS: u64 = 1 << 26;
+/// Lets ffmpeg and ffprobe start without decoding a second of each stream first.
+pub(super) const HEADER_ALONE: &str = "-nofind_stream_info";
+
+/// The properties of a media file.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Probe {
+    /// The video stream to show, or `None` for audio files.
+    pub video: Option<VideoStream>,
+    /// Indexes of the other video streams that ffmpeg can decode, such as further camera angles.
+    pub other_videos: Vec<u32>,
+    /// The audio streams, with the default one first. Empty for silent videos. Streams that ffmpeg cannot decode are left
+    /// out, unless there are no others.
+    pub audio: Vec<AudioStream>,
+    /// The subtitle streams that contain text.
+    pub texts: Vec<TextStream>,
+    /// The chapters.
+    pub chapters: Vec<Chapter>,
+    /// Whether the file has a cover image, as music files do.
+    pub cover: bool,
+    /// Duration in seconds, 0 if unknown.
+    pub duration: f64,
+    /// Time of the first sample in seconds. ffmpeg shifts it to 0.
+    pub start: f64,
+}
+
+/// A video stream.
+#[derive(Debug, Clone, PartialEq)]
+pub struct VideoStream {
+    /// Index of the stream in the file.
+    pub index: u32,
+    /// ffmpeg's name of the codec, for example `h264`.
+    pub codec: String,
+    /// ffmpeg's name of the pixel format, for example `yuv420p`.
+    pub pixels: String,
+    /// Displayed width in square pixels, after rotation.
+    pub width: u32,
+    /// Displayed height, after rotation.
+    pub height: u32,
+    /// Whether the displayed size differs from the coded one, because the video is rotated or has non-square pixels.
+    pub transformed: bool,
+    /// Whether the video is interlaced.
+    pub interlaced: bool,
+    /// The brightness range.
+    pub light: Light,
+    /// Average frame rate as a fraction `(n, d)`.
+    pub frame_rate: (u32, u32),
+    /// Whether the file declares a variable frame rate.
+    pub uneven: bool,
+    /// Start time in seconds, relative to the start of the file.
+    pub start: f64,
+    /// Duration in seconds, 0 if the container does not have it.
+    pub duration: f64,
+}
+
+impl VideoStream {
+    /// Whether the frame rate is variable, as declared by the file or found in its frames.
+    #[must_use]
+    pub fn is_uneven(&self, timing: &Timing) -> bool {
+        let (n, d) = self.frame_rate;
+        self.uneven || timing.longest * f64::from(n) > 1.5 * f64::from(d)
+    }
+}
+
+/// The transfer function of a video, which defines its brightness range. Source for the two HDR ones: ITU-R BT.2100.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Light {
+    /// Standard dynamic range, which every screen can show.
+    #[default]
+    Standard,
+    /// HDR with the perceptual quantizer (HDR10).
+    Pq,
+    /// HDR with hybrid log-gamma.
+    Hlg,
+}
+
+/// An audio stream.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AudioStream {
+    /// Index of the stream in the file.
+    pub index: u32,
+    /// ffmpeg's name of the codec, for example `aac`.
+    pub codec: String,
+    /// ffmpeg's name of the profile, for example `LC`.
+    pub profile: String,
+    /// Whether the codec parameters are in each packet, as in broadcast streams, and not in the file's header, as in
+    /// MP4.
+    pub described_in_packets: bool,
+    /// Whether its timestamps have gaps or overlaps. Only [`with_gaps`] finds that out.
+    pub has_gaps: bool,
+    /// Number of streams that were left out between the first audio stream and this one. They count in the ids of renditions.
+    pub skipped_before: usize,
+    /// Number of channels.
+    pub channels: u32,
+    /// Samples per second.
+    pub sample_rate: u32,
+    /// Start time in seconds, relative to the start of the file.
+    pub start: f64,
+    /// Duration in seconds, 0 if the container does not have it.
+    pub duration: f64,
+    /// Language tag, if the file has one.
+    pub lang: Option<String>,
+    /// Name of the stream, if the file has one.
+    pub name: Option<String>,
+}
+
+/// A subtitle stream.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TextStream {
+    /// Index of the stream in the file.
+    pub index: u32,
+    /// Language tag, if the file has one.
+    pub lang: Option<String>,
+}
+
+/// Reads the properties of `file`.
+///
+/// # Errors
+/// [`Code::NotMedia`] if the file has neither video nor audio or is too large to display, [`Code::ToolBroken`] if
+/// ffprobe does not run.
+pub async fn probe(tools: &Toolset, file: &Path) -> Result<Probe, Failure> {
+    let args = ["-v", "error", "-of", "json", "-show_streams", "-show_format", "-show_chapters"];
+    let json = ask(tools, &args, file, REPORT_BYTES).await?;
+    let report: Report = serde_json::from_slice(&json).map_err(|error| {
+        Failure::new(Code::ToolBroken, format!("could not read ffprobe's output: {error}"))
+    })?;
+    let probe = report.read();
+    if probe.video.is_none() && probe.audio.is_empty() {
+        return Err(Failure::new(Code::NotMedia, "The file contains neither video nor audio."));
+    }
+    if let Some(video) = probe.video.as_ref().filter(|v| u64::from(v.width) * u64::from(v.height) > PIXELS) {
+        let why = format!(
+            "The video has {} x {} pixels, which is more than players can show.",
+            video.width, video.height
+        );
+        return Err(Failure::new(Code::NotMedia, why));
+    }
+    Ok(probe)
+}
+
+/// Returns the output of ffprobe for a file, with at most `cap` bytes.
+async fn ask(tools: &Toolset, args: &[&str], file: &Path, cap: usize) -> Result<Arc<[u8]>, Failure> {
+    let invocation = Invocation::new(&tools.ffprobe)
+        .args(guarded(CONTAINERS))
+        .args(args)
+        .args(["-i"])
+        .args([file])
+        .confined(confinement(tools, file));
+    remembered(args, file, invocation.output(TIMEOUT, cap)).await.map_err(not_media)
+}
+
+/// Whether a file belongs to the MP4 family: its first box is `ftyp` (ISO/IEC 14496-12, 4.3). The header of such
+/// files lists all streams, so nothing has to be decoded to find them.
+pub(super) async fn has_streams_in_header(file: &Path) -> bool {
+    let mut head = [0; 8];
+    let read = async { tokio::fs::File::open(file).await?.read_exact(&mut head).await };
+    read.await.is_ok() && &head[4..] == b"ftyp"
+}
+
+fn not_media(error: ProcessError) -> Failure {
+    match error {
+        ProcessError::Failed { tail, .. } => Failure::new(
+            Code::NotMedia,
+            format!(
+                "ffmpeg cannot open the file as video or audio ({}). Check that it plays in a video player.",
+                tail.lines().next_back().unwrap_or("no reason")
+            ),
+        ),
+        ProcessError::TooMuchOutput(_) => {
+            Failure::new(Code::NotMedia, "The file has too many streams or frames.")
+        }
+        error => Failure::new(Code::ToolBroken, format!("ffprobe did not run: {error}")),
+    }
+}

@@ -1,0 +1,67 @@
+//! Reads the metadata that programs embed in media files, such as title, author and source.
+
+use std::{collections::BTreeMap, path::Path, time::Duration};
+
+use horahora_system::{process::Invocation, read_text, tools::Toolset};
+use serde_json::Value;
+
+use crate::{CONTAINERS, confinement, guarded};
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+const REPORT_BYTES: usize = 4 << 20;
+
+/// The tags of a file, with lower-case names. Empty if ffprobe cannot read the file.
+pub async fn tags(tools: &Toolset, file: &Path) -> BTreeMap<String, String> {
+    let args =
+        ["-v", "error", "-of", "json", "-show_entries", "format=format_name:format_tags:stream_tags", "-i"];
+    let invocation = Invocation::new(&tools.ffprobe)
+        .args(guarded(CONTAINERS))
+        .args(args)
+        .args([file])
+        .confined(confinement(tools, file));
+    let report = invocation.output(TIMEOUT, REPORT_BYTES).await;
+    report.ok().and_then(|json| read_text::json(&json).ok()).map_or_else(BTreeMap::new, |json| read(&json))
+}
+
+/// The longest description in the tags. Apple's programs shorten one of them to 255 letters, and podcasts in MP3 files have
+/// their own tag, `TDES`.
+#[must_use]
+pub fn description(tags: &BTreeMap<String, String>) -> Option<&str> {
+    let found = ["description", "synopsis", "tdes"].iter().filter_map(|name| tags.get(*name));
+    found.max_by_key(|text| text.len()).map(String::as_str)
+}
+
+fn read(report: &Value) -> BTreeMap<String, String> {
+    let format = &report["format"];
+    // Ogg files have tags only for each stream. In other formats such tags describe the stream, for example its
+    // language.
+    let is_ogg = format["format_name"] == "ogg";
+    let streams = report["streams"].as_array().into_iter().flatten().filter(|_| is_ogg);
+    let objects = streams.chain([format]).filter_map(|part| part["tags"].as_object());
+    let mut tags = BTreeMap::new();
+    for (name, value) in objects.flatten() {
+        if let Some(text) = value.as_str().map(str::trim).filter(|text| !text.is_empty()) {
+            tags.entry(name.to_lowercase()).or_insert_with(|| text.to_owned());
+        }
+    }
+    tags
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn tags_of_the_file_are_read_in_any_case() {
+        let streams = json!([{ "tags": { "TITLE": "Japanese", "PURL": "https://a.example/1" } }]);
+        let format = json!({ "format_name": "matroska,webm", "tags": { "Title": " Film ", "ARTIST": "" } });
+        let read = |report: &Value| read(report).into_iter().collect::<Vec<_>>();
+        let title = |title: &str| ("title".to_owned(), title.to_owned());
+        assert_eq!(read(&json!({ "streams": streams, "format": format })), [title("Film")]);
+        let ogg = json!({ "streams": streams, "format": { "format_name": "ogg" } });
+        assert_eq!(read(&ogg), [("purl".to_owned(), "https://a.example/1".to_owned()), title("Japanese")]);
+        assert_eq!(read(&json!({})), []);
+    }
+}

@@ -1,0 +1,210 @@
+//! The ffmpeg arguments for each rendition. Manifests contain them as the recipe.
+
+use horahora_protocol::manifest::{MediaKind, Recipe};
+use horahora_system::tools::hardware::Hardware;
+
+use super::{
+    ladder::{Encoded, Encoder, How, Rung, SEGMENT, SLOWER},
+    probe::Light,
+};
+
+impl Rung {
+    /// ffmpeg's arguments between input and output.
+    #[must_use]
+    pub fn output_args(&self) -> Vec<String> {
+        let text = match &self.how {
+            How::CopyVideo { shortest } => format!(
+                "-c copy -an {CLEAN} -min_frag_duration {:.0} -movflags +frag_keyframe{FRAGMENTED} -f mp4",
+                shortest * 1e6
+            ),
+            How::Copy { from_packets, every } => {
+                // The codec parameters come from the first packet, so write the header after it.
+                let (filter, later) =
+                    if *from_packets { ("-bsf:a aac_adtstoasc ", "+delay_moov") } else { ("", "") };
+                format!(
+                    "-c copy -vn {CLEAN} {filter}-frag_duration {every}000000 -movflags {}{later} -f mp4",
+                    &FRAGMENTED[1..]
+                )
+            }
+            How::Aac { channels, every } => format!(
+                "-af aresample=async=1:first_pts=0 -c:a aac -b:a {}k -ac {channels} -ar 48000 -vn {CLEAN} \
+                 -flags +bitexact -frag_duration {every}000000 -movflags {} -f mp4",
+                64 * channels,
+                &FRAGMENTED[1..]
+            ),
+            How::Encoded(settings) => settings.args(),
+        };
+        let stream = ["-map".to_owned(), format!("0:{}", self.stream)];
+        stream.into_iter().chain(text.split_whitespace().map(str::to_owned)).collect()
+    }
+}
+
+/// Makes x264 produce the same bytes with every instruction set. x264 still detects the processor and uses its fastest code.
+const ANY_PROCESSOR: &str = "cpu-independent=1:";
+/// Stands in place of [`ANY_PROCESSOR`] in the recipes of earlier releases.
+const ONLY_AVX2: &str = "asm=AVX2:";
+/// Chosen to match x264's `veryfast` preset, see ADR 0022.
+const AV1_PRESET: u32 = 9;
+const AV1_CRF: u32 = 42;
+/// Frames between key frames if the frame rate is variable.
+const AV1_GOP: u32 = 100;
+const CLEAN: &str = "-map_metadata -1 -map_chapters -1 -sn -dn -fflags +bitexact";
+const FRAGMENTED: &str = "+empty_moov+default_base_moof+cmaf";
+
+/// The filter parts that keep the aspect ratio of each part of a video, if it is `framed`: options for the scale
+/// filter, and a last filter that adds black bars.
+pub(super) fn frame(framed: bool, width: u32, height: u32) -> (&'static str, String) {
+    if framed {
+        (":force_original_aspect_ratio=decrease:reset_sar=1", format!(",pad={width}:{height}:-1:-1"))
+    } else {
+        ("", String::new())
+    }
+}
+
+/// Whether these arguments add black bars to parts with another aspect ratio.
+#[must_use]
+pub fn is_framed(args: &[String]) -> bool {
+    args.iter().any(|arg| arg.contains(",pad="))
+}
+
+/// Whether two recipes give renditions of the same kind and quality.
+#[must_use]
+pub fn is_equivalent(one: &Recipe, other: &Recipe) -> bool {
+    let current = |arg: &String| arg.replace(ONLY_AVX2, ANY_PROCESSOR);
+    one.tool == other.tool && one.args.iter().map(current).eq(other.args.iter().map(current))
+}
+
+/// The arguments for a small H.264 rendition of the first stream. The node tests ffmpeg with them.
+#[must_use]
+pub fn sample_args() -> Vec<String> {
+    let settings = Encoded {
+        encoder: Encoder::H264,
+        width: 256,
+        height: 144,
+        frame_rate: Some((25, 1)),
+        max_kbps: 1_000,
+        cuts: None,
+        slower: false,
+        deinterlace: false,
+        light: Light::Standard,
+        framed: false,
+    };
+    let (kind, how) = (MediaKind::Video, How::Encoded(settings));
+    Rung { id: String::new(), kind, stream: 0, how, lang: None, name: None }.output_args()
+}
+
+impl Encoded {
+    /// Uses one thread and a bit-exact scaler, so that all x86-64 machines produce the same bytes.
+    fn args(&self) -> String {
+        // A variable frame rate is kept.
+        let rate = match self.frame_rate {
+            Some((n, d)) => format!("-fps_mode cfr -r {n}/{d}"),
+            None => "-fps_mode vfr -enc_time_base 1/90000 -video_track_timescale 90000".to_owned(),
+        };
+        let codec = match self.encoder {
+            Encoder::H264 => self.h264(),
+            Encoder::Av1 => self.av1(),
+            Encoder::Hardware(hardware) => self.hardware(hardware),
+        };
+        let upload = match self.encoder {
+            Encoder::Hardware(hardware) => hardware.upload(),
+            Encoder::H264 | Encoder::Av1 => "",
+        };
+        format!(
+            "-an -vf {}{upload} {rate} {codec} {CLEAN} -movflags +frag_keyframe{FRAGMENTED} -f mp4",
+            self.filter(),
+        )
+    }
+
+    /// The ffmpeg filter that prepares each frame for encoding.
+    pub(super) fn filter(&self) -> String {
+        let Self { width, height, .. } = self;
+        let deinterlace = if self.deinterlace { "yadif," } else { "" };
+        let slower = if self.slower { format!("fps={SLOWER},") } else { String::new() };
+        let (fitting, bars) = frame(self.framed, *width, *height);
+        format!(
+            "{slower}{deinterlace}scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuv420p{bars}",
+            self.light.filter(),
+        )
+    }
+
+    /// Number of frames per segment, if the frame rate is constant.
+    fn segment(&self) -> Option<u32> {
+        self.frame_rate.map(|(n, d)| (SEGMENT * f64::from(n) / f64::from(d)).ceil() as u32)
+    }
+
+    /// The positions of key frames for ffmpeg.
+    fn keys(&self) -> String {
+        self.cuts.as_ref().map_or_else(
+            || format!("expr:gte(t,n_forced*{SEGMENT})"),
+            |cuts| cuts.iter().map(|cut| format!("{cut:.6}")).collect::<Vec<_>>().join(","),
+        )
+    }
+
+    /// Graphics cards have no common setting for quality. Half of the maximum bit rate suits most videos.
+    fn hardware(&self, hardware: Hardware) -> String {
+        let gop = self.segment().map_or(AV1_GOP, |frames| frames * 3);
+        let (kbps, keys) = (self.max_kbps, self.keys());
+        format!(
+            "-c:v {} -g {gop} -b:v {}k -maxrate {kbps}k -bufsize {}k -force_key_frames {keys} -flags +bitexact+cgop",
+            hardware.encoder(),
+            kbps / 2,
+            kbps * 2
+        )
+    }
+
+    fn h264(&self) -> String {
+        // `-force_key_frames` sets the key frames. This is only an upper limit, which a variable frame rate does not
+        // have.
+        let gop = self.segment().map_or("infinite".to_owned(), |frames| (frames * 3).to_string());
+        let keys = self.keys();
+        let kbps = self.max_kbps;
+        format!(
+            "-c:v libx264 -preset veryfast -threads 1 -x264-params {ANY_PROCESSOR}scenecut=0:keyint={gop} -crf 23 \
+             -maxrate {kbps}k -bufsize {}k -force_key_frames {keys} -flags +bitexact+cgop",
+            kbps * 2
+        )
+    }
+
+    fn av1(&self) -> String {
+        let gop = self.segment().unwrap_or(AV1_GOP);
+        format!(
+            "-c:v libsvtav1 -preset {AV1_PRESET} -crf {AV1_CRF} -g {gop} -svtav1-params lp=1:scd=0 -flags +bitexact"
+        )
+    }
+}
+
+impl Light {
+    /// ffmpeg's filters that convert HDR to standard dynamic range, followed by a comma. Source: ITU-R BT.2408
+    /// (reference white at 203 cd/m²). The tone curve is Hable's.
+    pub(super) fn filter(self) -> String {
+        let from = match self {
+            Self::Standard => return String::new(),
+            Self::Pq => "smpte2084",
+            Self::Hlg => "arib-std-b67",
+        };
+        format!(
+            "zscale=tin={from}:min=bt2020nc:pin=bt2020:rin=limited:t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,\
+             tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=limited,"
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recipes_of_earlier_releases_are_equivalent() {
+        let recipe = |from: &str, to: &str| Recipe {
+            tool: "ffmpeg 9".to_owned(),
+            args: sample_args().iter().map(|arg| arg.replace(from, to)).collect(),
+        };
+        let current = Recipe { tool: "ffmpeg 9".to_owned(), args: sample_args() };
+        let released = recipe("cpu-independent=1", "asm=AVX2");
+        assert!(released.args.contains(&"asm=AVX2:scenecut=0:keyint=300".to_owned()), "{released:?}");
+        assert!(is_equivalent(&released, &current));
+        assert!(!is_equivalent(&recipe("keyint=300", "keyint=100"), &current));
+        assert!(!is_equivalent(&Recipe { tool: "ffmpeg 8".to_owned(), ..released }, &current));
+    }
+}

@@ -1,0 +1,470 @@
+//! Fetches blobs that are not on this node from other nodes, from several at once if necessary. Callers that want the
+//! same blob share one transfer.
+//!
+//! Every blob is verified before it is stored or shown. If a node is slow, the next one is also asked. A node that
+//! sends invalid data is dropped.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use futures::{StreamExt, stream::FuturesUnordered};
+use horahora_ledger::catalogue::{Catalogue, ManifestCache};
+use horahora_protocol::{
+    Cid, NodeId, Timestamp,
+    message::{Held, Request, Response},
+};
+use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_system::{clock, opaque::Opaque, tasks::Tasks};
+use thiserror::Error;
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
+
+use super::{BlobFailure, Net, Offence};
+
+mod arrivals;
+mod elsewhere;
+mod manifest;
+mod proofs;
+
+pub use arrivals::Arrival;
+pub use proofs::{Piece, Proofs};
+
+/// Maximum duration of a transfer. A node that sends nothing is dropped much sooner, but on a slow connection many
+/// transfers wait for each other.
+const TRANSFER_LIMIT: Duration = Duration::from_secs(3_600);
+/// Time after which a viewer gets an error.
+const URGENT_LIMIT: Duration = Duration::from_secs(60);
+/// Another node is also asked when a transfer exceeds its expected duration by this factor, but not before `MIN_WAIT`.
+const SLOW_FACTOR: f64 = 3.0;
+const MIN_WAIT: Duration = Duration::from_millis(1500);
+/// Assumed speed of a node before the first transfer, in bytes per second.
+const DEFAULT_RATE: f64 = 1_000_000.0;
+/// Weight of the last transfer in a node's average speed.
+const WEIGHT: f64 = 0.3;
+/// Time for which an unreachable node is asked last.
+const AVOID_MS: u64 = 10_000;
+/// A node that was connected within this time may only be restarting.
+const AWAY_MS: u64 = 3_600_000;
+/// Time for which a node's answer about its copies is cached.
+const CACHED_MS: u64 = 15_000;
+/// Time limit for a node's answer about its copies.
+const HOLDINGS: Duration = Duration::from_secs(3);
+/// Time limit for a DHT query.
+const LOOK_UP: Duration = Duration::from_secs(8);
+/// Maximum number of manifests whose nodes are cached.
+const MAX_CACHED: usize = 1_000;
+/// Assumed size of a blob if it is unknown.
+const DEFAULT_SIZE: u64 = 1 << 20;
+
+/// Origin of a blob, which determines the nodes to ask.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Source {
+    /// Manifest that the blob belongs to.
+    pub manifest: Option<Cid>,
+    /// Capture that the blob belongs to, if there is no manifest yet.
+    pub capture: Option<Cid>,
+    /// Node that made the capture.
+    pub maker: Option<NodeId>,
+}
+
+impl Source {
+    /// Object by which the other node decides whether this one may have the blob.
+    fn of(&self, blob: Cid) -> Cid {
+        self.manifest.or(self.capture).unwrap_or(blob)
+    }
+}
+
+/// Reason why a blob could not be fetched.
+#[derive(Debug, Clone, Error)]
+pub enum FetchError {
+    /// No connected node has the blob.
+    #[error(
+        "no reachable node has a copy (nodes asked: {asked}); it will be fetched when a node with a copy connects"
+    )]
+    NoHolder {
+        /// Number of nodes asked.
+        asked: usize,
+    },
+    /// The transfer took too long.
+    #[error("the nodes with a copy are too slow or stopped sending; try again")]
+    Late,
+    /// The manifest is not in the catalogue.
+    #[error("this address is not in the catalogue")]
+    Unknown,
+    /// The block is not a valid manifest.
+    #[error("invalid manifest: {0}")]
+    BadManifest(String),
+    /// This node's disk failed.
+    #[error("{0}")]
+    Disk(String),
+    /// This node's disk is full.
+    #[error("the disk is full; free some space. No stored data was lost")]
+    Full,
+}
+
+impl FetchError {
+    /// Whether the fetched object is invalid, so that asking other nodes cannot help.
+    #[must_use]
+    pub fn is_wrong(&self) -> bool {
+        match self {
+            Self::BadManifest(_) => true,
+            Self::NoHolder { .. } | Self::Late | Self::Unknown | Self::Disk(_) | Self::Full => false,
+        }
+    }
+}
+
+impl From<BlobError> for FetchError {
+    fn from(error: BlobError) -> Self {
+        match error {
+            BlobError::Full(_) => Self::Full,
+            other => Self::Disk(other.to_string()),
+        }
+    }
+}
+
+/// Copies of each manifest as reported by other nodes, with the time of the answers.
+type Holders = BTreeMap<Cid, (Timestamp, Vec<(NodeId, Held)>)>;
+
+type Outcome = watch::Receiver<Option<Result<(), FetchError>>>;
+
+/// Handle for fetching blobs. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Fetch(Opaque<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    blobs: Blobs,
+    net: Net,
+    catalogue: Catalogue,
+    manifests: ManifestCache,
+    tasks: Tasks,
+    /// Running transfers by blob, and whether a user is waiting for them.
+    active: Mutex<BTreeMap<(Cid, bool), Outcome>>,
+    paces: Mutex<BTreeMap<NodeId, Pace>>,
+    holders: Mutex<Holders>,
+    arrivals: Mutex<Vec<Arrival>>,
+    proving: tokio::sync::Mutex<()>,
+}
+
+/// Measured performance of a node.
+#[derive(Debug, Clone, Copy)]
+struct Pace {
+    /// Average speed of one transfer in bytes per second.
+    rate: f64,
+    /// Bytes requested from the node and not received yet.
+    owed: u64,
+    avoid_until: Timestamp,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self { rate: DEFAULT_RATE, owed: 0, avoid_until: Timestamp::default() }
+    }
+}
+
+impl Fetch {
+    /// Creates the handle without running transfers.
+    #[must_use]
+    pub fn new(blobs: Blobs, net: Net, catalogue: Catalogue, tasks: Tasks) -> Self {
+        Self(Opaque::new(Inner {
+            manifests: ManifestCache::new(blobs.clone()),
+            blobs,
+            net,
+            catalogue,
+            tasks,
+            active: Mutex::default(),
+            paces: Mutex::default(),
+            holders: Mutex::default(),
+            arrivals: Mutex::default(),
+            proving: tokio::sync::Mutex::default(),
+        }))
+    }
+
+    /// Makes sure that a blob is on this node. `bytes` is its size if known. A transfer continues even if the caller no
+    /// longer waits for it.
+    ///
+    /// # Errors
+    /// See [`FetchError`].
+    pub async fn blob(
+        &self,
+        cid: Cid,
+        bytes: Option<u64>,
+        source: Source,
+        urgent: bool,
+    ) -> Result<(), FetchError> {
+        let here = self.0.blobs.size(&cid).ok();
+        // A power cut may have left an empty file, which must be fetched again.
+        if here.is_some_and(|here| bytes.is_none_or(|bytes| bytes == here)) {
+            return Ok(());
+        }
+        self.refetch(cid, bytes, source, urgent).await
+    }
+
+    /// Fetches a blob even if there already is one, because that one is damaged.
+    ///
+    /// # Errors
+    /// See [`FetchError`].
+    pub async fn refetch(
+        &self,
+        cid: Cid,
+        bytes: Option<u64>,
+        source: Source,
+        urgent: bool,
+    ) -> Result<(), FetchError> {
+        let mut outcome = self.join(cid, bytes, source, urgent);
+        let finished = outcome.wait_for(Option::is_some).await;
+        finished.ok().and_then(|finished| finished.clone()).unwrap_or(Err(FetchError::Late))
+    }
+
+    /// Connected nodes that have at least a part of a manifest, and how much. Answers are cached for 15 s.
+    pub async fn holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
+        match self.cached_holders(&manifest) {
+            Some(known) => known,
+            None => self.current_holders(manifest).await,
+        }
+    }
+
+    /// The same as [`Fetch::holders`], but never from the cache.
+    pub async fn current_holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
+        let request = Request::Holding { manifests: vec![manifest] };
+        let answers = self.0.net.ask_everyone(&request, HOLDINGS).await.into_iter();
+        let held: Vec<_> = answers
+            .filter_map(|(node, answer)| match answer {
+                Response::Holding(held) => held.first().map(|held| (node, *held)),
+                _ => None,
+            })
+            .filter(|(_, held)| held.blobs > 0)
+            .collect();
+        let mut holders = self.holders_known();
+        if holders.len() >= MAX_CACHED {
+            holders.clear();
+        }
+        holders.insert(manifest, (clock::now(), held.clone()));
+        held
+    }
+
+    fn cached_holders(&self, manifest: &Cid) -> Option<Vec<(NodeId, Held)>> {
+        let now = clock::now();
+        let holders = self.holders_known();
+        let (at, held) = holders.get(manifest)?;
+        (now.ms_since(*at) < CACHED_MS).then(|| held.clone())
+    }
+
+    /// Whether a node is connected.
+    #[must_use]
+    pub fn is_connected(&self, node: &NodeId) -> bool {
+        self.0.net.peers().contains_key(node)
+    }
+
+    /// Whether a node is connected or was within the last hour.
+    #[must_use]
+    pub fn was_there_lately(&self, node: &NodeId) -> bool {
+        let seen = || self.0.net.book().get(node).map(|row| row.seen);
+        self.is_connected(node) || seen().is_some_and(|seen| clock::now().ms_since(seen) < AWAY_MS)
+    }
+
+    /// Joins the running transfer of a blob or starts one.
+    fn join(&self, cid: Cid, bytes: Option<u64>, source: Source, urgent: bool) -> Outcome {
+        let mut active = self.0.active.lock().unwrap_or_else(PoisonError::into_inner);
+        // An urgent request does not wait for a transfer with low priority.
+        let known = active.get(&(cid, true)).or_else(|| active.get(&(cid, false)).filter(|_| !urgent));
+        if let Some(outcome) = known {
+            return outcome.clone();
+        }
+        let (sender, outcome) = watch::channel(None);
+        active.insert((cid, urgent), outcome.clone());
+        let fetch = self.clone();
+        self.0.tasks.spawn("fetch", async move {
+            let longest = if urgent { URGENT_LIMIT } else { TRANSFER_LIMIT };
+            let ended = timeout(longest, fetch.run_transfer(cid, bytes, source, urgent)).await;
+            let finished = ended.unwrap_or(Err(FetchError::Late));
+            fetch.0.active.lock().unwrap_or_else(PoisonError::into_inner).remove(&(cid, urgent));
+            sender.send_replace(Some(finished));
+        });
+        outcome
+    }
+
+    async fn run_transfer(
+        &self,
+        cid: Cid,
+        bytes: Option<u64>,
+        source: Source,
+        urgent: bool,
+    ) -> Result<(), FetchError> {
+        if let Some(size) = self.0.blobs.take_shared(cid).await? {
+            self.holds_more(&source, cid, size);
+            return Ok(());
+        }
+        let size = bytes.unwrap_or(DEFAULT_SIZE);
+        let mut asked = BTreeSet::new();
+        let mut candidates = self.candidates(&source, size);
+        let mut under_way = FuturesUnordered::new();
+        let mut looked_up = false;
+        let mut slow = MIN_WAIT;
+        loop {
+            while let Some(node) = candidates.pop() {
+                if asked.insert(node) {
+                    slow = self.slow_after(&node, size);
+                    under_way.push(self.from(node, cid, source.of(cid), bytes, urgent));
+                    break;
+                }
+            }
+            if under_way.is_empty() {
+                if looked_up {
+                    return Err(FetchError::NoHolder { asked: asked.len() });
+                }
+                looked_up = true;
+                candidates = self.look_up(&cid, &source, &asked).await;
+                continue;
+            }
+            tokio::select! {
+                Some((node, got)) = under_way.next() => match got {
+                    Ok(blob) => {
+                        tracing::trace!(%cid, %node, "fetched a blob");
+                        // A blob that replaces a damaged one was already counted.
+                        let counted = self.0.blobs.has(&cid);
+                        self.0.blobs.put_fetched(cid, blob.clone()).await?;
+                        self.arrived(node, &source, blob.len() as u64);
+                        if !counted {
+                            self.holds_more(&source, cid, blob.len() as u64);
+                        }
+                        return Ok(());
+                    }
+                    Err(failure) => tracing::debug!(%cid, %node, "could not fetch a blob from this node: {failure}"),
+                },
+                () = sleep(slow), if !candidates.is_empty() => {
+                    tracing::debug!(%cid, "slow transfer; also asking the next node");
+                }
+            }
+        }
+    }
+
+    /// Counts a newly stored blob for its manifest.
+    fn holds_more(&self, source: &Source, cid: Cid, bytes: u64) {
+        if let Some(manifest) = source.manifest.filter(|manifest| *manifest != cid)
+            && let Err(error) = self.0.catalogue.gained(&manifest, &cid, bytes)
+        {
+            tracing::error!("could not update the stored part of a manifest: {error}");
+        }
+    }
+
+    /// Records an offence of a node.
+    pub async fn refuse(&self, node: &NodeId, reason: Offence) {
+        self.0.net.refuse(node, reason).await;
+    }
+
+    /// Connected nodes, the best last. Those that have a part of the manifest or made it are preferred, then those that
+    /// would finish first.
+    fn candidates(&self, source: &Source, size: u64) -> Vec<NodeId> {
+        let holders = source.manifest.map(|manifest| (manifest, self.cached_holders(&manifest)));
+        if let Some((manifest, None)) = holders {
+            // The answer is used for the next blob of this manifest.
+            let fetch = self.clone();
+            self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });
+        }
+        let holds = |node: &NodeId| {
+            holders
+                .as_ref()
+                .and_then(|(_, held)| held.as_ref())
+                .is_some_and(|held| held.iter().any(|(holder, _)| holder == node))
+        };
+        let (now, paces) = (clock::now(), self.paces());
+        let pace = |node: &NodeId| paces.get(node).copied().unwrap_or_default();
+        let peers = self.0.net.peers();
+        let mut nodes: Vec<_> = peers
+            .iter()
+            .filter(|(_, peer)| peer.is_compatible)
+            .map(|(node, _)| {
+                let Pace { rate, owed, avoid_until } = pace(node);
+                let class = u8::from(holds(node) || source.maker == Some(*node));
+                let milliseconds = (owed + size) as f64 / rate * 1000.0;
+                (avoid_until <= now, class, std::cmp::Reverse(milliseconds as u64), *node)
+            })
+            .collect();
+        nodes.sort_unstable();
+        nodes.into_iter().map(|(.., node)| node).collect()
+    }
+
+    /// Nodes that the DHT lists for the blob or its manifest, and the node that made it, even if it is not connected.
+    async fn look_up(&self, cid: &Cid, source: &Source, asked: &BTreeSet<NodeId>) -> Vec<NodeId> {
+        let keys = self.0.catalogue.keys(cid, source.manifest.as_ref()).unwrap_or_default();
+        let mut found = self.0.net.named(keys, LOOK_UP).await;
+        found.extend(source.maker);
+        found.retain(|node| !asked.contains(node) && *node != self.0.net.me());
+        found.into_iter().collect()
+    }
+
+    /// Requests the blob from one node and updates the node's measured speed.
+    async fn from(
+        &self,
+        node: NodeId,
+        cid: Cid,
+        of: Cid,
+        bytes: Option<u64>,
+        urgent: bool,
+    ) -> (NodeId, Result<bytes::Bytes, BlobFailure>) {
+        let owed = Owed::new(self, node, bytes.unwrap_or(DEFAULT_SIZE));
+        let begun = clock::now();
+        let got = self.0.net.blob(&node, cid, of, bytes, urgent).await;
+        drop(owed);
+        let elapsed = clock::now().ms_since(begun).max(1) as f64 / 1000.0;
+        self.with_pace(node, |pace| match &got {
+            Ok(blob) => {
+                let rate = blob.len() as f64 / elapsed;
+                pace.rate = pace.rate * (1.0 - WEIGHT) + rate * WEIGHT;
+            }
+            Err(BlobFailure::Missing) => {}
+            Err(BlobFailure::Gone | BlobFailure::Bad(_)) => {
+                pace.avoid_until = clock::now().plus_ms(AVOID_MS);
+                pace.rate = (pace.rate / 2.0).max(1000.0);
+            }
+        });
+        (node, got)
+    }
+
+    fn slow_after(&self, node: &NodeId, size: u64) -> Duration {
+        let pace = self.paces().get(node).copied().unwrap_or_default();
+        MIN_WAIT.max(Duration::from_secs_f64((pace.owed + size) as f64 / pace.rate.max(1.0) * SLOW_FACTOR))
+    }
+
+    fn with_pace(&self, node: NodeId, change: impl FnOnce(&mut Pace)) {
+        let mut paces = self.paces();
+        if paces.len() >= MAX_CACHED {
+            paces.retain(|_, pace| pace.owed > 0);
+        }
+        change(paces.entry(node).or_default());
+    }
+
+    fn paces(&self) -> MutexGuard<'_, BTreeMap<NodeId, Pace>> {
+        self.0.paces.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn holders_known(&self) -> MutexGuard<'_, Holders> {
+        self.0.holders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Counts the bytes requested from a node while a transfer is running.
+struct Owed<'a> {
+    fetch: &'a Fetch,
+    node: NodeId,
+    bytes: u64,
+}
+
+impl<'a> Owed<'a> {
+    fn new(fetch: &'a Fetch, node: NodeId, bytes: u64) -> Self {
+        fetch.with_pace(node, |pace| pace.owed += bytes);
+        Self { fetch, node, bytes }
+    }
+}
+
+impl Drop for Owed<'_> {
+    fn drop(&mut self) {
+        self.fetch.with_pace(self.node, |pace| pace.owed = pace.owed.saturating_sub(self.bytes));
+    }
+}

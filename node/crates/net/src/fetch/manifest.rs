@@ -1,0 +1,56 @@
+//! Reads manifests of the catalogue through a cache, and fetches missing ones.
+
+use std::sync::Arc;
+
+use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_storage::{blobs::BlobError, db::StoreError};
+
+use super::{Fetch, FetchError, Source};
+
+impl Fetch {
+    /// Returns a manifest of the catalogue. Fetches it if necessary.
+    ///
+    /// # Errors
+    /// See [`FetchError`].
+    pub async fn manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {
+        let manifest = match self.0.manifests.get(&cid) {
+            Some(kept) => kept,
+            None => self.read_manifest(cid).await?,
+        };
+        let uncounted = self.0.catalogue.holding(&cid).is_ok_and(|row| row.of_blobs == 0);
+        if uncounted
+            && let Some(made) = self.0.catalogue.manifest(&cid).map_err(disk)?
+            && !self.0.catalogue.is_replaced(&cid, &made.capture).map_err(disk)?
+        {
+            self.0.catalogue.count(cid, &manifest).map_err(disk)?;
+        }
+        Ok(manifest)
+    }
+
+    /// A manifest that was read recently.
+    #[must_use]
+    pub fn recent_manifest(&self, cid: &Cid) -> Option<Arc<Manifest>> {
+        self.0.manifests.get(cid)
+    }
+
+    async fn read_manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {
+        let block = match self.0.blobs.read_verified(cid).await {
+            Err(BlobError::Missing(_) | BlobError::Damaged(_)) => {
+                let made = self.0.catalogue.manifest(&cid).map_err(disk)?.ok_or(FetchError::Unknown)?;
+                let source = Source { manifest: Some(cid), capture: None, maker: Some(made.by) };
+                self.refetch(cid, None, source, true).await?;
+                self.0.blobs.read_verified(cid).await?
+            }
+            read => read?,
+        };
+        let manifest =
+            Manifest::decode(&block).map_err(|error| FetchError::BadManifest(error.to_string()))?;
+        let manifest = Arc::new(manifest);
+        self.0.manifests.put(cid, Arc::clone(&manifest), block.len() as u64);
+        Ok(manifest)
+    }
+}
+
+fn disk(error: StoreError) -> FetchError {
+    FetchError::Disk(error.to_string())
+}

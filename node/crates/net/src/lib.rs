@@ -1,0 +1,458 @@
+//! Connections to other nodes. One task owns the libp2p swarm; other modules use the methods of [`Net`]. libp2p's types
+//! are not visible outside: other modules identify peers by [`NodeId`].
+//!
+//! `behaviour` configures the protocols, `swarm` runs them, and `codec` encodes messages. `exchange` fetches blobs,
+//! `serve` sends them, and `ask_many` queries several nodes at once. `sync` synchronises feeds, and `forks` notifies
+//! nodes of forks in their feeds. `announce` publishes keys in the DHT, and `peer_store` stores addresses.
+//! `listen` opens the listen addresses.
+//! `misbehaviour` counts offences of peers, `news` checks gossip, and `traffic` counts the transferred data.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use anyhow::{Context, Result};
+use horahora_protocol::{
+    Cid, NodeId, NodeKey, Timestamp,
+    group::GroupId,
+    message::{Request, Response},
+};
+
+use horahora_storage::db::Store;
+use horahora_system::{opaque::Opaque, tasks::Tasks};
+pub use libp2p::Multiaddr;
+use libp2p::{PeerId, identity};
+use thiserror::Error;
+use tokio::sync::{mpsc, oneshot, watch};
+
+mod announce;
+mod ask_many;
+pub mod bandwidth;
+mod behaviour;
+pub mod claims;
+mod codec;
+mod exchange;
+pub mod fetch;
+mod forks;
+mod limits;
+mod listen;
+mod misbehaviour;
+mod news;
+mod peer_store;
+mod preview;
+mod serve;
+mod swarm;
+mod sync;
+mod traffic;
+
+pub use announce::start as announce;
+pub use exchange::BlobFailure;
+pub use limits::Limits;
+pub use listen::{ListenError, PORT};
+pub use peer_store::PeerStore;
+
+pub use misbehaviour::{Misbehaviour, Offence};
+pub use serve::{BlobProvider, PendingRemoval};
+pub use sync::deposits::forget as forget_deposits;
+pub use sync::{Deps as SyncDeps, FeedSync, Joining};
+pub use traffic::{Flow, Traffic};
+
+use swarm::{Command, NetEvent};
+
+/// Capacity of the channel for commands to the swarm.
+const COMMANDS: usize = 256;
+/// Capacity of the channel for events to the feed sync. Further events are dropped and requested again later.
+const EVENTS: usize = 256;
+
+/// Connected node.
+#[derive(Debug, Clone)]
+pub struct Peer {
+    /// Time since which the node is connected.
+    pub since: Timestamp,
+    /// Remote address of this connection.
+    pub address: String,
+    /// Whether this node opened the connection.
+    pub outgoing: bool,
+    /// Whether the node is only reachable through a relay.
+    pub relayed: bool,
+    /// Program and version of the node, empty until it reported them.
+    pub software: String,
+    /// Whether the node supports Horahora's protocols.
+    pub is_compatible: bool,
+    /// Whether the public groups of the node should be followed.
+    pub follow: bool,
+}
+
+impl Peer {
+    /// Type of the connection: `direct` or `relayed`.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        if self.relayed { "relayed" } else { "direct" }
+    }
+}
+
+/// Nodes that are connected now.
+pub type Peers = BTreeMap<NodeId, Peer>;
+
+/// Reachability of this node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Reach {
+    /// Whether nodes on the internet can connect to this one. `None` until one has tried.
+    pub is_open: Option<bool>,
+    /// Number of relays through which this node can be reached.
+    pub relays: usize,
+    /// Port for TCP and UDP.
+    pub port: Option<u16>,
+    /// Whether the default port is in use by another program, so that the port changes with each start.
+    pub port_changes: bool,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Place {
+    addresses: Vec<Multiaddr>,
+    reach: Reach,
+}
+
+/// Handle to the network. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Net(Opaque<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    me: NodeId,
+    commands: mpsc::Sender<Command>,
+    place: watch::Receiver<Place>,
+    port_changes: bool,
+    peers: watch::Receiver<Peers>,
+    links: exchange::Links,
+    forks: forks::Forks,
+    previews: preview::Previews,
+    refusals: Misbehaviour,
+    traffic: Traffic,
+    book: PeerStore,
+    blob_provider: BlobProvider,
+}
+
+/// Configuration of the network.
+#[derive(Debug)]
+pub struct NetOptions {
+    /// Addresses to listen on. If empty, the default ones are used.
+    pub listen: Vec<Multiaddr>,
+    /// Peers to stay connected to.
+    pub peers: Vec<Multiaddr>,
+    /// Whether to search for nodes on the local network.
+    pub mdns: bool,
+    /// Whether to act as a relay for nodes behind routers.
+    pub relay: bool,
+    /// Bandwidth limits for blobs.
+    pub limits: Limits,
+}
+
+/// Reason why a request was not answered.
+#[derive(Debug, Error)]
+pub enum AskError {
+    /// The node is not connected, or the connection broke.
+    #[error("the node is not connected")]
+    Gone,
+    /// The node did not answer in time.
+    #[error("the node did not answer in time")]
+    Late,
+    /// The node does not support this version of the protocol.
+    #[error("the node runs an incompatible version")]
+    Foreign,
+}
+
+/// Reason why a node address is invalid.
+#[derive(Debug, Error)]
+pub enum AddressError {
+    /// The text is not a multiaddr.
+    #[error("this is not a node address; it should look like /ip4/192.168.1.5/tcp/4150/p2p/12D3KooW…")]
+    Malformed,
+    /// The address lacks the `/p2p/` part with the id of the node.
+    #[error(
+        "the address must end with /p2p/ and the id of the node; copy it from the Nodes page of the other node"
+    )]
+    NoNode,
+    /// The address belongs to this node.
+    #[error("this is the address of this node; enter the address of another one")]
+    Own,
+}
+
+impl Net {
+    /// Starts the network: listens, connects to the configured peers, and serves blobs in the background. Returns a
+    /// handle and the events for the feed sync.
+    ///
+    /// # Errors
+    /// When this node cannot listen on an address.
+    pub fn open(
+        key: &NodeKey,
+        options: NetOptions,
+        store: &Store,
+        blob_provider: BlobProvider,
+        tasks: &Tasks,
+    ) -> Result<(Self, NetEvents)> {
+        let keypair = identity::Keypair::ed25519_from_bytes(key.secret())
+            .context("could not use the key of this node")?;
+        let mut swarm = behaviour::build(keypair, options.mdns)?;
+        let port_changes = listen::open(&mut swarm, options.listen)?;
+        let control = swarm.behaviour().streams.new_control();
+        let (commands, inbox) = mpsc::channel(COMMANDS);
+        let (news, event_receiver) = mpsc::channel(EVENTS);
+        let forks = forks::Forks::start(control.clone(), news.clone(), tasks)?;
+        let (tell_place, place) = watch::channel(Place::default());
+        let (tell_peers, peers) = watch::channel(Peers::new());
+        let (refusals, traffic, book) =
+            (Misbehaviour::default(), Traffic::new(options.limits), PeerStore::new(store.clone()));
+        let owner = swarm::SwarmTask::new(
+            swarm,
+            options.peers,
+            options.relay,
+            inbox,
+            news,
+            tell_place,
+            tell_peers,
+            refusals.clone(),
+            book.clone(),
+        );
+        tasks.keep("net", owner.run());
+        let links = exchange::Links::new(control.clone(), traffic.clone(), tasks.clone());
+        let me = key.node_id();
+        let provider = blob_provider.clone();
+        let inner = Inner {
+            me,
+            commands,
+            place,
+            port_changes,
+            peers,
+            links,
+            forks,
+            previews: preview::Previews(control.clone()),
+            refusals,
+            traffic,
+            book,
+            blob_provider: provider,
+        };
+        let net = Self(Opaque::new(inner));
+        serve::start(control, &net, blob_provider, tasks)?;
+        Ok((net, NetEvents(event_receiver)))
+    }
+
+    /// Id of this node.
+    #[must_use]
+    pub fn me(&self) -> NodeId {
+        self.0.me
+    }
+
+    /// Addresses at which this node can be reached, each with its `/p2p/` part. Public ones come first, those through
+    /// relays last.
+    #[must_use]
+    pub fn addresses(&self) -> Vec<String> {
+        self.0.place.borrow().addresses.iter().map(ToString::to_string).collect()
+    }
+
+    /// Reachability of this node.
+    #[must_use]
+    pub fn reach(&self) -> Reach {
+        Reach { port_changes: self.0.port_changes, ..self.0.place.borrow().reach }
+    }
+
+    /// Waits until this node has an address.
+    pub async fn listening(&self) {
+        let _ = self.0.place.clone().wait_for(|place| !place.addresses.is_empty()).await;
+    }
+
+    /// Nodes that are connected now.
+    #[must_use]
+    pub fn peers(&self) -> Peers {
+        self.0.peers.borrow().clone()
+    }
+
+    /// Notifies when a node connects or disconnects.
+    #[must_use]
+    pub fn peers_changed(&self) -> watch::Receiver<Peers> {
+        self.0.peers.clone()
+    }
+
+    /// Offences of peers.
+    #[must_use]
+    pub fn refusals(&self) -> &Misbehaviour {
+        &self.0.refusals
+    }
+
+    /// Transferred data.
+    #[must_use]
+    pub fn traffic(&self) -> &Traffic {
+        &self.0.traffic
+    }
+
+    /// Access to local blobs for other nodes.
+    #[must_use]
+    pub fn blob_provider(&self) -> &BlobProvider {
+        &self.0.blob_provider
+    }
+
+    /// Known nodes with their addresses.
+    #[must_use]
+    pub fn book(&self) -> &PeerStore {
+        &self.0.book
+    }
+
+    /// The protocol for the figures of a group.
+    #[must_use]
+    pub fn previews(&self) -> &preview::Previews {
+        &self.0.previews
+    }
+
+    /// Connects to a node now and after every restart, and follows its public groups. Returns the id of the node.
+    ///
+    /// # Errors
+    /// When the text is not the address of another node.
+    pub async fn add(&self, text: &str) -> Result<NodeId, AddressError> {
+        let address: Multiaddr = text.trim().parse().map_err(|_| AddressError::Malformed)?;
+        let node = swarm::named(&address).and_then(|peer| node_id(&peer)).ok_or(AddressError::NoNode)?;
+        if node == self.0.me {
+            return Err(AddressError::Own);
+        }
+        self.0.book.follow(&node, &[address.to_string()]);
+        self.0.book.durable().await;
+        self.send(Command::Dial(node)).await;
+        Ok(node)
+    }
+
+    /// Addresses that could be reachable: those with at least the widest scope of this node's own addresses. Private
+    /// addresses of another network are useless, and trying them delays the others.
+    fn usable(&self, addresses: &[String]) -> Vec<String> {
+        let own = self.0.place.borrow().addresses.iter().map(swarm::reach).max().unwrap_or(0);
+        let leads =
+            |text: &&String| text.parse().is_ok_and(|address: Multiaddr| swarm::reach(&address) >= own);
+        addresses.iter().filter(leads).cloned().collect()
+    }
+
+    /// Connects to a node named in a ticket.
+    async fn call(&self, node: &NodeId, addresses: &[String]) {
+        self.0.book.at(node, addresses);
+        self.send(Command::Call(*node)).await;
+    }
+
+    /// Stays connected to some of these nodes, the other members of this node's groups.
+    async fn want(&self, fellows: Vec<NodeId>) {
+        self.send(Command::Want(fellows)).await;
+    }
+
+    /// Stops connecting to a node and following its groups.
+    pub async fn forget(&self, node: &NodeId) {
+        self.0.book.ignore(node);
+        self.0.book.durable().await;
+        self.send(Command::Forget(*node)).await;
+    }
+
+    /// Sends a request to a connected node.
+    ///
+    /// # Errors
+    /// See [`AskError`].
+    pub async fn ask(&self, node: &NodeId, request: Request) -> Result<Response, AskError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(Command::Ask(peer_id(node), request, reply)).await;
+        answer.await.map_err(|_| AskError::Gone)?
+    }
+
+    /// Fetches a blob from one node and verifies it. `of` is the manifest or capture that it belongs to, `bytes` its
+    /// size if known.
+    ///
+    /// # Errors
+    /// See [`BlobFailure`]. Offences of the peer are already recorded.
+    pub async fn blob(
+        &self,
+        node: &NodeId,
+        cid: Cid,
+        of: Cid,
+        bytes: Option<u64>,
+        urgent: bool,
+    ) -> Result<bytes::Bytes, BlobFailure> {
+        let got = self.0.links.fetch(node, cid, of, bytes, urgent).await;
+        if let Err(BlobFailure::Bad(reason)) = &got {
+            self.refuse(node, *reason).await;
+        }
+        got
+    }
+
+    /// Sends a gossip message to all members of a group.
+    pub async fn publish(&self, group: GroupId, bytes: Vec<u8>) {
+        self.send(Command::Publish(group, bytes)).await;
+    }
+
+    /// Sets the groups whose gossip this node receives.
+    pub async fn subscribe(&self, groups: Vec<GroupId>) {
+        self.send(Command::Subscribe(groups)).await;
+    }
+
+    /// Announces in the DHT that this node has the content of `key`. Returns false if no node could be reached.
+    pub async fn provide(&self, key: Vec<u8>) -> bool {
+        let (reply, done) = oneshot::channel();
+        self.send(Command::Provide(key, reply)).await;
+        done.await.unwrap_or(false)
+    }
+
+    /// Nodes that the DHT lists for a key, as they are found.
+    pub async fn providers(&self, key: Vec<u8>) -> mpsc::Receiver<NodeId> {
+        let (tell, found) = mpsc::channel(64);
+        self.send(Command::Providers(key, tell)).await;
+        found
+    }
+
+    /// Sends a node the proof of a fork in its own feed.
+    async fn send_fork(&self, node: &NodeId, group: &GroupId, proof: &[u8]) {
+        self.0.forks.tell(node, group, proof).await;
+    }
+
+    /// Records an offence of a peer, and blocks the peer if there are too many.
+    pub async fn refuse(&self, node: &NodeId, reason: Offence) {
+        if self.0.refusals.note(node, reason) {
+            self.0.links.forget(node);
+            self.send(Command::Block(peer_id(node))).await;
+        }
+    }
+
+    async fn send(&self, command: Command) {
+        // Sending only fails while the node shuts down.
+        let _ = self.0.commands.send(command).await;
+    }
+}
+
+/// Network events for the feed sync.
+#[derive(Debug)]
+pub struct NetEvents(mpsc::Receiver<NetEvent>);
+
+/// Maximum time that a peer may take for a small request.
+const REQUEST_LIMIT: Duration = Duration::from_secs(20);
+
+/// Id of the node that an address belongs to.
+fn node_of(address: &str) -> Option<NodeId> {
+    let address: Multiaddr = address.parse().ok()?;
+    swarm::named(&address).and_then(|peer| node_id(&peer))
+}
+
+/// Start of a `PeerId` with an Ed25519 key: identity multihash of 36 bytes, then the type and length of the key.
+const PEER_ID_PREFIX: [u8; 6] = [0x00, 0x24, 0x08, 0x01, 0x12, 0x20];
+
+fn peer_id(node: &NodeId) -> PeerId {
+    let bytes = [PEER_ID_PREFIX.as_slice(), node.public_key()].concat();
+    PeerId::from_bytes(&bytes).expect("an identity multihash of 36 bytes is a peer id")
+}
+
+/// Node with this `PeerId`, unless it has a key of another type.
+fn node_id(peer: &PeerId) -> Option<NodeId> {
+    let bytes = peer.to_bytes();
+    let key = bytes.strip_prefix(PEER_ID_PREFIX.as_slice())?;
+    key.try_into().ok().map(NodeId::from_public_key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_ids_and_peer_ids_are_the_same_text() {
+        let peer = identity::Keypair::generate_ed25519().public().to_peer_id();
+        let node = node_id(&peer).expect("it has an Ed25519 key");
+        assert_eq!((node.to_string(), peer_id(&node)), (peer.to_string(), peer));
+    }
+}

@@ -1,0 +1,378 @@
+//! Sends blobs to other nodes. Each stream has its own task, and urgent requests come first. Every blob is verified
+//! before it is sent, so that a failing disk does not make this node send invalid data.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use anyhow::{Result, anyhow};
+use bytes::Bytes;
+use futures::{AsyncReadExt, AsyncWriteExt, StreamExt};
+use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
+use horahora_protocol::{
+    Cid, NodeId, limits,
+    manifest::{Manifest, Rendition},
+    message::{self, Answer, Want},
+};
+use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_system::tasks::Tasks;
+use libp2p::{Stream, StreamProtocol};
+use libp2p_stream::{Control, IncomingStreams};
+use tokio::{
+    sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot},
+    time::timeout,
+};
+
+use super::{Net, Offence, Traffic, codec, misbehaviour::of_io, node_id};
+
+mod proofs;
+
+pub use proofs::PendingRemoval;
+
+/// Number of manifests with cached contents: at most 16 x 100,000 addresses for the longest videos.
+const MAX_CACHED: usize = 16;
+/// Maximum number of streams per peer.
+const STREAMS_PER_PEER: usize = 4;
+/// Memory for outgoing blobs, in units of 64 KiB: 128 MiB for members of this node's groups, and the same for all
+/// others. Strangers who read slowly therefore never delay members.
+const MEMORY: usize = 2048;
+const UNIT: u64 = 64 << 10;
+/// Time after which a peer that accepts no data is dropped.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+
+struct Server {
+    net: Net,
+    blob_provider: BlobProvider,
+    traffic: Traffic,
+    members: Arc<Semaphore>,
+    strangers: Arc<Semaphore>,
+    streams: Mutex<BTreeMap<NodeId, usize>>,
+    tasks: Tasks,
+}
+
+pub(super) fn start(
+    mut control: Control,
+    net: &Net,
+    blob_provider: BlobProvider,
+    tasks: &Tasks,
+) -> Result<()> {
+    let incoming = control
+        .accept(StreamProtocol::new(message::BLOBS))
+        .map_err(|error| anyhow!("could not serve blobs: {error}"))?;
+    let server = Arc::new(Server {
+        net: net.clone(),
+        blob_provider,
+        traffic: net.traffic().clone(),
+        members: Arc::new(Semaphore::new(MEMORY)),
+        strangers: Arc::new(Semaphore::new(MEMORY)),
+        streams: Mutex::default(),
+        tasks: tasks.clone(),
+    });
+    tasks.spawn("serve", accept(server, incoming, tasks.clone()));
+    Ok(())
+}
+
+async fn accept(server: Arc<Server>, mut incoming: IncomingStreams, tasks: Tasks) {
+    while let Some((peer, stream)) = incoming.next().await {
+        let Some(node) = node_id(&peer) else { continue };
+        if !server.enter(&node) {
+            let net = server.net.clone();
+            tasks.spawn("refuse", async move { net.refuse(&node, Offence::Flood).await });
+            continue;
+        }
+        let server = Arc::clone(&server);
+        tasks.spawn("serve-one", async move {
+            server.serve(node, stream).await;
+            server.leave(&node);
+        });
+    }
+}
+
+/// Request with its id, the blob, and the object that the blob belongs to. The blob is `None` if the request was
+/// cancelled.
+type Wanted = (u32, Option<(Cid, Cid)>);
+
+/// Unanswered requests of one stream.
+#[derive(Default)]
+struct Queue {
+    urgent: VecDeque<Wanted>,
+    later: VecDeque<Wanted>,
+    ended: bool,
+}
+
+impl Queue {
+    /// The next request, and whether it is urgent.
+    fn next(&mut self) -> Option<(Wanted, bool)> {
+        let urgent = self.urgent.pop_front().map(|want| (want, true));
+        urgent.or_else(|| self.later.pop_front().map(|want| (want, false)))
+    }
+}
+
+/// Blob to send, or `None` if it is refused, with its reserved memory.
+type Ready = (Option<Bytes>, OwnedSemaphorePermit);
+
+/// Blob that is read while the previous one is sent.
+struct Ahead {
+    want: Wanted,
+    ready: oneshot::Receiver<Ready>,
+}
+
+impl Server {
+    fn enter(&self, node: &NodeId) -> bool {
+        let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let open = streams.entry(*node).or_default();
+        *open += 1;
+        let allowed = *open <= STREAMS_PER_PEER;
+        if !allowed {
+            *open -= 1;
+        }
+        allowed
+    }
+
+    fn leave(&self, node: &NodeId) {
+        let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(open) = streams.get_mut(node) {
+            *open = open.saturating_sub(1);
+            if *open == 0 {
+                streams.remove(node);
+            }
+        }
+    }
+
+    async fn serve(self: &Arc<Self>, node: NodeId, stream: Stream) {
+        let (mut reader, mut writer) = stream.split();
+        let (queue, news) = (Mutex::new(Queue::default()), Notify::new());
+        let locked = || queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let hear = async {
+            loop {
+                let want: Want = match codec::read(&mut reader).await {
+                    Ok(want) => want,
+                    Err(error) => break of_io(&error),
+                };
+                let mut queue = locked();
+                match want {
+                    Want::Blob { .. } if queue.urgent.len() + queue.later.len() >= limits::WANTS => {
+                        break Some(Offence::Flood);
+                    }
+                    Want::Blob { id, cid, of, urgent: true } => queue.urgent.push_back((id, Some((cid, of)))),
+                    Want::Blob { id, cid, of, urgent: false } => queue.later.push_back((id, Some((cid, of)))),
+                    // Cancelled requests get an empty answer, so that both sides count the same number of requests.
+                    Want::Cancel { id } => {
+                        let is = |want: &Wanted| want.0 == id;
+                        if let Some(at) = queue.later.iter().position(is) {
+                            queue.later.remove(at);
+                            queue.urgent.push_front((id, None));
+                        } else if let Some(want) = queue.urgent.iter_mut().find(|want| is(want)) {
+                            want.1 = None;
+                        }
+                    }
+                }
+                drop(queue);
+                news.notify_one();
+            }
+        };
+        let answer = async {
+            let mut ahead: Option<Ahead> = None;
+            loop {
+                // Urgent requests come first. A blob that was read ahead is then dropped and read again later, because
+                // a task with reserved memory must never wait for more.
+                if !locked().urgent.is_empty()
+                    && let Some(Ahead { want, .. }) = ahead.take()
+                {
+                    locked().later.push_front(want);
+                }
+                let ((id, _), urgent, (blob, _memory)) = if let Some(Ahead { want, ready }) = ahead.take() {
+                    (want, false, ready.await.map_err(io::Error::other)?)
+                } else {
+                    let next = locked().next();
+                    let Some((want, urgent)) = next else {
+                        if locked().ended {
+                            break io::Result::Ok(());
+                        }
+                        news.notified().await;
+                        continue;
+                    };
+                    let memory = self.memory(&node).acquire_many_owned(self.units(want));
+                    let memory = memory.await.map_err(io::Error::other)?;
+                    (want, urgent, (self.read(&node, want, urgent).await, memory))
+                };
+                ahead = self.look_ahead(node, &mut locked());
+                // An urgent request may be waiting behind this one.
+                let hurries = || urgent || !locked().urgent.is_empty();
+                self.give(&node, &mut writer, id, blob, hurries).await?;
+            }
+        };
+        let heard = async {
+            let reason = hear.await;
+            locked().ended = true;
+            news.notify_one();
+            reason
+        };
+        tokio::pin!(answer);
+        let reason = tokio::select! {
+            reason = heard => {
+                if reason.is_none() {
+                    let _ = answer.await;
+                }
+                reason
+            }
+            _ = &mut answer => None,
+        };
+        if let Some(reason) = reason {
+            self.net.refuse(&node, reason).await;
+        }
+    }
+
+    /// Starts to read the next blob, if there is enough memory now.
+    fn look_ahead(self: &Arc<Self>, node: NodeId, queue: &mut Queue) -> Option<Ahead> {
+        let want = *queue.later.front()?;
+        let memory = self.memory(&node).try_acquire_many_owned(self.units(want)).ok()?;
+        queue.later.pop_front();
+        let (tell, ready) = oneshot::channel();
+        let server = Arc::clone(self);
+        self.tasks.spawn("read-ahead", async move {
+            // The stream may have ended meanwhile.
+            let _ = tell.send((server.read(&node, want, false).await, memory));
+        });
+        Some(Ahead { want, ready })
+    }
+
+    fn memory(&self, node: &NodeId) -> Arc<Semaphore> {
+        let fellow = self.blob_provider.catalogue.is_fellow(node);
+        Arc::clone(if fellow { &self.members } else { &self.strangers })
+    }
+
+    /// Memory units needed for an answer.
+    fn units(&self, (_, wanted): Wanted) -> u32 {
+        let size = wanted.and_then(|(cid, _)| self.blob_provider.blobs.size(&cid).ok()).unwrap_or(0);
+        u32::try_from(size.div_ceil(UNIT)).unwrap_or(u32::MAX).clamp(1, MEMORY as u32)
+    }
+
+    /// Reads a blob if the node may have it.
+    async fn read(&self, node: &NodeId, (_, wanted): Wanted, urgent: bool) -> Option<Bytes> {
+        let (cid, of) = wanted.filter(|_| self.traffic.limits().gives(urgent))?;
+        if self.blob_provider.gives(node, cid, of).await { self.checked(cid).await } else { None }
+    }
+
+    async fn give(
+        &self,
+        node: &NodeId,
+        writer: &mut (impl futures::AsyncWrite + Unpin + Send),
+        id: u32,
+        blob: Option<Bytes>,
+        hurries: impl Fn() -> bool,
+    ) -> io::Result<()> {
+        let answer = Answer { id, bytes: blob.as_ref().map(|blob| blob.len() as u64) };
+        timeout(WRITE_TIMEOUT, codec::write(writer, &answer)).await??;
+        let Some(blob) = blob else { return timeout(WRITE_TIMEOUT, writer.flush()).await? };
+        let mut rest = &blob[..];
+        while !rest.is_empty() {
+            let (piece, others) = rest.split_at(self.traffic.limits().piece().min(rest.len()));
+            self.traffic.limits().wait_to_send(piece.len(), hurries()).await;
+            timeout(WRITE_TIMEOUT, writer.write_all(piece)).await??;
+            self.traffic.sent(node, piece.len());
+            rest = others;
+        }
+        timeout(WRITE_TIMEOUT, writer.flush()).await??;
+        self.traffic.sent_blob(node);
+        Ok(())
+    }
+
+    /// Reads a blob if it exists and is intact.
+    async fn checked(&self, cid: Cid) -> Option<Bytes> {
+        match self.blob_provider.blobs.read_verified(cid).await {
+            Ok(blob) => Some(blob),
+            Err(BlobError::Missing(_)) => None,
+            Err(error) => {
+                tracing::error!("{error}");
+                None
+            }
+        }
+    }
+}
+
+/// Local blobs, and the rules for which node may have which of them.
+#[derive(Debug, Clone)]
+pub struct BlobProvider {
+    blobs: Blobs,
+    catalogue: Catalogue,
+    growing: CapturesInProgress,
+    /// Contents of the last requested manifests.
+    contents: Arc<Mutex<Contents>>,
+    /// Blobs that are withheld from a node during a storage check, by the checking node.
+    kept_back: Arc<Mutex<BTreeMap<NodeId, proofs::KeptBack>>>,
+    /// Nodes that are waiting for proofs.
+    proving: Arc<Mutex<BTreeSet<NodeId>>>,
+    /// Captures that are about to be deleted, with the number of pending removals. Other nodes must not rely on them.
+    going: Arc<Mutex<BTreeMap<Cid, usize>>>,
+}
+
+/// Manifests with their blobs, the last requested one first.
+type Contents = VecDeque<(Cid, Arc<BTreeSet<Cid>>)>;
+
+impl BlobProvider {
+    /// Provides the blobs of this store.
+    #[must_use]
+    pub fn new(blobs: Blobs, catalogue: Catalogue, growing: CapturesInProgress) -> Self {
+        Self {
+            blobs,
+            catalogue,
+            growing,
+            contents: Arc::default(),
+            kept_back: Arc::default(),
+            proving: Arc::default(),
+            going: Arc::default(),
+        }
+    }
+
+    /// Whether a node may have a blob as part of a manifest or of an unfinished capture.
+    async fn gives(&self, node: &NodeId, cid: Cid, of: Cid) -> bool {
+        if let Some(groups) = self.growing.groups(&of) {
+            return self.catalogue.may_have(&groups, node) && self.growing.has(&of, &cid);
+        }
+        // A viewer of an unfinished capture uses its id until the message arrives that it is complete.
+        let complete = self.catalogue.revisions(&of).ok().and_then(|revisions| revisions.first().copied());
+        let of = complete.unwrap_or(of);
+        !self.is_kept_back(node, &cid) && !self.is_taken_down(&of) && self.may_have(node, &cid, &of).await
+    }
+
+    fn is_taken_down(&self, of: &Cid) -> bool {
+        let made = self.catalogue.manifest(of).ok().flatten();
+        made.is_some_and(|made| self.catalogue.is_taken_down(&made.video).unwrap_or(true))
+    }
+
+    async fn may_have(&self, node: &NodeId, cid: &Cid, of: &Cid) -> bool {
+        let Ok(Some(made)) = self.catalogue.manifest(of) else { return false };
+        let Ok(groups) = self.catalogue.groups_of(&made.capture) else { return false };
+        self.catalogue.may_have(&groups, node) && (cid == of || self.is_in(cid, *of).await)
+    }
+
+    async fn is_in(&self, cid: &Cid, manifest: Cid) -> bool {
+        if let Some(known) = self.known(&manifest) {
+            return known.contains(cid);
+        }
+        let Ok(block) = self.blobs.read_verified(manifest).await else { return false };
+        let blobs = match Manifest::decode(&block) {
+            Ok(read) => read.blobs(),
+            // The block may be a single rendition that another member made.
+            Err(_) => Rendition::decode(&block).map_or_else(|_| Vec::new(), |read| read.blobs().collect()),
+        };
+        let contents: Arc<BTreeSet<Cid>> = Arc::new(blobs.iter().map(|blob| blob.cid).collect());
+        let mut all = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        all.truncate(MAX_CACHED - 1);
+        all.push_front((manifest, Arc::clone(&contents)));
+        contents.contains(cid)
+    }
+
+    fn known(&self, manifest: &Cid) -> Option<Arc<BTreeSet<Cid>>> {
+        let mut all = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        let at = all.iter().position(|(known, _)| known == manifest)?;
+        let found = all.remove(at)?;
+        let contents = Arc::clone(&found.1);
+        all.push_front(found);
+        Some(contents)
+    }
+}

@@ -1,0 +1,456 @@
+//! Task that owns the swarm. It handles events of the network and commands of other modules.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, HashMap},
+    time::Duration,
+};
+
+use futures::StreamExt;
+use horahora_protocol::{
+    NodeId, Timestamp,
+    group::GroupId,
+    message::{self, Request, Response},
+};
+use horahora_system::clock;
+use libp2p::{
+    Multiaddr, PeerId, Swarm, autonat, dcutr, gossipsub, identify, kad, mdns, ping, relay,
+    request_response::{OutboundRequestId, ResponseChannel},
+    swarm::{ConnectionId, SwarmEvent},
+};
+use tokio::sync::{mpsc, oneshot, watch};
+
+use super::{
+    AskError, Misbehaviour, Peer, PeerStore, Peers, Place,
+    behaviour::{Behaviour, BehaviourEvent, providers::ADDRESSES},
+    news::News,
+    node_id, peer_id,
+};
+
+mod ask;
+mod circuits;
+mod dht;
+mod dial;
+mod home;
+mod judge;
+mod lines;
+mod topics;
+
+use ask::{Reply, RequestQueue};
+use circuits::Circuits;
+pub(super) use dial::{named, reach};
+use home::RelayState;
+use lines::{Connection, Connections, through};
+
+/// Interval at which the task checks which nodes to contact again. `dial` has the delays between attempts.
+const REDIAL: Duration = Duration::from_secs(5);
+/// Interval between checks for unneeded relayed connections.
+const TEND: Duration = Duration::from_secs(1);
+/// Maximum number of simultaneous DHT queries.
+const QUERIES: usize = 64;
+
+/// Command from another module.
+#[derive(Debug)]
+pub(super) enum Command {
+    Ask(PeerId, Request, oneshot::Sender<Result<Response, AskError>>),
+    Answer(ResponseChannel<Response>, Response),
+    Publish(GroupId, Vec<u8>),
+    Subscribe(Vec<GroupId>),
+    Provide(Vec<u8>, oneshot::Sender<bool>),
+    Providers(Vec<u8>, mpsc::Sender<NodeId>),
+    Dial(NodeId),
+    Call(NodeId),
+    Want(Vec<NodeId>),
+    Forget(NodeId),
+    Block(PeerId),
+    PassOn(Parcel),
+}
+
+/// Network event for the feed sync.
+#[derive(Debug)]
+pub(super) enum NetEvent {
+    /// A node that supports Horahora's protocols has connected.
+    Met(NodeId),
+    /// A node sent a request.
+    Asked(NodeId, Request, ResponseChannel<Response>),
+    /// A node sent the proof of a fork in a feed.
+    Forked(GroupId, Vec<u8>),
+    /// A node forwarded gossip of a group, written by `source`.
+    Gossip { from: NodeId, source: NodeId, group: GroupId, news: News, parcel: Option<Parcel> },
+}
+
+/// Gossip message that waits to be forwarded.
+#[derive(Debug)]
+pub(super) struct Parcel {
+    id: gossipsub::MessageId,
+    from: PeerId,
+}
+
+impl Peer {
+    /// Switches to another connection.
+    fn on(&mut self, line: &Connection) {
+        self.address = line.address.to_string();
+        (self.outgoing, self.relayed) = (line.outgoing, line.relayed);
+    }
+}
+
+/// Token bucket that limits the messages of a peer.
+#[derive(Debug, Clone, Copy)]
+struct Bucket {
+    tokens: f64,
+    at: Timestamp,
+}
+
+pub(super) struct SwarmTask {
+    swarm: Swarm<Behaviour>,
+    configured: Vec<Multiaddr>,
+    /// Peers that answered at configured addresses without a node id.
+    reached: BTreeMap<Multiaddr, PeerId>,
+    /// Nodes found on the local network.
+    near: BTreeSet<PeerId>,
+    /// Other members of this node's groups.
+    fellows: BTreeSet<NodeId>,
+    /// Time at which the next random member is contacted.
+    next_fellow: Timestamp,
+    /// Nodes from tickets, which are contacted once.
+    called: BTreeSet<NodeId>,
+    lines: Connections,
+    home: RelayState,
+    /// Time of the next attempt and number of failed attempts, by node.
+    redial: BTreeMap<NodeId, (Timestamp, u32)>,
+    topics: BTreeMap<gossipsub::TopicHash, GroupId>,
+    buckets: BTreeMap<NodeId, Bucket>,
+    requests: BTreeMap<PeerId, RequestQueue>,
+    asked: HashMap<OutboundRequestId, Reply>,
+    circuits: Circuits,
+    providing: HashMap<kad::QueryId, oneshot::Sender<bool>>,
+    looking: HashMap<kad::QueryId, mpsc::Sender<NodeId>>,
+    inbox: mpsc::Receiver<Command>,
+    news: mpsc::Sender<NetEvent>,
+    tell_place: watch::Sender<Place>,
+    tell_peers: watch::Sender<Peers>,
+    refusals: Misbehaviour,
+    book: PeerStore,
+}
+
+impl SwarmTask {
+    #[expect(clippy::too_many_arguments, reason = "the task connects the channels of all other modules")]
+    pub(super) fn new(
+        swarm: Swarm<Behaviour>,
+        configured: Vec<Multiaddr>,
+        relays: bool,
+        inbox: mpsc::Receiver<Command>,
+        news: mpsc::Sender<NetEvent>,
+        tell_place: watch::Sender<Place>,
+        tell_peers: watch::Sender<Peers>,
+        refusals: Misbehaviour,
+        book: PeerStore,
+    ) -> Self {
+        Self {
+            swarm,
+            configured,
+            reached: BTreeMap::new(),
+            near: BTreeSet::new(),
+            fellows: BTreeSet::new(),
+            next_fellow: Timestamp(0),
+            called: BTreeSet::new(),
+            lines: Connections::default(),
+            home: RelayState::new(relays),
+            redial: BTreeMap::new(),
+            topics: BTreeMap::new(),
+            buckets: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            asked: HashMap::new(),
+            circuits: Circuits::default(),
+            providing: HashMap::new(),
+            looking: HashMap::new(),
+            inbox,
+            news,
+            tell_place,
+            tell_peers,
+            refusals,
+            book,
+        }
+    }
+
+    pub(super) async fn run(mut self) {
+        let (mut redial, mut tend) = (tokio::time::interval(REDIAL), tokio::time::interval(TEND));
+        loop {
+            tokio::select! {
+                event = self.swarm.select_next_some() => self.handle_event(event),
+                Some(command) = self.inbox.recv() => self.handle_command(command),
+                _ = redial.tick() => {
+                    self.dial_missing();
+                    self.update_relaying();
+                }
+                _ = tend.tick() => {
+                    for line in self.lines.superseded(clock::now()) {
+                        self.swarm.close_connection(line);
+                    }
+                }
+            }
+        }
+    }
+
+    fn handle_command(&mut self, command: Command) {
+        match command {
+            Command::Ask(peer, request, reply) => self.ask(peer, request, reply),
+            Command::Answer(channel, response) => {
+                // The requesting node may have disconnected.
+                let _ = self.swarm.behaviour_mut().sync.send_response(channel, response);
+            }
+            Command::Publish(group, bytes) => {
+                let topic = gossipsub::IdentTopic::new(message::topic(&group));
+                if let Err(error) = self.swarm.behaviour_mut().gossip.publish(topic, bytes) {
+                    tracing::trace!("could not publish gossip: {error}");
+                }
+            }
+            Command::Subscribe(groups) => self.subscribe(&groups),
+            Command::Provide(key, reply) => {
+                let room = self.providing.len() < QUERIES;
+                match self.swarm.behaviour_mut().kad.start_providing(kad::RecordKey::new(&key)) {
+                    Ok(query) if room => _ = self.providing.insert(query, reply),
+                    Ok(_) => _ = reply.send(false),
+                    Err(error) => {
+                        tracing::debug!("could not announce a key in the DHT: {error}");
+                        let _ = reply.send(false);
+                    }
+                }
+            }
+            Command::Providers(key, tell) => {
+                if self.looking.len() < QUERIES {
+                    let query = self.swarm.behaviour_mut().kad.get_providers(kad::RecordKey::new(&key));
+                    self.looking.insert(query, tell);
+                }
+            }
+            Command::Forget(node) => {
+                self.near.remove(&peer_id(&node));
+                self.tell_peers.send_modify(|peers| {
+                    if let Some(peer) = peers.get_mut(&node) {
+                        peer.follow = false;
+                    }
+                });
+            }
+            Command::Dial(node) => {
+                self.redial.remove(&node);
+                self.tell_peers.send_modify(|peers| {
+                    if let Some(peer) = peers.get_mut(&node) {
+                        peer.follow = true;
+                    }
+                });
+                self.tell(NetEvent::Met(node));
+                self.dial_missing();
+            }
+            Command::Call(node) => {
+                self.redial.remove(&node);
+                self.called.insert(node);
+                self.dial_missing();
+            }
+            Command::Want(fellows) => {
+                let fellows: BTreeSet<_> = fellows.into_iter().collect();
+                if fellows != self.fellows {
+                    let peers = fellows.iter().map(peer_id).collect();
+                    self.swarm.behaviour_mut().kad.store_mut().set_fellows(&peers);
+                    self.fellows = fellows;
+                    self.dial_missing();
+                }
+            }
+            Command::PassOn(parcel) => self.report_verdict(&parcel, gossipsub::MessageAcceptance::Accept),
+            Command::Block(peer) => _ = self.swarm.behaviour_mut().blocked.block_peer(peer),
+        }
+    }
+
+    fn handle_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
+        match event {
+            SwarmEvent::NewListenAddr { .. }
+            | SwarmEvent::ExpiredListenAddr { .. }
+            | SwarmEvent::ExternalAddrExpired { .. } => self.update_relaying(),
+            SwarmEvent::ExternalAddrConfirmed { address } => self.on_address_confirmed(address),
+            SwarmEvent::ListenerClosed { listener_id, .. } => self.on_listener_closed(listener_id),
+            SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
+                let address = endpoint.get_remote_address().clone();
+                if endpoint.is_dialer() && self.configured.contains(&address) {
+                    self.reached.insert(address, peer_id);
+                }
+                self.lines.opened(peer_id, connection_id, Connection::new(&endpoint, clock::now()));
+                self.on_connected(peer_id);
+            }
+            SwarmEvent::ConnectionClosed { peer_id, connection_id, num_established, .. } => {
+                self.on_disconnected(peer_id, connection_id, num_established);
+            }
+            SwarmEvent::OutgoingConnectionError { peer_id, error, .. } => {
+                tracing::debug!(?peer_id, "could not connect to a node: {error}");
+            }
+            SwarmEvent::Behaviour(event) => self.handle_behaviour(event),
+            _ => {}
+        }
+    }
+
+    fn handle_behaviour(&mut self, event: BehaviourEvent) {
+        match event {
+            BehaviourEvent::Identify(identify::Event::Received { connection_id, peer_id, info }) => {
+                self.on_identified(peer_id, &info);
+                self.check_relay_offer(peer_id, connection_id, &info);
+            }
+            BehaviourEvent::Reached(autonat::v1::Event::OutboundProbe(answer)) => {
+                self.on_reachability_result(&answer)
+            }
+            BehaviourEvent::Relayed(relay::client::Event::ReservationReqAccepted {
+                relay_peer_id, ..
+            }) => {
+                self.on_reservation_accepted(&relay_peer_id);
+            }
+            BehaviourEvent::Punch(dcutr::Event { remote_peer_id, result }) => match result {
+                Ok(_) => tracing::info!(node = %remote_peer_id, "established a direct connection"),
+                Err(error) => {
+                    tracing::info!(node = %remote_peer_id, "could not establish a direct connection: {error}")
+                }
+            },
+            BehaviourEvent::Mdns(mdns::Event::Discovered(found)) => {
+                for (peer, address) in found {
+                    self.on_discovered(peer, address);
+                }
+            }
+            BehaviourEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
+                if let Some(verdict) = self.judge(propagation_source, &message_id, &message) {
+                    self.report_verdict(&Parcel { id: message_id, from: propagation_source }, verdict);
+                }
+            }
+            BehaviourEvent::Kad(kad::Event::OutboundQueryProgressed { id, result, stats, step }) => {
+                self.on_query_progress(id, result, &stats, step.last);
+            }
+            BehaviourEvent::Sync(event) => self.handle_sync(event),
+            BehaviourEvent::Ping(ping::Event { peer, connection, result: Err(failure) }) => {
+                self.close_unresponsive(peer, connection, &failure);
+            }
+            _ => {}
+        }
+    }
+
+    /// Closes a connection that does not answer pings, so that a new one is opened. TCP would keep it for minutes, and
+    /// requests on it would wait in vain.
+    fn close_unresponsive(&mut self, peer: PeerId, connection: ConnectionId, failure: &ping::Failure) {
+        if !matches!(failure, ping::Failure::Unsupported) {
+            tracing::info!(node = ?node_id(&peer), "closing an unresponsive connection: {failure}");
+            self.swarm.close_connection(connection);
+        }
+    }
+
+    fn on_connected(&mut self, peer_id: PeerId) {
+        let Some(node) = node_id(&peer_id) else {
+            // Only ed25519 keys are valid node ids.
+            let _ = self.swarm.disconnect_peer_id(peer_id);
+            return;
+        };
+        self.redial.remove(&node);
+        self.called.remove(&node);
+        self.retry_behind_relay(&peer_id);
+        let known = self.book.get(&node).unwrap_or_default();
+        let follow = !known.ignored
+            && (known.followed
+                || self.reached.values().any(|reached| *reached == peer_id)
+                || self.configured.iter().any(|address| named(address) == Some(peer_id))
+                || self.near.contains(&peer_id));
+        let Some(line) = self.lines.best(&peer_id).cloned() else { return };
+        let peer = Peer {
+            since: line.since,
+            address: line.address.to_string(),
+            outgoing: line.outgoing,
+            relayed: line.relayed,
+            software: String::new(),
+            is_compatible: false,
+            follow,
+        };
+        self.tell_peers.send_if_modified(|peers| {
+            let news = peers.get(&node).is_none_or(|peer| peer.relayed != line.relayed);
+            if news {
+                tracing::info!(%node, address = peer.address, relayed = peer.relayed, "node connected");
+            }
+            let entry = peers.entry(node).or_insert_with(|| peer.clone());
+            entry.on(&line);
+            entry.follow |= follow;
+            news
+        });
+    }
+
+    fn on_disconnected(&mut self, peer_id: PeerId, connection: ConnectionId, left: u32) {
+        let line = self.lines.closed(&peer_id, connection);
+        let Some(node) = node_id(&peer_id) else { return };
+        if left == 0 {
+            tracing::info!(%node, "node disconnected");
+            self.remove_relay_offer(&peer_id);
+            self.tell_peers.send_modify(|peers| _ = peers.remove(&node));
+            self.buckets.remove(&node);
+            return;
+        }
+        let Some(best) = self.lines.best(&peer_id).cloned() else { return };
+        self.tell_peers.send_if_modified(|peers| {
+            let Some(peer) = peers.get_mut(&node) else { return false };
+            let news = peer.relayed != best.relayed;
+            peer.on(&best);
+            news
+        });
+        if line.is_some_and(|line| line.relayed) {
+            // Requests on the closed connection were not answered, so compare again.
+            self.tell(NetEvent::Met(node));
+        }
+    }
+
+    fn on_identified(&mut self, peer_id: PeerId, info: &identify::Info) {
+        let Some(node) = node_id(&peer_id) else { return };
+        let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == message::SYNC);
+        let Some(peer) = self.tell_peers.borrow().get(&node).cloned() else { return };
+        let remote: Option<Multiaddr> = peer.address.parse().ok();
+        let usable: Vec<Multiaddr> = info
+            .listen_addrs
+            .iter()
+            .filter(|address| remote.as_ref().is_none_or(|remote| reach(address) >= reach(remote)))
+            .filter(|address| named(address).is_none_or(|named| named == peer_id))
+            .filter(|address| through(address) != Some(*self.swarm.local_peer_id()))
+            .take(12)
+            .cloned()
+            .collect();
+        if speaks {
+            // Prefer the most widely reachable addresses. With more of them, an answer about 20 nodes would be too long
+            // for nodes of the first release.
+            let mut farthest = usable.clone();
+            farthest.sort_by_key(|address| Reverse(reach(address)));
+            for address in farthest.into_iter().take(ADDRESSES) {
+                self.swarm.behaviour_mut().kad.add_address(&peer_id, address);
+            }
+            let mut texts: Vec<_> = usable.iter().map(ToString::to_string).collect();
+            texts.sort_by_key(|text| {
+                (text.contains("/p2p-circuit"), !peer.address.starts_with(text.as_str()))
+            });
+            self.book.seen(&node, &texts);
+        }
+        let first = speaks && !peer.is_compatible;
+        self.tell_peers.send_modify(|peers| {
+            if let Some(peer) = peers.get_mut(&node) {
+                peer.is_compatible = speaks;
+                peer.software = info.agent_version.chars().take(64).collect();
+            }
+        });
+        if first {
+            // Search for more nodes at once. After later ones, the library starts a search within half a second.
+            if self.tell_peers.borrow().values().filter(|peer| peer.is_compatible).count() == 1 {
+                let _ = self.swarm.behaviour_mut().kad.bootstrap();
+            }
+            self.tell(NetEvent::Met(node));
+        }
+    }
+
+    fn report_verdict(&mut self, parcel: &Parcel, verdict: gossipsub::MessageAcceptance) {
+        let gossip = &mut self.swarm.behaviour_mut().gossip;
+        let _ = gossip.report_message_validation_result(&parcel.id, &parcel.from, verdict);
+    }
+
+    /// Sends an event to the feed sync. Returns false if the channel is full.
+    fn tell(&self, news: NetEvent) -> bool {
+        let told = self.news.try_send(news).is_ok();
+        if !told {
+            tracing::debug!("dropped a network event; it will be requested again");
+        }
+        told
+    }
+}

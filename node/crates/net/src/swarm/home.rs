@@ -1,0 +1,283 @@
+//! Detects whether other nodes can connect to this one. If so, it acts as a relay for nodes that are not reachable.
+//! Otherwise it reserves slots at reachable nodes and uses them as relays.
+//!
+//! Until nodes on the internet have tried, a node counts as reachable only if it has a public IPv4 address of its own.
+//! Global IPv6 addresses prove nothing, because most home routers block incoming connections to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_protocol::{Timestamp, message};
+use horahora_system::clock;
+use libp2p::{
+    Multiaddr, PeerId,
+    autonat::v1::{OutboundProbeError, OutboundProbeEvent, ResponseError},
+    core::transport::ListenerId,
+    identify,
+    multiaddr::Protocol,
+    relay,
+    swarm::ConnectionId,
+};
+
+use super::{SwarmTask, dial::reach, lines::is_circuit};
+use crate::node_id;
+
+/// Number of relay reservations: one more than needed, so that the node stays reachable if a relay fails.
+const SLOTS: usize = 2;
+/// First and longest delay before a relay without a free slot is asked again. The delay doubles each time. A relay
+/// answers 30 times per hour.
+const RETRY_MS: [u64; 2] = [30_000, 15 * 60_000];
+/// Number of equal results in a row that are required. The AutoNAT specification says "more than 3": a single node may
+/// lie, be behind the same router, or have a temporary connection problem.
+const REQUIRED_RESULTS: u32 = 4;
+
+/// Reachability and relay reservations of this node.
+#[derive(Debug)]
+pub(super) struct RelayState {
+    /// Whether this node may act as a relay.
+    relays: bool,
+    /// Results of the reachability tests.
+    answers: Answers,
+    /// Addresses at which the tests have succeeded, while the overall result is still open.
+    found: BTreeSet<Multiaddr>,
+    /// Connected nodes that act as relays, with their public addresses.
+    offers: BTreeMap<PeerId, Multiaddr>,
+    /// Relays with an active or requested reservation.
+    slots: BTreeMap<PeerId, ListenerId>,
+    /// Time of the next request and number of failures, by relay.
+    later: BTreeMap<PeerId, (Timestamp, u32)>,
+}
+
+/// Results of reachability tests.
+#[derive(Debug, Default)]
+struct Answers {
+    last: Option<bool>,
+    times: u32,
+    believed: Option<bool>,
+}
+
+impl Answers {
+    /// Adds a result. Returns whether this changes the conclusion.
+    fn add(&mut self, reached: bool) -> bool {
+        self.times =
+            if self.last.replace(reached) == Some(reached) { self.times.saturating_add(1) } else { 1 };
+        self.times >= REQUIRED_RESULTS && self.believed.replace(reached) != Some(reached)
+    }
+}
+
+impl RelayState {
+    pub(super) fn new(relays: bool) -> Self {
+        Self {
+            relays,
+            answers: Answers::default(),
+            found: BTreeSet::new(),
+            offers: BTreeMap::new(),
+            slots: BTreeMap::new(),
+            later: BTreeMap::new(),
+        }
+    }
+
+    /// Delays the next request to a relay without a free slot.
+    fn delay_request(&mut self, relay: PeerId, now: Timestamp) {
+        let (until, times) = self.later.entry(relay).or_default();
+        let [first, longest] = RETRY_MS;
+        *until = now.plus_ms((first << (*times).min(16)).min(longest));
+        *times += 1;
+    }
+}
+
+impl SwarmTask {
+    /// Handles the result of a reachability test.
+    pub(super) fn on_reachability_result(&mut self, answer: &OutboundProbeEvent) {
+        let reached = match answer {
+            OutboundProbeEvent::Response { address, .. } => {
+                if !self.is_reachable() {
+                    self.home.found.insert(address.clone());
+                }
+                true
+            }
+            OutboundProbeEvent::Error {
+                error: OutboundProbeError::Response(ResponseError::DialError),
+                ..
+            } => false,
+            OutboundProbeEvent::Request { .. } | OutboundProbeEvent::Error { .. } => return,
+        };
+        if !reached {
+            self.home.found.clear();
+        }
+        if !self.home.answers.add(reached) {
+            return;
+        }
+        tracing::info!(reachable = self.is_reachable(), "determined whether other nodes can reach this one");
+        let found = std::mem::take(&mut self.home.found);
+        if reached {
+            found.into_iter().for_each(|address| self.swarm.add_external_address(address));
+        } else {
+            let wrong: Vec<_> =
+                self.swarm.external_addresses().filter(|address| !is_circuit(address)).cloned().collect();
+            for address in &wrong {
+                self.swarm.remove_external_address(address);
+            }
+        }
+        self.update_relaying();
+    }
+
+    /// Checks an address that one node has confirmed. The library would already publish it, but a single node must not
+    /// decide.
+    pub(super) fn on_address_confirmed(&mut self, address: Multiaddr) {
+        let is_sure = self.is_reachable() || is_circuit(&address) || is_public_ip4(&address);
+        if is_sure {
+            self.update_relaying();
+        } else {
+            self.swarm.remove_external_address(&address);
+        }
+    }
+
+    /// Checks whether a node offers to act as a relay, after it sent its protocols and addresses.
+    pub(super) fn check_relay_offer(
+        &mut self,
+        peer: PeerId,
+        connection: ConnectionId,
+        info: &identify::Info,
+    ) {
+        let Some(line) = self.lines.get(&peer, connection).filter(|line| !line.relayed) else { return };
+        let speaks = |name: &str| info.protocols.iter().any(|protocol| protocol.as_ref() == name);
+        let called = line.outgoing.then_some(&line.address);
+        let known = info.listen_addrs.iter().chain(called);
+        let usable = known.filter(|address| reach(address) == 2 && !is_circuit(address));
+        // An address to which this node has connected is certainly correct.
+        let best = usable.max_by_key(|address| (called == Some(address), address.to_string()));
+        match best {
+            Some(address) if speaks(message::SYNC) && speaks(relay::HOP_PROTOCOL_NAME.as_ref()) => {
+                self.home.offers.insert(peer, address.clone());
+            }
+            _ => _ = self.home.offers.remove(&peer),
+        }
+        self.update_relaying();
+    }
+
+    /// Handles the end of the last connection to a relay. When it reconnects, it is asked without delay.
+    pub(super) fn remove_relay_offer(&mut self, peer: &PeerId) {
+        self.home.offers.remove(peer);
+        self.home.later.remove(peer);
+    }
+
+    /// Handles the end of a listener. If it was a relay reservation, looks for another one.
+    pub(super) fn on_listener_closed(&mut self, listener: ListenerId) {
+        let Some((peer, _)) = self.home.slots.iter().find(|(_, id)| **id == listener) else { return };
+        let peer = *peer;
+        tracing::debug!(relay = %peer, "a relay reservation has ended");
+        self.home.slots.remove(&peer);
+        if self.swarm.is_connected(&peer) {
+            self.home.delay_request(peer, clock::now());
+        }
+        self.update_relaying();
+    }
+
+    /// Handles an accepted relay reservation.
+    pub(super) fn on_reservation_accepted(&mut self, relay: &PeerId) {
+        self.home.later.remove(relay);
+    }
+
+    /// Adjusts relaying, relay reservations and the list of addresses to the current reachability.
+    pub(super) fn update_relaying(&mut self) {
+        let reachable = self.is_reachable();
+        if reachable {
+            self.publish_own_addresses();
+        }
+        let known = self.swarm.external_addresses().any(|address| !is_circuit(address));
+        let status = if reachable && known && self.home.relays {
+            relay::Status::Enable
+        } else {
+            relay::Status::Disable
+        };
+        self.swarm.behaviour_mut().relay.set_status(Some(status));
+        if reachable {
+            for (_, listener) in std::mem::take(&mut self.home.slots) {
+                self.swarm.remove_listener(listener);
+            }
+        } else if self.swarm.listeners().any(|address| !is_circuit(address) && reach(address) > 0) {
+            self.look_for_relays();
+        }
+        self.list_addresses();
+    }
+
+    fn is_reachable(&self) -> bool {
+        self.is_open().unwrap_or(false)
+    }
+
+    /// Whether other nodes can connect to this one. `None` until it was tested, unless this node has a public address.
+    pub(super) fn is_open(&self) -> Option<bool> {
+        self.home.answers.believed.or_else(|| self.swarm.listeners().any(is_public_ip4).then_some(true))
+    }
+
+    /// Publishes this node's public IPv4 addresses. The library only publishes addresses that were added explicitly.
+    fn publish_own_addresses(&mut self) {
+        let own: Vec<_> = self.swarm.listeners().filter(|address| is_public_ip4(address)).cloned().collect();
+        let known: Vec<_> = self.swarm.external_addresses().cloned().collect();
+        for address in own.into_iter().filter(|address| !known.contains(address)) {
+            self.swarm.add_external_address(address);
+        }
+    }
+
+    fn look_for_relays(&mut self) {
+        let now = clock::now();
+        let home = &self.home;
+        let waits = |peer: &PeerId| home.later.get(peer).is_some_and(|(until, _)| *until > now);
+        let free = |peer: &PeerId| !home.slots.contains_key(peer) && !waits(peer);
+        let wanted: Vec<_> = home
+            .offers
+            .iter()
+            .filter(|(peer, _)| free(peer))
+            .map(|(peer, address)| (*peer, address.clone()))
+            .take(SLOTS.saturating_sub(home.slots.len()))
+            .collect();
+        for (peer, address) in wanted {
+            let Ok(address) = address.with_p2p(peer) else { continue };
+            match self.swarm.listen_on(address.with(Protocol::P2pCircuit)) {
+                Ok(listener) => {
+                    tracing::debug!(relay = ?node_id(&peer), "requesting a relay reservation");
+                    self.home.slots.insert(peer, listener);
+                }
+                Err(error) => {
+                    tracing::debug!("could not request a relay reservation: {error}");
+                    self.home.delay_request(peer, now);
+                }
+            }
+        }
+    }
+}
+
+/// Whether this is a public IPv4 address of this machine.
+fn is_public_ip4(address: &Multiaddr) -> bool {
+    let ip4 = address.iter().any(|part| matches!(part, Protocol::Ip4(_)));
+    ip4 && reach(address) == 2 && !is_circuit(address)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_single_test_does_not_decide_about_reachability() {
+        let mut answers = Answers::default();
+        let changes: Vec<_> = [true, true, true, false, true, true, true, true, true]
+            .into_iter()
+            .map(|reached| answers.add(reached))
+            .collect();
+        assert_eq!(changes, [false, false, false, false, false, false, false, true, false]);
+        assert_eq!(answers.believed, Some(true));
+        assert!(!answers.add(false) && !answers.add(false) && !answers.add(false) && answers.add(false));
+        assert_eq!(answers.believed, Some(false));
+    }
+
+    #[test]
+    fn the_delay_for_a_full_relay_increases() {
+        let (mut home, relay, mut now) = (RelayState::new(true), PeerId::random(), Timestamp(0));
+        let pauses = [30, 60, 120, 240, 480, 900, 900].map(|seconds| seconds * 1_000);
+        for pause in pauses {
+            home.delay_request(relay, now);
+            assert_eq!(home.later[&relay].0.ms_since(now), pause);
+            now = now.plus_ms(pause);
+        }
+    }
+}

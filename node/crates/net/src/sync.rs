@@ -1,0 +1,370 @@
+//! Synchronises feeds between nodes: gossip announces new entries, and requests fetch them.
+//!
+//! When two nodes connect, and every 25 s with a random peer, they compare digests of the groups that both may read.
+//! Where the digests differ, both fetch what they lack, so lost gossip never loses entries. Gossip of public groups
+//! uses gossipsub. For private groups it is sent directly to each connected member.
+//!
+//! `publish` announces changes, `heads` compares feeds, `pull` fetches entries and records, `answer` handles requests, and
+//! `join` redeems tickets.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use horahora_ledger::{
+    catalogue::{Catalogue, Totals},
+    feeds::Feeds,
+    groups::Groups,
+    in_progress::CapturesInProgress,
+};
+use horahora_protocol::{
+    NodeId, NodeKey, Timestamp,
+    group::GroupId,
+    limits,
+    message::{Presence, Request, Response},
+};
+use horahora_system::{clock, disk::StorageQuota, events::Events, opaque::Opaque, tasks::Tasks};
+use tokio::{
+    sync::watch,
+    time::{interval, timeout},
+};
+
+use super::{
+    Net, NetEvents, REQUEST_LIMIT,
+    bandwidth::QuietHours,
+    claims::Claims,
+    swarm::{Command, NetEvent},
+};
+
+mod answer;
+mod claims;
+pub(crate) mod deposits;
+mod heads;
+mod holdings;
+mod join;
+mod publish;
+mod pull;
+
+pub use join::Joining;
+
+use publish::{KnownHeads, RelayedRecord};
+
+/// Maximum delay before a gossip message is forwarded. gossipsub drops messages after five heartbeats of one second.
+const FORWARD_AFTER: Duration = Duration::from_secs(3);
+/// Maximum number of requests to one node, per second on average and at once. The other node's own limit is higher.
+const PER_SECOND: f64 = 30.0;
+const BURST: f64 = 60.0;
+/// Interval between comparisons with a random peer.
+const ANTI_ENTROPY: Duration = Duration::from_millis(limits::COMPARE_MS);
+/// Minimum interval between two comparisons with the same node, if it sent different digests.
+const ASK_BACK_MS: u64 = 2_000;
+/// Maximum number of stored presences, one per node and group.
+const PRESENCES: usize = 10_000;
+/// Maximum number of records of unfinished private captures that wait to be forwarded.
+const MAX_RELAYED: usize = 256;
+
+/// Handle to the feed sync. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct FeedSync(Opaque<Inner>);
+
+/// Dependencies of the feed sync.
+#[derive(Debug)]
+pub struct Deps {
+    /// Key of this node.
+    pub key: Arc<NodeKey>,
+    /// Name of this node.
+    pub name: String,
+    /// Data folder, for the free disk space.
+    pub dir: std::path::PathBuf,
+    /// Network.
+    pub net: Net,
+    /// Feeds of this node and of others.
+    pub feeds: Feeds,
+    /// Groups that this node knows.
+    pub groups: Groups,
+    /// Catalogue of videos and captures.
+    pub catalogue: Catalogue,
+    /// Unfinished captures.
+    pub growing: CapturesInProgress,
+    /// Claims of jobs.
+    pub claims: Claims,
+    /// Events for open pages.
+    pub live: Events,
+    /// Disk space that this node provides for copies.
+    pub share: StorageQuota,
+    /// Quiet hours and other pauses.
+    pub rest: QuietHours,
+    /// Background tasks.
+    pub tasks: Tasks,
+}
+
+#[derive(Debug)]
+struct Inner {
+    deps: Deps,
+    presences: Mutex<BTreeMap<(GroupId, NodeId), KnownPresence>>,
+    /// Feeds and captures that are being fetched.
+    pulling: Mutex<BTreeSet<Vec<u8>>>,
+    /// Latest comparison with each node.
+    asked: Mutex<BTreeMap<NodeId, Asked>>,
+    /// Number of requests that each node accepts, with the time of the calculation.
+    budgets: Mutex<BTreeMap<NodeId, (f64, Timestamp)>>,
+    /// Groups in which this node has compared claims with another member since the start.
+    compared: watch::Sender<BTreeSet<GroupId>>,
+    /// Records of private groups that must be forwarded.
+    relayed: Mutex<Vec<RelayedRecord>>,
+    /// Members that have the latest entries of private groups.
+    known_heads: Mutex<KnownHeads>,
+    joining: tokio::sync::Mutex<()>,
+}
+
+/// Presence of a node with its signed block.
+#[derive(Debug, Clone)]
+struct KnownPresence {
+    presence: Presence,
+    block: Vec<u8>,
+}
+
+impl FeedSync {
+    /// Starts the background tasks.
+    #[must_use]
+    pub fn start(deps: Deps, net_events: NetEvents) -> Self {
+        let tasks = deps.tasks.clone();
+        let sync = Self(Opaque::new(Inner {
+            deps,
+            presences: Mutex::default(),
+            pulling: Mutex::default(),
+            asked: Mutex::default(),
+            budgets: Mutex::default(),
+            compared: watch::Sender::default(),
+            relayed: Mutex::default(),
+            known_heads: Mutex::default(),
+            joining: tokio::sync::Mutex::default(),
+        }));
+        let (events, publisher, joining) = (sync.clone(), sync.clone(), sync.clone());
+        tasks.keep("sync", async move { events.event_loop(net_events).await });
+        tasks.keep("gossip", async move { publisher.publish_loop().await });
+        tasks.keep("join", async move { joining.keep_joining().await });
+        sync
+    }
+
+    fn deps(&self) -> &Deps {
+        &self.0.deps
+    }
+
+    /// Latest presence of a node in any group.
+    #[must_use]
+    pub fn presence(&self, node: &NodeId) -> Option<Presence> {
+        let presences = self.presences();
+        let all = presences.iter().filter(|((_, said), _)| said == node).map(|(_, said)| &said.presence);
+        all.max_by_key(|presence| presence.at).cloned()
+    }
+
+    /// Latest presence of a node in one group.
+    #[must_use]
+    pub fn presence_in(&self, group: &GroupId, node: &NodeId) -> Option<Presence> {
+        self.presences().get(&(*group, *node)).map(|said| said.presence.clone())
+    }
+
+    /// Total copies of a node according to its presences in all groups for which `counts` is true.
+    #[must_use]
+    pub fn holds(&self, node: &NodeId, counts: impl Fn(&GroupId) -> bool) -> Option<Totals> {
+        let presences = self.presences();
+        let said = presences.iter().filter(|((group, said), _)| said == node && counts(group));
+        said.map(|(_, said)| Totals::of(&said.presence)).reduce(|all, more| all + more)
+    }
+
+    /// Runner for background tasks that must continue if their caller is dropped.
+    #[must_use]
+    pub fn tasks(&self) -> &Tasks {
+        &self.deps().tasks
+    }
+
+    /// Free disk space in bytes, within the storage limit of this node.
+    #[must_use]
+    pub fn free(&self) -> u64 {
+        let disk = &self.deps().share.space;
+        let free = disk.room().map_or(0, |room| room.free);
+        disk.usage().map_or(free, |limit| limit.left().min(free))
+    }
+
+    async fn event_loop(&self, NetEvents(mut events): NetEvents) {
+        let mut anti_entropy = interval(ANTI_ENTROPY);
+        let mut peers = self.deps().net.peers_changed();
+        loop {
+            tokio::select! {
+                event = events.recv() => match event {
+                    Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { sync.compare_with(node).await }),
+                    Some(NetEvent::Asked(node, request, channel)) => self.spawn(move |sync| async move {
+                        let response = sync.answer(node, request).await;
+                        sync.deps().net.send(Command::Answer(channel, response)).await;
+                    }),
+                    Some(NetEvent::Forked(group, proof)) => {
+                        self.spawn(move |sync| async move { sync.receive_fork(&group, &proof).await });
+                    }
+                    Some(NetEvent::Gossip { from, source, group, news, parcel }) => {
+                        self.spawn(move |sync| async move {
+                            let mut pulling = std::pin::pin!(sync.receive_gossip(from, source, group, news));
+                            // Forward the message only after fetching the announced entries, so that the receivers can
+                            // fetch them here.
+                            let late = timeout(FORWARD_AFTER, pulling.as_mut()).await.is_err();
+                            if let Some(parcel) = parcel {
+                                sync.deps().net.send(Command::PassOn(parcel)).await;
+                            }
+                            if late {
+                                pulling.await;
+                            }
+                        });
+                    }
+                    None => return,
+                },
+                _ = anti_entropy.tick() => {
+                    if let Some(node) = self.random_peer() {
+                        self.spawn(move |sync| async move { sync.compare_with(node).await });
+                    }
+                    self.mark_abandoned_captures();
+                    self.deps().net.want(self.deps().groups.fellows()).await;
+                }
+                Ok(()) = peers.changed() => self.deps().live.tell("node", serde_json::json!({})),
+            }
+        }
+    }
+
+    /// Random connected node that supports Horahora's protocols.
+    fn random_peer(&self) -> Option<NodeId> {
+        let peers = self.deps().net.peers();
+        let speaking: Vec<_> =
+            peers.iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| *node).collect();
+        let index = usize::from(u16::from_le_bytes(clock::random())) % speaking.len().max(1);
+        speaking.get(index).copied()
+    }
+
+    fn mark_abandoned_captures(&self) {
+        let deps = self.deps();
+        for (capture, video, node) in deps.growing.silent() {
+            let who = deps.catalogue.name(&node).ok().flatten().unwrap_or_else(|| node.to_string());
+            if let Err(error) = deps.catalogue.mark_abandoned(&capture, &video, &who) {
+                tracing::error!("could not mark the capture of {video} as abandoned: {error}");
+            }
+        }
+    }
+
+    async fn ask(&self, node: &NodeId, request: Request) -> Option<Response> {
+        tokio::time::sleep(self.ask_delay(node)).await;
+        match timeout(REQUEST_LIMIT, self.deps().net.ask(node, request)).await {
+            Ok(Ok(response)) => Some(response),
+            Ok(Err(error)) => {
+                tracing::debug!(%node, "a request to a node failed: {error}");
+                None
+            }
+            Err(_) => None,
+        }
+    }
+
+    /// Delay before the next request, so that the other node's limit is not exceeded.
+    fn ask_delay(&self, node: &NodeId) -> Duration {
+        let now = clock::now();
+        let mut budgets = self.0.budgets.lock().unwrap_or_else(PoisonError::into_inner);
+        if budgets.len() >= PRESENCES {
+            budgets.clear();
+        }
+        let (tokens, at) = budgets.entry(*node).or_insert((BURST, now));
+        let gained = now.ms_since(*at) as f64 / 1000.0 * PER_SECOND;
+        (*tokens, *at) = ((*tokens + gained).min(BURST) - 1.0, now);
+        Duration::from_secs_f64((-*tokens / PER_SECOND).max(0.0))
+    }
+
+    /// Marks something as being fetched. Returns `None` if it already is.
+    fn begin_pull(&self, what: Vec<u8>) -> Option<Pulling> {
+        let new = self.pulling().insert(what.clone());
+        new.then(|| Pulling { sync: self.clone(), what })
+    }
+
+    fn spawn<F: Future<Output = ()> + Send + 'static>(&self, work: impl FnOnce(Self) -> F) {
+        self.deps().tasks.spawn("sync-one", work(self.clone()));
+    }
+
+    fn presences(&self) -> MutexGuard<'_, BTreeMap<(GroupId, NodeId), KnownPresence>> {
+        self.0.presences.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn pulling(&self) -> MutexGuard<'_, BTreeSet<Vec<u8>>> {
+        self.0.pulling.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn relayed(&self) -> MutexGuard<'_, Vec<RelayedRecord>> {
+        self.0.relayed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn known_heads(&self) -> MutexGuard<'_, KnownHeads> {
+        self.0.known_heads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Records a comparison with a node. Returns false if the last one was only a moment ago.
+    fn note_asked(&self, node: &NodeId) -> bool {
+        let now = clock::now();
+        let mut asked = self.asked();
+        let last = asked.entry(*node).or_default();
+        let recent = now.ms_since(last.at) < ASK_BACK_MS;
+        if !recent {
+            last.at = now;
+        }
+        !recent
+    }
+
+    /// Compares with a node that sent different digests. If the last comparison was only a moment ago and the digests
+    /// are new, one more comparison follows shortly after. Otherwise its latest entries would have to wait for the next
+    /// regular comparison.
+    fn ask_back(&self, node: NodeId, said: blake3::Hash) {
+        let due = self.note_asked(&node);
+        let mut asked = self.asked();
+        let last = asked.entry(node).or_default();
+        let news = last.said.replace(said) != Some(said);
+        if !due && (!news || std::mem::replace(&mut last.again, true)) {
+            return;
+        }
+        drop(asked);
+        self.spawn(move |sync| async move {
+            if !due {
+                tokio::time::sleep(Duration::from_millis(ASK_BACK_MS)).await;
+                sync.asked().entry(node).or_default().again = false;
+            }
+            sync.compare_changes(node).await;
+        });
+    }
+
+    fn asked(&self) -> MutexGuard<'_, BTreeMap<NodeId, Asked>> {
+        let mut asked = self.0.asked.lock().unwrap_or_else(PoisonError::into_inner);
+        if asked.len() >= PRESENCES {
+            asked.clear();
+        }
+        asked
+    }
+}
+
+/// Latest comparison with a node.
+#[derive(Debug, Default)]
+struct Asked {
+    at: Timestamp,
+    /// Time of the latest request for its copies.
+    kept: Timestamp,
+    /// Number of groups in which it reported its copies then.
+    reports: usize,
+    /// Hash of the digests that it sent last.
+    said: Option<blake3::Hash>,
+    /// Whether another comparison is already planned.
+    again: bool,
+}
+
+/// Guard that prevents two fetches of the same data at once.
+struct Pulling {
+    sync: FeedSync,
+    what: Vec<u8>,
+}
+
+impl Drop for Pulling {
+    fn drop(&mut self) {
+        self.sync.pulling().remove(&self.what);
+    }
+}

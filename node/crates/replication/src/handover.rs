@@ -1,0 +1,351 @@
+//! Takes a member out of a group, after the other members have copied what only that member has.
+//!
+//! An entry announces the handover. The mirror of each member then places copies as if the member were gone. This module waits
+//! for their reports, and gives up when nothing moves. The member then stays, until a user decides to skip the handover.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use horahora_archive::safety::Safety;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    feeds::{Feeds, FeedsError, MembershipError},
+    handovers::{self, MAX_HANDOVER_MS},
+};
+use horahora_net::{FeedSync, Net};
+use horahora_protocol::{NodeId, VideoId, entry::Body, group::GroupId, handover::Handover};
+use horahora_storage::{
+    db::{Store, StoreError},
+    tables::{VIDEOS, VideoRow},
+};
+use horahora_system::{clock, events::Events, tasks::Tasks};
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
+use tokio_util::sync::CancellationToken;
+
+/// Interval between two checks, unless a report arrives sooner.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Time to wait for a connection between the member and the others.
+const CONNECT_LIMIT_MS: u64 = 20_000;
+/// Time without any progress after which the handover fails.
+const STALL_LIMIT_MS: u64 = 120_000;
+/// Number of videos read from the database at once.
+const PAGE: usize = 500;
+
+/// A member of a group.
+pub type Membership = (GroupId, NodeId);
+
+/// The state of a handover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// The other members are copying.
+    Copying,
+    /// The member is no longer in the group.
+    Done,
+    /// No other member is connected, or the member itself is offline.
+    Offline,
+    /// The other members copy nothing.
+    Stalled,
+    /// A user ended the handover, or the group refused the change.
+    Cancelled,
+}
+
+/// The progress of a handover.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Progress {
+    /// The state.
+    pub stage: Stage,
+    /// Number of videos that only the member had at the start.
+    pub videos: usize,
+    /// Their size in bytes.
+    pub bytes: u64,
+    /// The videos that still exist only on the member, with their sizes.
+    pub remaining: Arc<Vec<(VideoId, u64)>>,
+}
+
+impl Progress {
+    /// Size of the remaining videos in bytes.
+    #[must_use]
+    pub fn remaining_bytes(&self) -> u64 {
+        bytes_of(&self.remaining)
+    }
+}
+
+/// The parts of the node that handovers need.
+#[derive(Debug)]
+pub struct Deps {
+    /// Database.
+    pub store: Store,
+    /// Videos and copies.
+    pub catalogue: Catalogue,
+    /// Entries of this node.
+    pub feeds: Feeds,
+    /// Counts copies.
+    pub safety: Safety,
+    /// Connections.
+    pub net: Net,
+    /// Reports of other members.
+    pub sync: FeedSync,
+    /// Events for open pages.
+    pub events: Events,
+    /// Background tasks.
+    pub tasks: Tasks,
+}
+
+type Known = BTreeMap<Membership, (watch::Receiver<Progress>, CancellationToken)>;
+
+/// Handle to the handovers that this node started. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Handovers {
+    deps: Arc<Deps>,
+    known: Arc<Mutex<Known>>,
+}
+
+impl Handovers {
+    /// Creates the handle, and continues the handovers that a restart interrupted.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn start(deps: Deps) -> Result<Self, StoreError> {
+        let all = Self { deps: Arc::new(deps), known: Arc::default() };
+        let leaving = handovers::leaving(&all.deps.store, all.deps.catalogue.groups())?;
+        for one in leaving.into_iter().filter(|one| one.by == all.deps.feeds.me()) {
+            let member = (one.group, one.node);
+            all.spawn(member, all.deps.sole_copies(member)?);
+        }
+        Ok(all)
+    }
+
+    /// Starts to take a member out of its group, or returns the handover that is under way. Without `hand_over`, or if every
+    /// video has another copy, the member is out when this returns.
+    ///
+    /// # Errors
+    /// When this node may not do that, or the disk fails.
+    pub async fn begin(
+        &self,
+        member: Membership,
+        hand_over: bool,
+    ) -> Result<watch::Receiver<Progress>, MembershipError> {
+        let (group, node) = member;
+        let view = self.deps.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
+        let me = self.deps.feeds.me();
+        if node == me {
+            self.deps.feeds.check_may_leave(&group).await?;
+        }
+        let has_others = view.group.members.keys().any(|other| *other != node && view.group.counts(other));
+        let applies = hand_over && has_others && (node == me || view.group.may_rule(&me, &node));
+        let remaining = if applies { self.sole_copies(member).await? } else { Vec::new() };
+        if remaining.is_empty() {
+            self.cancel(member).await?;
+            self.deps.finish(member).await?;
+            return Ok(watch::channel(Progress {
+                stage: Stage::Done,
+                videos: 0,
+                bytes: 0,
+                remaining: Arc::default(),
+            })
+            .1);
+        }
+        if let Some((progress, _)) =
+            self.known().get(&member).filter(|(known, _)| known.borrow().stage == Stage::Copying)
+        {
+            return Ok(progress.clone());
+        }
+        self.deps.announce(member, true).await?;
+        Ok(self.spawn(member, remaining))
+    }
+
+    /// Ends a handover. The member stays in the group.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn cancel(&self, member: Membership) -> Result<(), FeedsError> {
+        let Some((progress, stop)) = self.known().remove(&member) else { return Ok(()) };
+        stop.cancel();
+        let is_running = progress.borrow().stage == Stage::Copying;
+        if is_running { self.deps.announce(member, false).await } else { Ok(()) }
+    }
+
+    /// The handovers of a group that are under way or have failed.
+    #[must_use]
+    pub fn of(&self, group: &GroupId) -> Vec<(NodeId, Progress)> {
+        let known = self.known();
+        let of_group = known
+            .iter()
+            .filter(|((of, node), _)| of == group && self.deps.catalogue.groups().counts(of, node));
+        let all = of_group.map(|((_, node), (progress, _))| (*node, progress.borrow().clone()));
+        all.filter(|(_, progress)| !matches!(progress.stage, Stage::Done | Stage::Cancelled)).collect()
+    }
+
+    /// The videos of a group with a version that only this member has, and the sizes of these versions.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
+        let deps = Arc::clone(&self.deps);
+        spawn_blocking(move || deps.sole_copies(member))
+            .await
+            .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+    }
+
+    fn spawn(&self, member: Membership, remaining: Vec<(VideoId, u64)>) -> watch::Receiver<Progress> {
+        let (videos, bytes) = (remaining.len(), bytes_of(&remaining));
+        let (sender, progress) =
+            watch::channel(Progress { stage: Stage::Copying, videos, bytes, remaining: Arc::new(remaining) });
+        let (all, stop) = (self.clone(), CancellationToken::new());
+        if let Some((_, earlier)) = self.known().insert(member, (progress.clone(), stop.clone())) {
+            earlier.cancel();
+        }
+        self.deps.tasks.spawn("handover", async move {
+            let ended = match stop.run_until_cancelled(all.wait(member, &sender)).await {
+                Some(waited) => all.deps.end(member, waited).await,
+                None => Ok(Stage::Cancelled),
+            };
+            let stage = ended.unwrap_or_else(|error| {
+                tracing::error!("could not complete the handover of a member's videos: {error}");
+                Stage::Cancelled
+            });
+            sender.send_modify(|progress| progress.stage = stage);
+            all.deps.events.tell("node", serde_json::json!({}));
+        });
+        progress
+    }
+
+    /// Waits until no video exists only on the member, or until that is hopeless.
+    async fn wait(&self, member: Membership, sender: &watch::Sender<Progress>) -> Result<Stage, StoreError> {
+        let (deps, begun) = (&self.deps, clock::steady());
+        let mut reports = deps.catalogue.copies().others_changed();
+        let (mut connected, mut moved, mut before) = (begun, begun, (0, 0));
+        loop {
+            let known = Arc::clone(&sender.borrow().remaining);
+            let mut remaining =
+                deps.filter_sole(member, known.iter().filter_map(|(id, _)| deps.catalogue.video(id).ok()?))?;
+            if remaining.is_empty() {
+                // The member may have archived more meanwhile.
+                remaining = self.sole_copies(member).await?;
+            }
+            let (now, activity) = (clock::steady(), (remaining.len(), deps.stored_by_others(member)));
+            let is_done = remaining.is_empty();
+            sender.send_modify(|progress| {
+                progress.videos = progress.videos.max(remaining.len());
+                progress.bytes = progress.bytes.max(bytes_of(&remaining));
+                progress.remaining = Arc::new(remaining);
+            });
+            if std::mem::replace(&mut before, activity) != activity {
+                moved = now;
+                deps.events.tell("node", serde_json::json!({}));
+            }
+            if deps.is_connected(member) {
+                connected = now;
+            }
+            if is_done {
+                return Ok(Stage::Done);
+            } else if now.ms_since(connected) > CONNECT_LIMIT_MS {
+                return Ok(Stage::Offline);
+            } else if now.ms_since(moved) > STALL_LIMIT_MS || now.ms_since(begun) > MAX_HANDOVER_MS {
+                return Ok(Stage::Stalled);
+            }
+            let _ = timeout(CHECK_INTERVAL, reports.changed()).await;
+        }
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Deps {
+    async fn announce(&self, (group, node): Membership, active: bool) -> Result<(), FeedsError> {
+        let (handover, groups) = (Handover { v: 1, node, active }, [group]);
+        let publish = self.feeds.publish(&groups, Body::Handover(handover.clone()), |_, batch| {
+            handovers::apply(&group, (clock::now(), self.feeds.me()), &handover, batch);
+        });
+        publish.await.map(|_| ())
+    }
+
+    async fn end(
+        &self,
+        member: Membership,
+        waited: Result<Stage, StoreError>,
+    ) -> Result<Stage, MembershipError> {
+        self.announce(member, false).await?;
+        let stage = waited?;
+        if stage == Stage::Done {
+            self.finish(member).await?;
+        }
+        Ok(stage)
+    }
+
+    async fn finish(&self, (group, node): Membership) -> Result<(), MembershipError> {
+        if node == self.feeds.me() {
+            self.feeds.leave(&group).await
+        } else {
+            self.feeds.rule(&group, &node, None).await
+        }
+    }
+
+    fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
+        let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
+        loop {
+            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+            let Some((last, _)) = page.last() else { return Ok(found) };
+            after = Some(last.clone());
+            found.extend(self.filter_sole(member, page.into_iter().map(|(_, video)| video))?);
+        }
+    }
+
+    fn filter_sole(
+        &self,
+        (group, node): Membership,
+        videos: impl Iterator<Item = VideoRow>,
+    ) -> Result<Vec<(VideoId, u64)>, StoreError> {
+        let (census, me, mut found) = (self.safety.census(), self.feeds.me(), Vec::new());
+        let leaving = handovers::leaving(&self.store, self.catalogue.groups())?;
+        let stays = |other: &NodeId| {
+            *other != node
+                && (*other == me || census.counts(&group, other))
+                && !leaving.iter().any(|one| one.group == group && one.node == *other)
+        };
+        for video in videos {
+            let Some(assessment) = census.assess(&video)? else { continue };
+            let sole = assessment.versions.iter().filter(|copies| {
+                copies.version.groups.contains(&group)
+                    && copies.holders.contains(&node)
+                    && !copies.holders.iter().any(stays)
+            });
+            if let Some(bytes) = sole.map(|copies| copies.version.bytes).reduce(u64::saturating_add)
+                && !self.catalogue.is_taken_down(&video.id)?
+            {
+                found.push((video.id, bytes));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Whether the member can reach another one, as far as this node can tell.
+    fn is_connected(&self, (group, node): Membership) -> bool {
+        let peers = self.net.peers();
+        match node == self.feeds.me() {
+            true => peers.keys().any(|peer| self.catalogue.groups().counts(&group, peer)),
+            false => peers.contains_key(&node),
+        }
+    }
+
+    /// Bytes that the other members store for the group. This changes while a single large video is copied.
+    fn stored_by_others(&self, (group, node): Membership) -> u64 {
+        let members =
+            self.catalogue.groups().get(&group).map(|view| view.group.members.keys().copied().collect());
+        let members: Vec<NodeId> = members.unwrap_or_default();
+        let stored = |other: &NodeId| match *other == self.feeds.me() {
+            true => self.catalogue.totals_in(&group).bytes,
+            false => self.sync.presence_in(&group, other).map_or(0, |presence| presence.bytes),
+        };
+        members.iter().filter(|other| **other != node).map(stored).fold(0, u64::saturating_add)
+    }
+}
+
+fn bytes_of(videos: &[(VideoId, u64)]) -> u64 {
+    videos.iter().map(|(_, bytes)| *bytes).fold(0, u64::saturating_add)
+}

@@ -1,0 +1,107 @@
+//! The members of all groups at one moment, and the copies of a video that they lack.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_ledger::{
+    catalogue::{Catalogue, Version},
+    copies::CopiesRow,
+    handovers::Leaving,
+};
+use horahora_protocol::{NodeId, group::GroupId, placement::Member};
+use horahora_storage::{db::StoreError, tables::VideoRow};
+
+/// State of the groups and nodes, for checking many videos consistently.
+pub(super) struct Snapshot {
+    /// Free disk space for copies on this node, in bytes.
+    pub(super) room: u64,
+    /// Whether a node connected a moment ago and has not reported its copies yet.
+    pub(super) awaited: bool,
+    pub(super) connected: BTreeSet<NodeId>,
+    pub(super) alive: BTreeSet<NodeId>,
+    /// Members that are about to leave. They provide their copies, but these do not count.
+    pub(super) leaving: Vec<Leaving>,
+    /// Available members of each group whose copies count.
+    pub(super) members: BTreeMap<GroupId, Vec<Member>>,
+    pub(super) said: BTreeMap<GroupId, BTreeMap<NodeId, CopiesRow>>,
+}
+
+impl Snapshot {
+    /// Members of a group whose copies count.
+    pub(super) fn members(&self, group: &GroupId) -> &[Member] {
+        self.members.get(group).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn member(&self, group: &GroupId, node: &NodeId) -> Option<&Member> {
+        self.members(group).iter().find(|member| member.node == *node)
+    }
+
+    /// Whether a version exists only on members that are leaving, and no member other than `me` would store it.
+    pub(super) fn has_no_taker(
+        &self,
+        video: &VideoRow,
+        version: &Version,
+        holders: &[NodeId],
+        me: NodeId,
+    ) -> bool {
+        let mut leaving = self
+            .leaving
+            .iter()
+            .filter(|one| version.groups.contains(&one.group) && holders.contains(&one.node));
+        leaving.any(|one| {
+            let refused = self.refused(&one.group, video);
+            let would_store = |member: &Member| {
+                member.node != me && member.room > version.bytes && !refused.contains(&member.node)
+            };
+            !self
+                .members(&one.group)
+                .iter()
+                .any(|member| holders.contains(&member.node) || would_store(member))
+        })
+    }
+
+    /// Members that refuse to store a video.
+    pub(super) fn refused(&self, group: &GroupId, video: &VideoRow) -> Vec<NodeId> {
+        let captures: Vec<_> = video.all_captures().collect();
+        let said = self.said.get(group).into_iter().flatten();
+        said.filter(|(_, row)| row.refuses(&captures)).map(|(node, _)| *node).collect()
+    }
+}
+
+/// The versions of a video that have too few copies in a group, taken together.
+pub(super) struct Lacking {
+    /// Members that have all of them. If no version lacks copies, the members with the rarest version.
+    pub(super) there: Vec<NodeId>,
+    /// Their size in bytes. All nodes must use the same size, so it is the one that was published with the manifests.
+    pub(super) size: u64,
+}
+
+impl Lacking {
+    pub(super) fn of(
+        catalogue: &Catalogue,
+        video: &VideoRow,
+        group: &GroupId,
+        wanted: usize,
+        snapshot: &Snapshot,
+    ) -> Result<Self, StoreError> {
+        let mut available = Vec::new();
+        for version in catalogue.versions(video)?.iter().filter(|version| version.groups.contains(group)) {
+            let mut holders = catalogue.reported_holders(version);
+            // A copy that was taken down is not reported, and all nodes must count the same copies.
+            let counts_here = catalogue.is_stored(version)? && !catalogue.is_taken_down(&video.id)?;
+            holders.extend(counts_here.then(|| catalogue.me()));
+            // A version that no available member has cannot be copied, and must not stop the others.
+            if holders.iter().any(|node| snapshot.alive.contains(node)) {
+                holders.retain(|node| snapshot.member(group, node).is_some());
+                available.push((holders, version.bytes));
+            }
+        }
+        available.sort_by_key(|(holders, _)| holders.len());
+        let mut rarest_first = available.into_iter();
+        let (mut there, mut size) = rarest_first.next().unwrap_or_default();
+        for (holders, bytes) in rarest_first.filter(|(holders, _)| holders.len() < wanted) {
+            there.retain(|node| holders.contains(node));
+            size = size.saturating_add(bytes);
+        }
+        Ok(Self { there, size })
+    }
+}

@@ -1,0 +1,107 @@
+//! Fetches a node's backup from other members, before the node exists.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use anyhow::{Context, Result, ensure};
+use horahora_ledger::{
+    announce::DhtAnnouncer, catalogue::Catalogue, groups::Groups, in_progress::CapturesInProgress,
+};
+use horahora_net::{BlobProvider, Limits, Multiaddr, Net, NetOptions};
+use horahora_protocol::{
+    NodeId, NodeKey, Timestamp, limits,
+    message::{Request, Response},
+};
+use horahora_storage::{blobs::Blobs, db::Store};
+use horahora_system::{clock, disk::entries, events::Events, tasks::Tasks};
+use tokio::time::{sleep, timeout};
+
+use super::{ANSWER_LIMIT, unseal};
+
+/// Maximum time to search for a node with a backup.
+const SEARCH_MS: u64 = 60_000;
+/// Additional time after the first backup was found, because other nodes may have a later one.
+const OTHERS_MS: u64 = 5_000;
+const LOOK: Duration = Duration::from_millis(200);
+/// Name prefix of the temporary folder.
+const SCRATCH: &str = "restore-";
+
+/// Requests the backup of the node with this key from the nodes at these addresses and on the local network. Returns
+/// the time of the backup and its content as written by [`crate::backup::small`].
+///
+/// # Errors
+/// When no node is reachable, or none has a backup.
+pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Result<(Timestamp, Vec<u8>)> {
+    // Remove the folder of an interrupted run.
+    let is_left = |path: &PathBuf| {
+        path.is_dir() && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(SCRATCH))
+    };
+    for left in entries(dir).filter(is_left) {
+        std::fs::remove_dir_all(left)?;
+    }
+    // The network code needs a database and a blob store.
+    let scratch = tempfile::TempDir::with_prefix_in(SCRATCH, dir)?;
+    let store = Store::open(&scratch.path().join("db"))?;
+    let blobs = Blobs::open(&scratch.path().join("blobs"))?;
+    let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
+    let groups = Groups::open(store.clone(), &key)?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups, me).await?;
+    let blob_provider = BlobProvider::new(blobs, catalogue, CapturesInProgress::new(Arc::clone(&key)));
+    let options = NetOptions {
+        listen: vec!["/ip4/0.0.0.0/tcp/0".parse()?, "/ip4/0.0.0.0/udp/0/quic-v1".parse()?],
+        peers,
+        mdns: true,
+        relay: false,
+        limits: Limits::default(),
+    };
+    let tasks = Tasks::default();
+    let (net, incoming) = Net::open(&key, options, &store, blob_provider, &tasks)?;
+    let found = search(&net, &key).await;
+    tasks.stop().await;
+    drop(incoming);
+    found
+}
+
+async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
+    let (begun, mut asked, mut best) = (clock::steady(), Vec::new(), None);
+    let mut until = SEARCH_MS;
+    while clock::steady().ms_since(begun) < until {
+        let peers = net.peers();
+        for node in peers.iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| *node) {
+            if asked.contains(&node) {
+                continue;
+            }
+            asked.push(node);
+            match withdraw(net, &node).await.and_then(|(at, sealed)| Ok((at, unseal(key, &sealed)?))) {
+                Ok(found) => {
+                    until = until.min(clock::steady().ms_since(begun) + OTHERS_MS);
+                    best = best.max(Some(found));
+                }
+                Err(error) => tracing::info!(%node, "a node has no backup of this node: {error:#}"),
+            }
+        }
+        sleep(LOOK).await;
+    }
+    ensure!(
+        !asked.is_empty(),
+        "could not reach another node. Add its address with --from; its Nodes page and `horahora id` show it."
+    );
+    best.context("the reachable nodes have no backup of this node. Add another member's address with --from.")
+}
+
+async fn withdraw(net: &Net, node: &NodeId) -> Result<(Timestamp, Vec<u8>)> {
+    let (mut sealed, mut part, mut first) = (Vec::new(), 0, None);
+    loop {
+        let answer = timeout(ANSWER_LIMIT, net.ask(node, Request::Withdraw { part })).await??;
+        let Response::Deposit { at, of, bytes } = answer else { anyhow::bail!("no backup stored") };
+        ensure!(*first.get_or_insert((at, of)) == (at, of), "the backup was replaced during the download");
+        sealed.extend_from_slice(&bytes);
+        part += 1;
+        if part >= of || part as usize >= limits::DEPOSIT_PARTS {
+            return Ok((at, sealed));
+        }
+    }
+}

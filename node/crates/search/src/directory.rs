@@ -1,0 +1,253 @@
+//! All creators, and the tags with the most videos. Counting them reads the whole index, so the result is kept for some time.
+
+use std::{
+    cmp::Reverse,
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+};
+
+use horahora_ledger::groups::Visibility;
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::tables::{VIDEOS, VideoRow};
+use horahora_system::{clock, text::fold};
+use tantivy::{
+    DocSet as _, Searcher, TERMINATED, TantivyError, Term,
+    schema::{Field, IndexRecordOption},
+};
+
+use super::{Search, SearchError, index::SearchIndex, names::sort_name, order::Order};
+
+/// Maximum number of tags. Most of the others have one video, and there can be more of them than videos.
+const MAX_TAGS: usize = 5_000;
+/// In archives with more videos, requests return the old counts instead of waiting for new ones.
+const QUICK: u64 = 5_000;
+/// In large archives, counts are used for this multiple of the time that counting took.
+const SHARE: u64 = 20;
+
+/// A creator or a tag with its number of videos.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    /// The case-folded tag, or the site, a slash and the creator's ID there.
+    pub term: String,
+    /// The name as the latest of the videos has it.
+    pub name: String,
+    /// The name in the form by which lists are sorted.
+    pub sort: String,
+    /// Number of videos that each [`Visibility`] includes.
+    pub visible: [u64; 3],
+    /// One of the videos with the widest audience.
+    pub video: VideoId,
+}
+
+/// All creators and the most used tags, largest first, and the order of all videos.
+#[derive(Debug, Default)]
+pub struct Directory {
+    /// Creators on their sites.
+    pub creators: Vec<Entry>,
+    /// Tags.
+    pub tags: Vec<Entry>,
+    /// All videos, sorted.
+    pub videos: Order,
+}
+
+/// The last result, and a lock for counting, so that only one thread counts at a time.
+#[derive(Debug, Default)]
+pub(super) struct Kept(Mutex<Option<Last>>, tokio::sync::Mutex<()>);
+
+#[derive(Debug, Clone)]
+struct Last {
+    directory: Arc<Directory>,
+    /// Version of the index that was counted.
+    index: u64,
+    at: Timestamp,
+    took: u64,
+}
+
+impl Kept {
+    fn get(&self) -> Option<Last> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Search {
+    /// All creators, the most used tags, and all videos in order. In a large archive they can be some seconds old.
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub async fn directory(&self) -> Result<Arc<Directory>, SearchError> {
+        match self.directory.get() {
+            Some(last) if self.is_fresh(&last) => Ok(last.directory),
+            Some(last) if self.is_large() => {
+                let search = self.clone();
+                tokio::task::spawn_blocking(move || {
+                    if let Ok(_turn) = search.directory.1.try_lock()
+                        && let Err(error) = search.count_marks()
+                    {
+                        tracing::warn!("could not count the creators and tags: {error}");
+                    }
+                });
+                Ok(last.directory)
+            }
+            _ => {
+                let _turn = self.directory.1.lock().await;
+                // Another request may have updated the counts meanwhile.
+                match self.directory.get().filter(|last| self.is_fresh(last)) {
+                    Some(last) => Ok(last.directory),
+                    None => self.clone().run_blocking(Self::count_marks).await,
+                }
+            }
+        }
+    }
+
+    fn is_fresh(&self, last: &Last) -> bool {
+        let lasts = self.is_large() && clock::steady().ms_since(last.at) < last.took * SHARE;
+        lasts || last.index == self.index.version()
+    }
+
+    /// Whether counting takes too long for a request.
+    pub(super) fn is_large(&self) -> bool {
+        self.count.load(Ordering::Relaxed) > QUICK
+    }
+
+    fn count_marks(&self) -> Result<Arc<Directory>, SearchError> {
+        let (began, index) = (clock::steady(), self.index.version());
+        let Directory { creators, tags, videos } = self.index.directory()?;
+        let creators = self.named(creators, |video, _| video.creator.clone())?;
+        let tag = |video: &VideoRow, term: &str| video.tags.iter().find(|tag| fold(tag) == term).cloned();
+        let directory = Arc::new(Directory { creators, tags: self.named(tags, tag)?, videos });
+        let at = clock::steady();
+        let last = Last { directory: Arc::clone(&directory), index, at, took: at.ms_since(began) };
+        *self.directory.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
+        Ok(directory)
+    }
+}
+
+impl Search {
+    /// Adds the names, which the index does not have.
+    fn named(
+        &self,
+        entries: Vec<Entry>,
+        name: impl Fn(&VideoRow, &str) -> Option<String>,
+    ) -> Result<Vec<Entry>, SearchError> {
+        let mut named = Vec::with_capacity(entries.len());
+        for entry in entries {
+            let video: Option<VideoRow> = self.store.get(&VIDEOS, entry.video.as_str().as_bytes())?;
+            if let Some(name) = video.and_then(|video| name(&video, &entry.term)) {
+                named.push(Entry { sort: sort_name(&name), name, ..entry });
+            }
+        }
+        Ok(named)
+    }
+}
+
+/// Number of videos of a term, and one of them by segment and number.
+#[derive(Debug, Clone, Copy, Default)]
+struct Count {
+    visible: [u64; 3],
+    video: (u32, u32),
+}
+
+impl Count {
+    fn of(visibility: Visibility, video: (u32, u32)) -> Self {
+        Self { visible: Visibility::ALL.map(|sees| u64::from(visibility <= sees)), video }
+    }
+
+    fn all(&self) -> u64 {
+        self.visible[Visibility::Trusted as usize]
+    }
+
+    fn add(&mut self, more: Self) {
+        if self.visible.iter().zip(more.visible).any(|(known, more)| *known == 0 && more > 0) {
+            self.video = more.video;
+        }
+        self.visible.iter_mut().zip(more.visible).for_each(|(known, more)| *known += more);
+    }
+}
+
+impl SearchIndex {
+    /// Number that changes with each write.
+    fn version(&self) -> u64 {
+        self.reader.searcher().generation().generation_id()
+    }
+
+    pub(super) fn directory(&self) -> Result<Directory, TantivyError> {
+        let searcher = self.reader.searcher();
+        let [shown, public, accounts] = [self.fields.shown, self.fields.public, self.fields.accounts]
+            .map(|field| documents(&searcher, field));
+        let of = |(public, accounts): (bool, bool)| match (public, accounts) {
+            (true, _) => Visibility::Public,
+            (false, true) => Visibility::Accounts,
+            (false, false) => Visibility::Trusted,
+        };
+        let segments = public?.into_iter().zip(accounts?);
+        let visibility: Vec<Vec<_>> =
+            segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
+        let shown = shown?;
+        let most = |field, limit| self.most(&searcher, field, limit, &shown, &visibility);
+        let videos = self.order(&searcher, &shown, &visibility)?;
+        Ok(Directory {
+            creators: most(self.fields.maker, usize::MAX)?,
+            tags: most(self.fields.tag, MAX_TAGS)?,
+            videos,
+        })
+    }
+
+    /// The terms of a field with the most videos.
+    fn most(
+        &self,
+        searcher: &Searcher,
+        field: Field,
+        limit: usize,
+        shown: &[Vec<bool>],
+        visibility: &[Vec<Visibility>],
+    ) -> Result<Vec<Entry>, TantivyError> {
+        let mut counts = BTreeMap::<Vec<u8>, Count>::new();
+        for (number, segment) in (0..).zip(searcher.segment_readers()) {
+            let (shown, visibility) = (&shown[number as usize], &visibility[number as usize]);
+            let index = segment.inverted_index(field)?;
+            let mut terms = index.terms().stream()?;
+            while terms.advance() {
+                let mut found = Count::default();
+                let mut videos =
+                    index.read_postings_from_terminfo(terms.value(), IndexRecordOption::Basic)?;
+                while videos.doc() != TERMINATED {
+                    let (doc, place) = (videos.doc(), videos.doc() as usize);
+                    if shown[place] {
+                        found.add(Count::of(visibility[place], (number, doc)));
+                    }
+                    videos.advance();
+                }
+                if found.all() > 0 {
+                    counts.entry(terms.key().to_vec()).or_default().add(found);
+                }
+            }
+        }
+        let mut counts: Vec<_> = counts.into_iter().collect();
+        counts.sort_by_key(|(_, count)| Reverse(count.all()));
+        counts.truncate(limit);
+        let mut entries = Vec::with_capacity(counts.len());
+        for (term, Count { visible, video }) in counts {
+            let video = self.id(searcher, tantivy::DocAddress::new(video.0, video.1))?;
+            if let (Ok(term), Some(video)) = (String::from_utf8(term), video) {
+                entries.push(Entry { term, name: String::new(), sort: String::new(), visible, video });
+            }
+        }
+        Ok(entries)
+    }
+}
+
+/// For each document of each segment, whether it exists and has this property.
+fn documents(searcher: &Searcher, field: Field) -> Result<Vec<Vec<bool>>, TantivyError> {
+    let term = Term::from_field_bool(field, true);
+    let in_segment = |segment: &tantivy::SegmentReader| {
+        let mut found = vec![false; segment.max_doc() as usize];
+        let postings = segment.inverted_index(field)?.read_postings(&term, IndexRecordOption::Basic)?;
+        let Some(mut postings) = postings else { return Ok(found) };
+        while postings.doc() != TERMINATED {
+            found[postings.doc() as usize] = !segment.is_deleted(postings.doc());
+            postings.advance();
+        }
+        Ok(found)
+    };
+    searcher.segment_readers().iter().map(in_segment).collect()
+}

@@ -1,0 +1,505 @@
+//! The search index on disk, which uses tantivy. Only this file, `schema`, `clauses`,
+//! `counts`, `directory`, `files` and `order` depend on tantivy.
+
+use std::{
+    collections::BTreeMap,
+    ops::Bound,
+    path::Path,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use horahora_ledger::groups::Visibility;
+use horahora_protocol::VideoId;
+use horahora_system::{opaque::Opaque, text};
+use tantivy::{
+    DocAddress, Index, IndexReader, IndexWriter, Order, ReloadPolicy, Searcher, TantivyDocument,
+    TantivyError, Term,
+    collector::{Count, TopDocs},
+    query::{
+        AllQuery, BooleanQuery, BoostQuery, ConstScoreQuery, Occur, Query as Clause, RangeQuery, TermSetQuery,
+    },
+    schema::{Field, Value as _},
+};
+
+use super::{
+    Document, Found, Page, Query, Sort,
+    clauses::{exact, in_field, maker_term},
+    counts::{Counted, Counts},
+    files::IndexFiles,
+    query::{In, Part},
+    schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
+    years,
+};
+
+/// Memory for collecting documents before a segment is written. This is the minimum that tantivy allows.
+const ARENA_BYTES: usize = 15_000_000;
+/// Weights of matches in titles and tags. Creator names have a weight of 1.
+const TITLE_BOOST: f32 = 3.0;
+const TAGS_BOOST: f32 = 1.5;
+/// Handle to the index. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct SearchIndex {
+    pub(super) fields: Fields,
+    pub(super) reader: Opaque<IndexReader>,
+    writer: Opaque<Mutex<IndexWriter>>,
+    /// For each visibility, a version of the index and its number of visible videos.
+    visible: Arc<Mutex<VisibleCounts>>,
+}
+
+type VisibleCounts = [Option<(u64, u64)>; 3];
+
+impl std::fmt::Debug for SearchIndex {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "SearchIndex({} videos)", self.reader.searcher().num_docs())
+    }
+}
+
+impl SearchIndex {
+    /// Opens or creates the index in `dir`.
+    pub(super) fn open(dir: &Path) -> Result<Self, TantivyError> {
+        std::fs::create_dir_all(dir)?;
+        let (schema, fields) = schema();
+        let index = Index::open_or_create(IndexFiles::open(dir)?, schema)?;
+        let writer = index.writer_with_num_threads(1, ARENA_BYTES)?;
+        let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
+        let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(writer)));
+        Ok(Self { fields, reader, writer, visible: Arc::default() })
+    }
+
+    /// Fingerprints of all documents by key.
+    pub(super) fn fingerprints(&self) -> Result<BTreeMap<u64, u64>, TantivyError> {
+        let mut fingerprints = BTreeMap::new();
+        for segment in self.reader.searcher().segment_readers() {
+            let (keys, made) = (segment.fast_fields().u64(KEY)?, segment.fast_fields().u64(PRINT)?);
+            for doc in segment.doc_ids_alive() {
+                fingerprints.extend(keys.first(doc).zip(made.first(doc)));
+            }
+        }
+        Ok(fingerprints)
+    }
+
+    /// Replaces or deletes documents by key. The changes are visible to searches when this returns.
+    pub(super) fn put(&self, changes: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
+        let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(error) = self.write(&mut writer, changes) {
+            // The error may have ended the writer's threads. This starts new ones.
+            writer.rollback()?;
+            return Err(error);
+        }
+        self.reader.reload()
+    }
+
+    fn write(&self, writer: &mut IndexWriter, all: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
+        for (key, document) in all {
+            writer.delete_term(Term::from_field_u64(self.fields.key, *key));
+            if let Some(document) = document {
+                writer.add_document(self.fields.document(*key, document))?;
+            }
+        }
+        writer.commit().map(|_| ())
+    }
+
+    /// The number of videos that a viewer with this access sees. It is counted once after each write.
+    pub(super) fn visible(&self, sees: Visibility) -> Result<u64, TantivyError> {
+        let searcher = self.reader.searcher();
+        let version = searcher.generation().generation_id();
+        let known = &mut self.visible.lock().unwrap_or_else(PoisonError::into_inner)[sees as usize];
+        if let Some((_, count)) = known.filter(|(counted, _)| *counted == version) {
+            return Ok(count);
+        }
+        let Some(visible) = self.fields.visible(sees) else { return Ok(searcher.num_docs()) };
+        let count = searcher.search(&exact(visible), &Count)? as u64;
+        *known = Some((version, count));
+        Ok(count)
+    }
+
+    /// Finds videos that have any of these tags or this creator. Those with the most and rarest matches come first.
+    pub(super) fn near(
+        &self,
+        tags: &[String],
+        creator: Option<&(String, String)>,
+        sees: Visibility,
+        limit: usize,
+    ) -> Result<Vec<VideoId>, TantivyError> {
+        let fields = &self.fields;
+        let tags = tags.iter().map(|tag| exact(Term::from_field_text(fields.tag, &text::fold(tag))));
+        let by = creator.map(|(site, id)| exact(Term::from_field_text(fields.maker, &maker_term(site, id))));
+        let any = BooleanQuery::union(tags.chain(by).collect());
+        let mut all: Vec<(Occur, Box<dyn Clause>)> = vec![(Occur::Must, Box::new(any))];
+        if let Some(visible) = fields.visible(sees) {
+            all.push((Occur::Must, Box::new(ConstScoreQuery::new(exact(visible), 0.0))));
+        }
+        let searcher = self.reader.searcher();
+        let top = TopDocs::with_limit(limit.max(1)).order_by_score();
+        let docs = searcher.search(&BooleanQuery::new(all), &top)?;
+        let ids = docs.into_iter().map(|(_, doc)| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
+        Ok(ids.into_iter().flatten().collect())
+    }
+
+    /// Searches for videos.
+    pub(super) fn find(&self, query: &Query, page: Page) -> Result<Found, TantivyError> {
+        let searcher = self.reader.searcher();
+        let (clause, counts) = (self.clause(query), Counts { only_total: query.only_total });
+        // tantivy reserves memory for the page and all results before it.
+        let all = usize::try_from(searcher.num_docs()).unwrap_or(usize::MAX);
+        let page = Page { skip: page.skip.min(all), limit: page.limit.min(all.saturating_sub(page.skip)) };
+        let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
+        let by = |field: &str, order| top_by(&searcher, &clause, counts, page, field, order);
+        let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
+        let (docs, counts) = match query.sort {
+            Sort::Relevance if relevant => {
+                let (docs, counts) = searcher.search(&clause, &(top.order_by_score(), counts))?;
+                (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
+            }
+            Sort::Relevance | Sort::Added => by(ADDED, Order::Desc)?,
+            Sort::Newest => by(PUBLISHED, Order::Desc)?,
+            Sort::Oldest => by(PUBLISHED, Order::Asc)?,
+            Sort::Longest => by(DURATION, Order::Desc)?,
+            Sort::Shortest => by(DURATION, Order::Asc)?,
+            Sort::Views => by(VIEWS, Order::Desc)?,
+            Sort::ViewsHere => by(HERE, Order::Desc)?,
+            Sort::Rating => by(RATING, Order::Desc)?,
+            Sort::Earliest => by(ADDED, Order::Asc)?,
+            // The keys are hashes.
+            Sort::Random => by(KEY, Order::Asc)?,
+            Sort::Name | Sort::NameBackwards => {
+                let order = if query.sort == Sort::Name { Order::Asc } else { Order::Desc };
+                let by_name = (top.order_by_string_fast_field(NAME, order), counts);
+                let (docs, counts) = searcher.search(&clause, &by_name)?;
+                (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
+            }
+        };
+        let ids = docs.into_iter().map(|doc| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
+        Ok(Found {
+            ids: ids.into_iter().flatten().collect(),
+            total: counts.total,
+            sites: counts.sites,
+            lengths: counts.lengths,
+        })
+    }
+
+    /// Finds a video by its key.
+    pub(super) fn by_key(&self, key: u64) -> Result<Option<VideoId>, TantivyError> {
+        let (searcher, clause) = (self.reader.searcher(), exact(Term::from_field_u64(self.fields.key, key)));
+        let docs = searcher.search(&clause, &TopDocs::with_limit(1).order_by_score())?;
+        docs.first().map_or(Ok(None), |(_, doc)| self.id(&searcher, *doc))
+    }
+
+    pub(super) fn id(&self, searcher: &Searcher, doc: DocAddress) -> Result<Option<VideoId>, TantivyError> {
+        let doc: TantivyDocument = searcher.doc(doc)?;
+        Ok(doc.get_first(self.fields.id).and_then(|id| id.as_str()).and_then(|id| id.parse().ok()))
+    }
+
+    fn clause(&self, query: &Query) -> BooleanQuery {
+        let mut all: Vec<(Occur, Box<dyn Clause>)> =
+            vec![(Occur::Must, Box::new(ConstScoreQuery::new(Box::new(AllQuery), 0.0)))];
+        let mut must =
+            |clause: Box<dyn Clause>| all.push((Occur::Must, Box::new(ConstScoreQuery::new(clause, 0.0))));
+        if let Some(visible) = self.fields.visible(query.sees) {
+            must(exact(visible));
+        }
+        if query.shown {
+            must(exact(Term::from_field_bool(self.fields.shown, true)));
+        }
+        if query.gone {
+            must(exact(Term::from_field_bool(self.fields.gone, true)));
+        }
+        for marks in &query.marks {
+            let marks = marks.iter().map(|mark| exact(Term::from_field_u64(self.fields.marks, *mark)));
+            must(Box::new(BooleanQuery::union(marks.collect())));
+        }
+        if query.names != (None, None) {
+            let term = |name: &String| Term::from_field_text(self.fields.name, name);
+            let (from, to) = (query.names.0.as_ref().map(term), query.names.1.as_ref().map(term));
+            let from = from.map_or(Bound::Unbounded, Bound::Included);
+            must(Box::new(RangeQuery::new(from, to.map_or(Bound::Unbounded, Bound::Excluded))));
+        }
+        let keys = |keys: &[u64]| {
+            TermSetQuery::new(keys.iter().map(|key| Term::from_field_u64(self.fields.key, *key)))
+        };
+        if let Some(only) = &query.only {
+            must(Box::new(keys(only)));
+        }
+        if let Some((site, id)) = &query.creator {
+            must(exact(Term::from_field_text(self.fields.maker, &maker_term(site, id))));
+        }
+        if let Some(group) = &query.group {
+            must(exact(Term::from_field_text(self.fields.group, group)));
+        }
+        if !query.sites.is_empty() {
+            let sites = query.sites.iter().map(|site| exact(Term::from_field_text(self.fields.site, site)));
+            must(Box::new(BooleanQuery::union(sites.collect())));
+        }
+        if let Some(length) = query.length {
+            must(self.between(self.fields.duration, length.bounds_ms()));
+        }
+        if query.published != (None, None) {
+            must(self.between(self.fields.published, query.published));
+        }
+        if !query.years.is_empty() {
+            let year = |year: &i16| {
+                let bounds = (Some(years::start_ms(*year)), Some(years::start_ms(year.saturating_add(1))));
+                self.between(self.fields.published, bounds)
+            };
+            must(Box::new(BooleanQuery::union(query.years.iter().map(year).collect())));
+        }
+        if !query.except.is_empty() {
+            all.push((Occur::MustNot, Box::new(keys(&query.except))));
+        }
+        for part in &query.parts {
+            let Some(clause) = self.part(part) else { continue };
+            all.push((if part.not { Occur::MustNot } else { Occur::Must }, clause));
+        }
+        BooleanQuery::new(all)
+    }
+
+    /// Matches values from `from` until before `to`.
+    fn between(&self, field: Field, (from, to): (Option<u64>, Option<u64>)) -> Box<dyn Clause> {
+        let term = |value| Term::from_field_u64(field, value);
+        let from = Bound::Included(term(from.unwrap_or(0)));
+        Box::new(RangeQuery::new(from, to.map_or(Bound::Unbounded, |to| Bound::Excluded(term(to)))))
+    }
+
+    /// The query for a part of the search. None if the part contains no letters or digits.
+    fn part(&self, part: &Part) -> Option<Box<dyn Clause>> {
+        let fields = &self.fields;
+        let phrase = text::phrase(&part.text);
+        match part.field {
+            In::Tag => Some(exact(Term::from_field_text(fields.tag, &text::fold(&part.text)))),
+            In::Site => Some(exact(Term::from_field_text(fields.site, &part.text.to_lowercase()))),
+            In::Creator => in_field(fields.creator, &phrase),
+            In::Anything => {
+                let boosted = [(fields.title, TITLE_BOOST), (fields.tags, TAGS_BOOST), (fields.creator, 1.0)];
+                let clauses = boosted.into_iter().filter_map(|(field, boost)| {
+                    Some(Box::new(BoostQuery::new(in_field(field, &phrase)?, boost)) as Box<dyn Clause>)
+                });
+                let clauses: Vec<_> = clauses.collect();
+                (!clauses.is_empty()).then(|| Box::new(BooleanQuery::union(clauses)) as Box<dyn Clause>)
+            }
+        }
+    }
+}
+
+fn top_by(
+    searcher: &Searcher,
+    clause: &BooleanQuery,
+    counts: Counts,
+    page: Page,
+    field: &str,
+    order: Order,
+) -> Result<(Vec<DocAddress>, Counted), TantivyError> {
+    let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
+    let (docs, counts) = searcher.search(clause, &(top.order_by_fast_field::<u64>(field, order), counts))?;
+    Ok((docs.into_iter().map(|(_, doc)| doc).collect(), counts))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Length, mark_key, number, query};
+
+    fn document(id: &str, title: &str, tags: &[&str], minutes: u64) -> Document {
+        Document {
+            id: id.parse().unwrap(),
+            title: title.to_owned(),
+            earlier_titles: std::collections::BTreeSet::new(),
+            creator: if id.ends_with('1') { "teapotpourri" } else { "豆腐工場P" }.to_owned(),
+            creator_id: Some("12".to_owned()),
+            tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
+            published: Some(minutes * 1_000),
+            added: minutes,
+            duration_ms: minutes * 60_000,
+            visibility: if title.contains("private") { Visibility::Trusted } else { Visibility::Public },
+            shown: !title.contains("hidden"),
+            gone: false,
+            views: minutes * 10,
+            here: 100 - minutes,
+            groups: vec![if id.starts_with("niconico") { "a" } else { "b" }.to_owned()],
+            rating: 100 - minutes,
+        }
+    }
+
+    fn put(index: &SearchIndex, document: Document) {
+        index.put(&[(number(document.id.as_str().as_bytes()), Some(document))]).unwrap();
+    }
+
+    fn index(dir: &Path) -> SearchIndex {
+        let index = SearchIndex::open(dir).unwrap();
+        put(
+            &index,
+            document(
+                "niconico:sm1",
+                "【音MAD】真夜中の自動販売機だけで「夜想曲」",
+                &["音MAD", "才能の無駄遣い"],
+                3,
+            ),
+        );
+        put(&index, document("niconico:sm2", "8ビット盆踊り 2011 全景", &["盆踊り", "音MAD 実況"], 9));
+        put(&index, document("youtube:a1", "Kettle Symphony for two pianos", &["YTPMV", "collab entry"], 5));
+        put(&index, document("bilibili:BV2", "老式打字机演奏《雨季》", &["音MAD"], 25));
+        put(&index, document("niconico:sm3", "private piano", &[], 1));
+        index
+    }
+
+    fn found(index: &SearchIndex, query: &Query) -> String {
+        let found = index.find(query, Page { skip: 0, limit: 9 }).unwrap();
+        assert_eq!(found.total, found.ids.len() as u64);
+        assert_eq!(found.total, found.sites.values().sum::<u64>());
+        assert_eq!(found.total, found.lengths.iter().sum::<u64>());
+        found
+            .ids
+            .iter()
+            .map(|id| id.as_str().rsplit(':').next().unwrap_or_default())
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+
+    fn of(text: &str) -> Query {
+        Query { parts: query::parse(text), ..Query::default() }
+    }
+
+    #[test]
+    fn keywords_in_all_scripts_are_found() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        let sorted = |text: &str| Query { sort: Sort::Oldest, ..of(text) };
+        for (text, ids) in [
+            ("自動販売機", "sm1"),
+            ("夜", "sm1"),
+            ("販売 夜想曲", "sm1"),
+            ("機販", ""),
+            ("音mad", "sm1 sm2 BV2"),
+            ("音MAD -実況", "sm1 BV2"),
+            ("tag:音MAD", "sm1 BV2"),
+            ("tag:\"音MAD 実況\"", "sm2"),
+            ("ビット盆踊", "sm2"),
+            ("ﾋﾞｯﾄ", "sm2"),
+            ("雨季", "BV2"),
+            ("piano", "a1"),
+            ("\"two pianos\" KETTLE", "a1"),
+            ("\"pianos two\"", ""),
+            ("by:teapot", "sm1 a1"),
+            ("site:youtube", "a1"),
+            ("-site:niconico", "a1 BV2"),
+            ("--- !!", "sm1 a1 sm2 BV2"),
+            (".* [", "sm1 a1 sm2 BV2"),
+        ] {
+            assert_eq!(found(&index, &sorted(text)), ids, "{text}");
+        }
+        assert_eq!(
+            found(&index, &Query { sees: Visibility::Trusted, ..of("piano") }),
+            "sm3 a1",
+            "exact matches come first"
+        );
+    }
+
+    #[test]
+    fn results_are_filtered_and_sorted() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        let all = Query::default();
+        for (query, ids) in [
+            (Query { sort: Sort::Longest, ..all.clone() }, "BV2 sm2 a1 sm1"),
+            (Query { sort: Sort::Newest, ..all.clone() }, "BV2 sm2 a1 sm1"),
+            (all.clone(), "BV2 sm2 a1 sm1"),
+            (Query { sort: Sort::Views, ..all.clone() }, "BV2 sm2 a1 sm1"),
+            (Query { sort: Sort::Rating, ..all.clone() }, "sm1 a1 sm2 BV2"),
+            (Query { sites: vec!["niconico".into(), "bilibili".into()], ..all.clone() }, "BV2 sm2 sm1"),
+            (Query { length: Some(Length::Middle), ..all.clone() }, "sm2 a1"),
+            (Query { published: (Some(5_000), Some(25_000)), ..all.clone() }, "sm2 a1"),
+            (Query { creator: Some(("youtube".into(), "12".into())), ..all.clone() }, "a1"),
+            (Query { gone: true, ..all.clone() }, ""),
+            (Query { group: Some("b".into()), ..all.clone() }, "BV2 a1"),
+            (Query { sort: Sort::ViewsHere, ..all.clone() }, "sm1 a1 sm2 BV2"),
+            (Query { sort: Sort::Name, ..all.clone() }, "sm2 a1 BV2 sm1"),
+            (
+                Query { sort: Sort::NameBackwards, names: (Some("k".into()), None), ..all.clone() },
+                "sm1 BV2 a1",
+            ),
+            (Query { sort: Sort::Earliest, names: (None, Some("l".into())), ..all.clone() }, "a1 sm2"),
+            (
+                Query {
+                    marks: vec![vec![mark_key("tag", "ytpmv"), mark_key("tag", "盆踊り")]],
+                    ..all.clone()
+                },
+                "sm2 a1",
+            ),
+            (
+                Query { marks: vec![vec![mark_key("creator", "bilibili/12")]], shown: true, ..all.clone() },
+                "BV2",
+            ),
+        ] {
+            assert_eq!(found(&index, &query), ids, "{query:?}");
+        }
+        let id = "youtube:a1".parse().unwrap();
+        assert_eq!(index.by_key(number(b"youtube:a1")).unwrap(), Some(id));
+        assert_eq!(index.by_key(9).unwrap(), None);
+        let directory = index.directory().unwrap();
+        let page = |sees, sort, skip| {
+            let ids = directory.videos.page(sees, sort, Page { skip, limit: 2 });
+            ids.iter()
+                .map(|id| id.as_str().rsplit(':').next().unwrap().to_owned())
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        assert_eq!(
+            [
+                page(Visibility::Public, Sort::Name, 0),
+                page(Visibility::Public, Sort::NameBackwards, 0),
+                page(Visibility::Public, Sort::Name, 3)
+            ],
+            ["sm2 a1", "sm1 BV2", "sm1"]
+        );
+        assert_eq!(
+            [page(Visibility::Trusted, Sort::Name, 2), page(Visibility::Trusted, Sort::Name, 9)],
+            ["sm3 BV2", ""]
+        );
+        for (_, sort) in Sort::ALL.into_iter().chain([("", Sort::Earliest), ("", Sort::Random)]) {
+            for sees in [Visibility::Public, Visibility::Trusted] {
+                let (sorted, whole) = (Query { sort, sees, ..all.clone() }, Page { skip: 0, limit: 9 });
+                let kept = directory.videos.page(sees, sort, whole);
+                assert_eq!(kept, index.find(&sorted, whole).unwrap().ids, "{sort:?}");
+            }
+        }
+        let tags: Vec<_> = directory.tags.iter().map(|tag| (tag.term.as_str(), tag.visible[2])).collect();
+        assert!(tags.contains(&("音mad", 2)) && tags[0].1 == 2, "{tags:?}");
+        assert_eq!(directory.creators.len(), 3);
+        let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
+        assert_eq!((second.ids.len(), second.total), (1, 4));
+    }
+
+    #[test]
+    fn related_videos_share_rare_tags_or_the_creator() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        let near = |tags: &[&str], creator: Option<(&str, &str)>| -> String {
+            let tags: Vec<_> = tags.iter().map(|tag| (*tag).to_owned()).collect();
+            let creator = creator.map(|(site, id)| (site.to_owned(), id.to_owned()));
+            let ids = index.near(&tags, creator.as_ref(), Visibility::Public, 9).unwrap();
+            ids.iter()
+                .map(|id| id.as_str().rsplit(':').next().unwrap_or_default())
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        assert_eq!(near(&["才能の無駄遣い", "音MAD"], None), "sm1 BV2");
+        assert_eq!(near(&["none"], Some(("youtube", "12"))), "a1");
+        assert_eq!(near(&[], None), "");
+    }
+
+    #[test]
+    fn changed_documents_replace_old_ones_and_survive_a_restart() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        put(&index, document("youtube:a1", "Teapot", &[], 5));
+        assert_eq!([found(&index, &of("kettle")), found(&index, &of("teapot"))], ["", "a1 sm1"]);
+        let fingerprints = index.fingerprints().unwrap();
+        assert_eq!(fingerprints.len(), 5);
+        index.put(&[(number(b"youtube:a1"), None)]).unwrap();
+        drop(index);
+        let again = SearchIndex::open(dir.path()).unwrap();
+        assert_eq!(
+            (found(&again, &of("teapot")), again.fingerprints().unwrap().len()),
+            ("sm1".to_owned(), 4)
+        );
+    }
+}

@@ -1,0 +1,544 @@
+//! Full-text search for videos. The index contains only data from the database, so it can be rebuilt at any time.
+//!
+//! It covers all videos that can be watched, with their titles, tags and creators.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use horahora_ledger::{catalogue::Catalogue, groups::Visibility};
+use horahora_protocol::VideoId;
+use horahora_storage::{
+    db::{Store, StoreError},
+    tables::{TALLIES, Tally, VIDEOS, VideoRow},
+};
+use horahora_system::{disk::entries, events::Events, tasks::Tasks};
+use serde::Serialize;
+use tantivy::TantivyError;
+use thiserror::Error;
+
+mod change_log;
+mod clauses;
+mod counts;
+mod directory;
+mod earlier_titles;
+mod files;
+mod index;
+mod names;
+mod order;
+pub mod query;
+mod schema;
+mod years;
+
+pub use change_log::{ChangeLog, Cursor, Listed, Listing};
+pub use directory::{Directory, Entry};
+pub use names::sort_name;
+pub use order::Order;
+
+use index::SearchIndex;
+use query::Part;
+
+/// Changes within this time are written together.
+const BATCH_DELAY: Duration = Duration::from_millis(300);
+/// First delay before a failed write is retried. It doubles each time, up to the maximum.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
+/// Maximum number of documents per write. Between two writes, searches can already find the first ones.
+const BATCH: usize = 5_000;
+/// Version of the index format. Each version has its own folder and is built from the database.
+const FORMAT: &str = "5";
+
+/// An error of the search.
+#[derive(Debug, Error)]
+pub enum SearchError {
+    /// The database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The index failed.
+    #[error("error in the search index: {0}")]
+    Index(#[from] TantivyError),
+    /// The search thread crashed.
+    #[error("the search crashed")]
+    Died,
+}
+
+/// A search with its filters.
+#[derive(Debug, Clone, Default)]
+pub struct Query {
+    /// Keywords and other parts of the text that the user entered.
+    pub parts: Vec<Part>,
+    /// Only videos from one of these sites. Empty for all sites.
+    pub sites: Vec<String>,
+    /// Only videos by this creator: the site, and the creator's ID there.
+    pub creator: Option<(String, String)>,
+    /// Only videos of the group with this ID.
+    pub group: Option<String>,
+    /// Only videos of this length.
+    pub length: Option<Length>,
+    /// Only videos published from the first time until before the second one, in ms since 1970.
+    pub published: (Option<u64>, Option<u64>),
+    /// Only videos published in one of these years (UTC). Empty for all.
+    pub years: Vec<i16>,
+    /// Only videos that are no longer on the original site.
+    pub gone: bool,
+    /// The narrowest visibility to include.
+    pub sees: Visibility,
+    /// Whether to exclude videos that are hidden or wait for approval.
+    pub shown: bool,
+    /// Only videos that have one of the tags or creators in each of these lists, by [`mark_key`].
+    pub marks: Vec<Vec<u64>>,
+    /// Only videos with a [`sort_name`] from the first one until before the second one.
+    pub names: (Option<String>, Option<String>),
+    /// Only videos with these keys.
+    pub only: Option<Vec<u64>>,
+    /// No videos with these keys.
+    pub except: Vec<u64>,
+    /// Order of the results.
+    pub sort: Sort,
+    /// Whether to count the results only in total, which is faster.
+    pub only_total: bool,
+}
+
+/// Order of search results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Sort {
+    /// Best match first (Okapi BM25). Without keywords, newest in the archive first.
+    #[default]
+    Relevance,
+    /// Newest in the archive first.
+    Added,
+    /// Latest publication date first.
+    Newest,
+    /// Earliest publication date first.
+    Oldest,
+    /// Longest first.
+    Longest,
+    /// Shortest first.
+    Shortest,
+    /// Most views on all nodes first.
+    Views,
+    /// Most views on this node first.
+    ViewsHere,
+    /// Best rating first.
+    Rating,
+    /// Oldest in the archive first.
+    Earliest,
+    /// By title.
+    Name,
+    /// By title, last one first.
+    NameBackwards,
+    /// In a random order that stays the same.
+    Random,
+}
+
+impl Sort {
+    /// The orders that people can choose, with their names.
+    pub const ALL: [(&'static str, Self); 9] = [
+        ("relevance", Self::Relevance),
+        ("added", Self::Added),
+        ("newest", Self::Newest),
+        ("oldest", Self::Oldest),
+        ("longest", Self::Longest),
+        ("shortest", Self::Shortest),
+        ("views", Self::Views),
+        ("views-here", Self::ViewsHere),
+        ("rating", Self::Rating),
+    ];
+}
+
+/// Length of a video.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Length {
+    /// Less than 4 minutes.
+    Short,
+    /// 4 to 20 minutes.
+    Middle,
+    /// 20 minutes or more.
+    Long,
+}
+
+impl Length {
+    /// All lengths with their names.
+    pub const ALL: [(&'static str, Self); 3] =
+        [("short", Self::Short), ("middle", Self::Middle), ("long", Self::Long)];
+
+    fn bounds_ms(self) -> (Option<u64>, Option<u64>) {
+        const FOUR: u64 = 4 * 60_000;
+        const TWENTY: u64 = 20 * 60_000;
+        match self {
+            Self::Short => (None, Some(FOUR)),
+            Self::Middle => (Some(FOUR), Some(TWENTY)),
+            Self::Long => (Some(TWENTY), None),
+        }
+    }
+
+    fn of(ms: u64) -> Self {
+        let fits = |length: &Self| length.bounds_ms().1.is_none_or(|end| ms < end);
+        [Self::Short, Self::Middle].into_iter().find(fits).unwrap_or(Self::Long)
+    }
+}
+
+/// A page of search results.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Page {
+    /// Number of results before the page.
+    pub skip: usize,
+    /// Maximum number of results on the page. At least one.
+    pub limit: usize,
+}
+
+/// Search results.
+#[derive(Debug, Clone, Default)]
+pub struct Found {
+    /// The videos on the page, in order.
+    pub ids: Vec<VideoId>,
+    /// Number of all results.
+    pub total: u64,
+    /// Number of results by site.
+    pub sites: BTreeMap<String, u64>,
+    /// Number of results by [`Length`].
+    pub lengths: [u64; Length::ALL.len()],
+}
+
+/// The indexed data of a video.
+#[derive(Debug, Serialize)]
+struct Document {
+    id: VideoId,
+    title: String,
+    /// Left out if empty, so that the fingerprints in existing indexes stay valid.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    earlier_titles: BTreeSet<String>,
+    creator: String,
+    creator_id: Option<String>,
+    tags: Vec<String>,
+    published: Option<u64>,
+    added: u64,
+    duration_ms: u64,
+    visibility: Visibility,
+    shown: bool,
+    gone: bool,
+    views: u64,
+    here: u64,
+    rating: u64,
+    groups: Vec<String>,
+}
+
+impl Document {
+    /// A hash of the content, which shows whether the document changed.
+    fn fingerprint(&self) -> u64 {
+        number(&serde_ipld_dagcbor::to_vec(self).expect("a document has a DAG-CBOR form"))
+    }
+}
+
+/// Handle to the search. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Search {
+    store: Store,
+    catalogue: Catalogue,
+    index: SearchIndex,
+    /// Fingerprints of the indexed documents by key.
+    fingerprints: Arc<Mutex<BTreeMap<u64, u64>>>,
+    /// Number of indexed documents.
+    count: Arc<AtomicU64>,
+    directory: Arc<directory::Kept>,
+    change_log: ChangeLog,
+    /// The error of the latest write, if it failed.
+    failure: Arc<Mutex<Option<String>>>,
+    live: Events,
+}
+
+impl Search {
+    /// Opens the index below `dir`. An unreadable index is rebuilt.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn open(store: Store, catalogue: Catalogue, live: Events, dir: &Path) -> Result<Self, SearchError> {
+        let form = dir.join(FORMAT);
+        let index = SearchIndex::open(&form).or_else(|error| {
+            tracing::warn!("could not open the search index; rebuilding it: {error}");
+            clear(&form)?;
+            SearchIndex::open(&form)
+        })?;
+        for old in entries(dir).filter(|old| *old != form) {
+            clear(&old).map_err(TantivyError::from)?;
+        }
+        let fingerprints = index.fingerprints()?;
+        let count = Arc::new(AtomicU64::new(fingerprints.len() as u64));
+        store.changed_videos().follow();
+        let (fingerprints, directory) = (Arc::new(Mutex::new(fingerprints)), Arc::default());
+        let change_log = ChangeLog::open(store.clone())?;
+        Ok(Self {
+            store,
+            catalogue,
+            index,
+            fingerprints,
+            count,
+            directory,
+            change_log,
+            failure: Arc::default(),
+            live,
+        })
+    }
+
+    /// The changes of all videos. A change appears there when searches find it.
+    #[must_use]
+    pub fn change_log(&self) -> &ChangeLog {
+        &self.change_log
+    }
+
+    /// Starts updating the index. Changes from before the start are included.
+    pub fn start(&self, tasks: &Tasks) {
+        let search = self.clone();
+        tasks.keep("search", async move {
+            // After this failure, videos may be missing from the index until the next start.
+            let at_start = search.clone().run_blocking(Self::catch_up).await.err();
+            search.report(at_start.as_ref());
+            if let Some(error) = &at_start {
+                tracing::error!("could not update the search index: {error}");
+            }
+            // Counting takes long in a large archive, so do it before the first app needs the result.
+            if search.is_large()
+                && let Err(error) = search.directory().await
+            {
+                tracing::warn!("could not count the creators and tags: {error}");
+            }
+            let mut delay = RETRY_DELAY;
+            loop {
+                search.store.changed_videos().some().await;
+                tokio::time::sleep(BATCH_DELAY).await;
+                let changed = search.store.changed_videos().take();
+                let keys = changed.clone();
+                let failure = search.clone().run_blocking(move |search| search.follow(&keys)).await.err();
+                search.report(failure.as_ref().or(at_start.as_ref()));
+                if let Some(error) = failure {
+                    tracing::error!("could not write to the search index: {error}");
+                    search.store.changed_videos().put_back(changed);
+                    tokio::time::sleep(delay).await;
+                    delay = (delay * 2).min(MAX_RETRY_DELAY);
+                } else {
+                    delay = RETRY_DELAY;
+                }
+            }
+        });
+    }
+
+    /// The reason why the index is not up to date, if it could not be written.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Searches for videos.
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub async fn find(&self, query: Query, page: Page) -> Result<Found, SearchError> {
+        self.clone().run_blocking(move |search| Ok(search.index.find(&query, page)?)).await
+    }
+
+    /// Finds a video by the first eight bytes of the BLAKE3 hash of its ID.
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub async fn by_key(&self, key: u64) -> Result<Option<VideoId>, SearchError> {
+        self.clone().run_blocking(move |search| Ok(search.index.by_key(key)?)).await
+    }
+
+    /// Finds related videos by tags and creator. Rare tags have more influence.
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub async fn related(
+        &self,
+        video: &VideoRow,
+        sees: Visibility,
+        limit: usize,
+    ) -> Result<Vec<VideoId>, SearchError> {
+        let creator = video.creator_id.as_ref().map(|id| (video.id.site().to_owned(), id.clone()));
+        let (id, tags) = (video.id.clone(), video.tags.clone());
+        let near = move |search: &Self| Ok(search.index.near(&tags, creator.as_ref(), sees, limit + 1)?);
+        let mut found = self.clone().run_blocking(near).await?;
+        found.retain(|other| *other != id);
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    /// The number of videos that can be watched: those that a viewer with this access sees.
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub fn total(&self, sees: Visibility) -> Result<u64, SearchError> {
+        Ok(if sees == Visibility::Trusted {
+            self.count.load(Ordering::Relaxed)
+        } else {
+            self.index.visible(sees)?
+        })
+    }
+
+    fn report(&self, failure: Option<&SearchError>) {
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure.map(ToString::to_string);
+    }
+
+    /// Runs work that waits for the disk on a separate thread.
+    async fn run_blocking<T: Send + 'static>(
+        self,
+        work: impl FnOnce(&Self) -> Result<T, SearchError> + Send + 'static,
+    ) -> Result<T, SearchError> {
+        tokio::task::spawn_blocking(move || work(&self)).await.map_err(|_| SearchError::Died)?
+    }
+
+    /// Compares the whole index with the database.
+    fn catch_up(&self) -> Result<(), SearchError> {
+        let mut stale = self.locked().clone();
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
+            let Some((last, _)) = rows.last() else { break };
+            after = Some(last.clone());
+            for (key, _) in &rows {
+                stale.remove(&number(key));
+            }
+            self.update(rows.into_iter().map(|(_, row)| (row.id.clone(), Some(row))).collect())?;
+        }
+        let deleted = stale.into_keys().filter_map(|key| self.index.by_key(key).transpose());
+        self.update(deleted.map(|id| Ok((id?, None))).collect::<Result<_, SearchError>>()?)
+    }
+
+    /// Indexes changed videos.
+    fn follow(&self, keys: &BTreeSet<Vec<u8>>) -> Result<(), SearchError> {
+        let ids: Vec<VideoId> =
+            keys.iter().filter_map(|key| str::from_utf8(key).ok()?.parse().ok()).collect();
+        for ids in ids.chunks(BATCH) {
+            let rows = ids.iter().map(|id| Ok((id.clone(), self.catalogue.video(id)?)));
+            self.update(rows.collect::<Result<_, StoreError>>()?)?;
+        }
+        Ok(())
+    }
+
+    /// Updates the index and the change log. Deleted videos have no row.
+    fn update(&self, rows: Vec<(VideoId, Option<VideoRow>)>) -> Result<(), SearchError> {
+        let (mut documents, mut states) = (Vec::new(), Vec::new());
+        for (id, row) in rows {
+            let fingerprint = row.as_ref().map_or(0, Listed::fingerprint);
+            let document = row.map(|row| self.document(row)).transpose()?.flatten();
+            let shown = document.as_ref().filter(|document| document.shown);
+            let listed = shown.map(|document| Listed::new(document.visibility, fingerprint));
+            documents.push((number(id.as_str().as_bytes()), document));
+            states.push((id, listed));
+        }
+        self.put(documents)?;
+        Ok(self.change_log.record(&states)?)
+    }
+
+    /// Writes the documents that differ from the index.
+    fn put(&self, mut changes: Vec<(u64, Option<Document>)>) -> Result<(), SearchError> {
+        let mut fingerprints = self.locked();
+        changes.retain(|(key, document)| {
+            fingerprints.get(key).copied() != document.as_ref().map(Document::fingerprint)
+        });
+        for portion in changes.chunks(BATCH) {
+            self.index.put(portion)?;
+            for (key, document) in portion {
+                match document {
+                    Some(document) => fingerprints.insert(*key, document.fingerprint()),
+                    None => fingerprints.remove(key),
+                };
+            }
+            self.count.store(fingerprints.len() as u64, Ordering::Relaxed);
+            // Open pages may show the number of videos from before this change, so make them reload it.
+            self.live.tell("video", serde_json::json!({}));
+        }
+        Ok(())
+    }
+
+    fn locked(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
+        self.fingerprints.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Creates the document of a video. None if it cannot be watched.
+    fn document(&self, row: VideoRow) -> Result<Option<Document>, StoreError> {
+        if row.manifest.is_none() {
+            return Ok(None);
+        }
+        let shown = row.unseen.is_none() && self.catalogue.standings().of_video(&row)?.is_none();
+        let visibility = if shown { self.catalogue.visibility(&row)? } else { Visibility::Trusted };
+        let groups = self.catalogue.groups_of_video(&row)?;
+        let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
+        Ok(Some(Document {
+            earlier_titles: earlier_titles::of(&self.store, &row)?,
+            id: row.id,
+            title: row.title,
+            creator: row.creator.unwrap_or_default(),
+            creator_id: row.creator_id,
+            tags: row.tags,
+            published: row.published_at.map(|at| at.0),
+            added: row.added.0,
+            duration_ms: row.duration_ms,
+            visibility,
+            shown,
+            gone: row.gone.is_some(),
+            views: coarse(tally.viewed()),
+            here: coarse(tally.viewed_on(&self.catalogue.me())),
+            groups: groups.iter().map(ToString::to_string).collect(),
+            rating: rating(tally.up, tally.down),
+        }))
+    }
+}
+
+/// The first eight bytes of a BLAKE3 hash. A document's key is this number for its key in the database.
+#[must_use]
+pub fn number(bytes: &[u8]) -> u64 {
+    let hash = blake3::hash(bytes);
+    u64::from_be_bytes(hash.as_bytes()[..8].try_into().expect("a hash has 32 bytes"))
+}
+
+/// The key of a `tag` (case-folded) or a `creator` (site, slash, ID) in the index.
+#[must_use]
+pub fn mark_key(kind: &str, text: &str) -> u64 {
+    number(&[kind.as_bytes(), b"\0", text.as_bytes()].concat())
+}
+
+/// Rounds a number down to its first two digits. This barely affects the order, and avoids updating a video for every view.
+fn coarse(number: u64) -> u64 {
+    let unit = 10_u64.pow(number.checked_ilog10().unwrap_or(0).saturating_sub(1));
+    number / unit * unit
+}
+
+/// The rating in thousandths: the lower bound of Wilson's score interval at 95 % confidence (E. B. Wilson, 1927). It estimates
+/// the minimum share of positive votes, so that many votes count more than a few.
+fn rating(up: u64, down: u64) -> u64 {
+    const Z: f64 = 1.96;
+    let (all, share) = ((up + down) as f64, up as f64 / (up + down).max(1) as f64);
+    if all == 0.0 {
+        return 0;
+    }
+    let spread = Z * ((share * (1.0 - share) + Z * Z / (4.0 * all)) / all).sqrt();
+    ((share + Z * Z / (2.0 * all) - spread) / (1.0 + Z * Z / all) * 1000.0).max(0.0) as u64
+}
+
+fn clear(dir: &Path) -> std::io::Result<()> {
+    match fs::remove_dir_all(dir) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn views_are_rounded_and_many_votes_count_more_than_a_few() {
+        assert_eq!([0, 7, 42, 199, 1_234, 99_999].map(coarse), [0, 7, 42, 190, 1_200, 99_000]);
+        let rated =
+            [(0, 0), (0, 5), (1, 0), (10, 0), (100, 10), (1000, 0)].map(|(up, down)| rating(up, down));
+        assert!(rated.is_sorted() && rated[0] == 0 && rated[5] > 990, "{rated:?}");
+    }
+}

@@ -1,0 +1,148 @@
+//! The fields of the search index, and the documents in it.
+
+use horahora_ledger::groups::Visibility;
+use horahora_system::text;
+use tantivy::{
+    TantivyDocument,
+    schema::{
+        FAST, Field, INDEXED, IndexRecordOption, STORED, STRING, Schema, TextFieldIndexing, TextOptions,
+    },
+    tokenizer::{PreTokenizedString, Token},
+};
+
+use super::{Document, clauses::maker_term, mark_key, names::sort_name};
+
+/// Names of fields that collectors use.
+pub(super) const SITE: &str = "site";
+pub(super) const DURATION: &str = "duration";
+pub(super) const VIEWS: &str = "views";
+pub(super) const HERE: &str = "here";
+pub(super) const RATING: &str = "rating";
+pub(super) const KEY: &str = "key";
+pub(super) const PRINT: &str = "print";
+pub(super) const NAME: &str = "name";
+pub(super) const ADDED: &str = "added";
+pub(super) const PUBLISHED: &str = "published";
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Fields {
+    pub(super) key: Field,
+    pub(super) fingerprint: Field,
+    pub(super) id: Field,
+    pub(super) title: Field,
+    pub(super) tags: Field,
+    pub(super) creator: Field,
+    pub(super) tag: Field,
+    pub(super) maker: Field,
+    /// Keys of the tags and the creator. Apps for Jellyfin know them only by a hash.
+    pub(super) marks: Field,
+    /// The title in the form that names are sorted by.
+    pub(super) name: Field,
+    pub(super) site: Field,
+    pub(super) published: Field,
+    pub(super) added: Field,
+    pub(super) duration: Field,
+    pub(super) public: Field,
+    /// Whether every user with an account sees the video.
+    pub(super) accounts: Field,
+    pub(super) shown: Field,
+    pub(super) gone: Field,
+    pub(super) views: Field,
+    pub(super) here: Field,
+    pub(super) rating: Field,
+    pub(super) group: Field,
+}
+
+pub(super) fn schema() -> (Schema, Fields) {
+    let mut schema = Schema::builder();
+    // The texts are already split into tokens, so the tokenizer does not matter.
+    let indexing = TextFieldIndexing::default().set_index_option(IndexRecordOption::WithFreqsAndPositions);
+    let text = TextOptions::default().set_indexing_options(indexing);
+    let fields = Fields {
+        key: schema.add_u64_field(KEY, INDEXED | FAST),
+        fingerprint: schema.add_u64_field(PRINT, FAST),
+        id: schema.add_text_field("id", STORED),
+        title: schema.add_text_field("title", text.clone()),
+        tags: schema.add_text_field("tags", text.clone()),
+        creator: schema.add_text_field("creator", text),
+        tag: schema.add_text_field("tag", STRING),
+        maker: schema.add_text_field("maker", STRING),
+        marks: schema.add_u64_field("marks", INDEXED),
+        name: schema.add_text_field(NAME, TextOptions::default().set_fast("raw")),
+        site: schema.add_text_field(SITE, STRING | FAST),
+        published: schema.add_u64_field(PUBLISHED, FAST),
+        added: schema.add_u64_field(ADDED, FAST),
+        duration: schema.add_u64_field(DURATION, FAST),
+        public: schema.add_bool_field("public", INDEXED),
+        accounts: schema.add_bool_field("accounts", INDEXED),
+        shown: schema.add_bool_field("shown", INDEXED),
+        gone: schema.add_bool_field("gone", INDEXED),
+        views: schema.add_u64_field(VIEWS, FAST),
+        here: schema.add_u64_field(HERE, FAST),
+        rating: schema.add_u64_field(RATING, FAST),
+        group: schema.add_text_field("group", STRING),
+    };
+    (schema.build(), fields)
+}
+
+impl Fields {
+    /// The term of the videos that a viewer with this access sees. `None` if that is all of them.
+    pub(super) fn visible(&self, sees: Visibility) -> Option<tantivy::Term> {
+        match sees {
+            Visibility::Public => Some(tantivy::Term::from_field_bool(self.public, true)),
+            Visibility::Accounts => Some(tantivy::Term::from_field_bool(self.accounts, true)),
+            Visibility::Trusted => None,
+        }
+    }
+
+    pub(super) fn document(&self, key: u64, from: &Document) -> TantivyDocument {
+        let mut doc = TantivyDocument::new();
+        doc.add_u64(self.key, key);
+        doc.add_u64(self.fingerprint, from.fingerprint());
+        doc.add_text(self.id, from.id.as_str());
+        doc.add_text(self.name, sort_name(&from.title));
+        for title in std::iter::once(&from.title).chain(&from.earlier_titles) {
+            doc.add_pre_tokenized_text(self.title, tokens(title));
+        }
+        doc.add_pre_tokenized_text(self.creator, tokens(&from.creator));
+        for tag in &from.tags {
+            doc.add_pre_tokenized_text(self.tags, tokens(tag));
+            let tag = text::fold(tag);
+            doc.add_u64(self.marks, mark_key("tag", &tag));
+            doc.add_text(self.tag, tag);
+        }
+        if let Some(maker) = &from.creator_id {
+            let maker = maker_term(from.id.site(), maker);
+            doc.add_u64(self.marks, mark_key("creator", &maker));
+            doc.add_text(self.maker, maker);
+        }
+        doc.add_text(self.site, from.id.site());
+        if let Some(published) = from.published {
+            doc.add_u64(self.published, published);
+        }
+        doc.add_u64(self.added, from.added);
+        doc.add_u64(self.duration, from.duration_ms);
+        doc.add_bool(self.public, from.visibility == Visibility::Public);
+        doc.add_bool(self.accounts, from.visibility <= Visibility::Accounts);
+        doc.add_bool(self.shown, from.shown);
+        doc.add_bool(self.gone, from.gone);
+        doc.add_u64(self.views, from.views);
+        doc.add_u64(self.here, from.here);
+        doc.add_u64(self.rating, from.rating);
+        for group in &from.groups {
+            doc.add_text(self.group, group);
+        }
+        doc
+    }
+}
+
+fn tokens(text: &str) -> PreTokenizedString {
+    let tokens = text::tokens(text).into_iter();
+    let tokens = tokens.map(|token| Token {
+        position: token.place,
+        text: token.text,
+        position_length: 1,
+        ..Token::default()
+    });
+    PreTokenizedString { text: String::new(), tokens: tokens.collect() }
+}

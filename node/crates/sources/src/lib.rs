@@ -1,0 +1,501 @@
+//! Access to source sites: lists the videos behind a URL and downloads their files.
+//!
+//! Only yt-dlp decides what a URL is. It runs as a child process under `ytdlp/driver.py`, which reports events and
+//! failures as lines of JSON.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use horahora_protocol::{
+    Timestamp, VideoId,
+    entry::About,
+    limits,
+    manifest::Creator,
+    missing::{MissingPart, Part},
+};
+use horahora_storage::{
+    data_usage::DataUsage,
+    db::Store,
+    tables::{Code, Failure},
+};
+use horahora_system::{
+    settings::{LiveSettings, SourceOptions},
+    source_url::host_of,
+    tools::{Tools, ytdlp::write_plugins},
+};
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc::Sender;
+use url::Url;
+
+pub mod address;
+mod cookies;
+mod login;
+mod metadata;
+mod pace;
+mod site;
+mod site_test;
+pub mod sites;
+mod stored;
+mod ytdlp;
+
+use pace::Pace;
+use stored::StoredFetched;
+use ytdlp::{Download, Tries, UnsupportedSites};
+
+pub use cookies::{
+    CookiesError, MOST_BYTES as COOKIES_BYTES, THERE as COOKIES_THERE, check_cookies, last_expiry,
+};
+pub use horahora_system::source_url::{SourceError, check_link, check_source};
+pub use metadata::{add_details, fields, is_placeholder, read_info};
+pub use pace::{Closed, SiteUsage, SiteView};
+pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
+pub use sites::of_link;
+pub use stored::{to_path, to_text};
+pub use ytdlp::PartOptions;
+pub use ytdlp::is_arranged;
+pub use ytdlp::{Lister, inspect, is_too_old, video_id};
+
+/// The type of a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Kind {
+    /// A single video.
+    Video,
+    /// A list of videos.
+    Playlist,
+    /// Cannot be archived.
+    Unsupported,
+}
+
+/// Information about a link from yt-dlp.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct LinkInfo {
+    /// Lower-case key of the extractor for this link.
+    pub extractor: Option<String>,
+    /// Site and type of the link in yt-dlp's words, for example `niconico tag`.
+    pub site: Option<String>,
+    /// Type of the link.
+    pub kind: Kind,
+    /// `<extractor>:<id>`, if the link contains the id. For a video, this is its id in the archive.
+    pub id: Option<String>,
+    /// Title, if the site was asked.
+    pub title: Option<String>,
+    /// Number of videos, if the site was asked and reports it.
+    pub count: Option<u64>,
+    /// The first videos, if the site was asked.
+    #[serde(skip)]
+    pub first: Vec<Item>,
+}
+
+/// A video in a listing.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Item {
+    /// Id of the video.
+    pub id: VideoId,
+    /// Ids of the same video in older versions of yt-dlp, if the listing contains them.
+    pub earlier: Vec<VideoId>,
+    /// URL of the video.
+    pub url: String,
+    /// Title, if the listing contains it.
+    pub title: Option<String>,
+    /// Time of publication, if the listing contains it.
+    pub published: Option<Timestamp>,
+    /// Length in seconds, if the listing contains it.
+    pub duration_s: Option<f64>,
+    /// Creator, if the listing contains one.
+    pub creator: Option<Creator>,
+    /// Tags, if the listing contains them.
+    pub tags: Vec<String>,
+}
+
+impl Item {
+    /// Returns the details besides the title, or `None` if there are none.
+    #[must_use]
+    pub fn about(&self) -> Option<About> {
+        let creator = self.creator.clone().map(|creator| Creator {
+            url: creator.url.filter(|url| url.len() <= limits::URL_BYTES),
+            ..creator
+        });
+        let about = About {
+            creator,
+            tags: self.tags.iter().take(limits::TAGS).cloned().collect(),
+            published_at: self.published,
+            duration_ms: self.duration_s.map_or(0, |seconds| (seconds * 1000.0) as u64),
+        };
+        (about != About::default()).then_some(about)
+    }
+}
+
+/// Number of videos to show of a list before it is requested: one page on most sites.
+const SAMPLE: usize = 100;
+
+/// The part of a list to read.
+#[derive(Debug, Clone, Copy)]
+pub struct ListRange {
+    /// Approximate number of videos to skip at the start, if that saves requests to the site.
+    pub skip: usize,
+    /// Maximum number of videos.
+    pub most: usize,
+    /// Videos published before this time are not wanted. If the list starts with the newest, reading stops there.
+    pub since: Option<Timestamp>,
+}
+
+/// Options for downloading a video.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Quality {
+    /// Maximum height in pixels, if the site offers it.
+    pub max_height: Option<u32>,
+    /// Maximum size in bytes, if the site reports the size before the download.
+    pub max_bytes: Option<u64>,
+    /// Whether to store the comments below the video.
+    pub comments: bool,
+    /// Earliest time of publication, if the site reports it.
+    pub since: Option<Timestamp>,
+    /// Whether to download video and audio, not only the details.
+    pub media: bool,
+    /// Whether to store the details even if the site no longer provides video and audio.
+    pub lost: bool,
+}
+
+impl Quality {
+    /// Best quality, with everything.
+    pub const ANY: Self =
+        Self { max_height: None, max_bytes: None, comments: true, since: None, media: true, lost: false };
+
+    /// Returns options that satisfy both.
+    #[must_use]
+    pub fn or(self, other: Self) -> Self {
+        Self {
+            max_height: self.max_height.zip(other.max_height).map(|(a, b)| a.max(b)),
+            max_bytes: self.max_bytes.zip(other.max_bytes).map(|(a, b)| a.max(b)),
+            comments: self.comments || other.comments,
+            since: self.since.zip(other.since).map(|(a, b)| a.min(b)),
+            media: self.media || other.media,
+            lost: self.lost && other.lost,
+        }
+    }
+}
+
+/// The files of a download. They are recorded in the job's folder, so that a restart does not download them again.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(from = "StoredFetched", into = "StoredFetched")]
+pub struct Fetched {
+    /// The site's original media files, best video first, not merged.
+    pub media: Vec<PathBuf>,
+    /// The site's metadata (`info.json`).
+    pub info: Option<PathBuf>,
+    /// The site's thumbnail.
+    pub thumbnail: Option<PathBuf>,
+    /// Text tracks: language or track name, format, file.
+    pub texts: Vec<(String, String, PathBuf)>,
+    /// The parts that the site offers, but that are not among the files.
+    pub missing: Vec<MissingPart>,
+}
+
+/// Result of a download.
+#[derive(Debug, Clone, PartialEq)]
+pub enum DownloadOutcome {
+    /// The files of the video.
+    Files(Box<Fetched>),
+    /// No files, because the link turned out to contain several videos.
+    Parts(Vec<Item>),
+}
+
+/// Progress of a download.
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub struct Downloaded {
+    /// Bytes downloaded so far.
+    pub bytes: u64,
+    /// Total size in bytes, if the site reports it.
+    pub total: Option<u64>,
+    /// Whether the site does not report the size of one of the files.
+    pub endless: bool,
+    /// Progress, from 0 to 1.
+    pub fraction: f64,
+    /// The part that is being downloaded after the media.
+    pub part: Option<Part>,
+    /// Number of requests for this part so far.
+    pub requests: u32,
+}
+
+/// Access to source sites. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Ingest {
+    tools: Tools,
+    tuned: LiveSettings,
+    meter: DataUsage,
+    plugins: Arc<Path>,
+    pace: Arc<Pace>,
+    unsupported: Arc<UnsupportedSites>,
+    /// Receives yt-dlp's warnings during the test of a site.
+    warnings: Option<Sender<String>>,
+}
+
+impl Ingest {
+    /// Opens the access to source sites with these settings. Writes Horahora's yt-dlp plugins into the data folder.
+    ///
+    /// # Errors
+    /// If the disk or the database fails.
+    pub fn open(
+        tools: Tools,
+        tuned: LiveSettings,
+        meter: DataUsage,
+        store: Store,
+        data: &Path,
+    ) -> anyhow::Result<Self> {
+        let (plugins, pace) = (write_plugins(data)?.into(), Arc::new(Pace::open(store)?));
+        Ok(Self { tools, tuned, meter, plugins, pace, unsupported: Arc::default(), warnings: None })
+    }
+
+    fn options(&self) -> Arc<SourceOptions> {
+        self.tuned.now().source
+    }
+
+    /// Checks whether `text` can be a source, without contacting the site.
+    ///
+    /// # Errors
+    /// The reason why it cannot.
+    pub async fn check(&self, text: &str) -> Result<Url, SourceError> {
+        let options = self.options();
+        check_source(text, options.allow_private, options.proxy.is_some()).await
+    }
+
+    /// Returns the ids of the videos at these links without contacting their sites. `None` stands for sites that yt-dlp
+    /// does not support.
+    ///
+    /// # Errors
+    /// If yt-dlp does not run.
+    pub async fn video_ids(&self, links: &[&str]) -> Result<Vec<Option<VideoId>>, Failure> {
+        let found =
+            ytdlp::inspect(self.tools.ytdlp(), &*self.tools.ready().await, &self.plugins, links).await?;
+        let id = |link: LinkInfo| {
+            let known = link.kind == Kind::Video && link.extractor.as_deref() != Some("generic");
+            link.id.filter(|_| known)?.parse().ok()
+        };
+        Ok(found.into_iter().map(id).collect())
+    }
+
+    /// Returns information about a link without contacting its site. Returns `None` while yt-dlp is not installed yet.
+    ///
+    /// # Errors
+    /// If yt-dlp does not run.
+    pub async fn inspect(&self, url: &str) -> Result<Option<LinkInfo>, Failure> {
+        let Some(tools) = self.tools.now() else { return Ok(None) };
+        let mut found = ytdlp::inspect(self.tools.ytdlp(), &tools, &self.plugins, &[url]).await?;
+        Ok(found.pop())
+    }
+
+    /// Returns information about a link, including data from its site. Returns `None` while yt-dlp is not installed yet.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason.
+    pub async fn ask(&self, url: &str) -> Result<Option<LinkInfo>, Failure> {
+        let Some(found) = self.inspect(url).await? else { return Ok(None) };
+        if found.kind == Kind::Unsupported {
+            return Ok(Some(found));
+        }
+        let wish = ListRange { skip: 0, most: SAMPLE, since: None };
+        let listed = async {
+            let mut lister = Lister::start(self.tries(url).await, self.access(), url, wish).await?;
+            let first = lister.next(|_| false).await?;
+            let only = first.first().cloned();
+            Ok(LinkInfo {
+                first,
+                kind: if lister.list { Kind::Playlist } else { Kind::Video },
+                title: lister.title.clone().or_else(|| only.as_ref().and_then(|only| only.title.clone())),
+                count: lister.count,
+                id: only.as_ref().filter(|_| !lister.list).map(|only| only.id.to_string()).or(found.id),
+                extractor: only
+                    .filter(|_| !lister.list)
+                    .map(|only| only.id.site().to_owned())
+                    .or(found.extractor),
+                site: found.site.clone(),
+            })
+        };
+        match self.note(url, listed.await) {
+            Err(failure) if failure.code == Code::Unsupported => {
+                let (kind, extractor) = (Kind::Unsupported, None);
+                let none = LinkInfo { extractor, kind, id: None, title: None, count: None, ..found };
+                Ok(Some(none))
+            }
+            asked => asked.map(Some),
+        }
+    }
+
+    /// Updates the pace of a site after a request: success ends its pause, and too many requests start one.
+    fn note<T>(&self, url: &str, done: Result<T, Failure>) -> Result<T, Failure> {
+        match &done {
+            Ok(_) => self.pace.end_pause(&self.options(), url),
+            Err(failure) if failure.code == Code::RateLimited => self.pace.start_pause(&self.options(), url),
+            Err(_) => {}
+        }
+        done
+    }
+
+    /// Maximum number of requests per minute to the site of a link. `None` means no limit.
+    #[must_use]
+    pub fn requests_per_minute(&self, url: &str) -> Option<u32> {
+        self.pace.per_minute(&self.options(), url)
+    }
+
+    /// Returns until when the site of a link is paused and why, or `None` if it is not.
+    #[must_use]
+    pub fn closed(&self, url: &str) -> Option<Closed> {
+        self.pace.closed(&self.options(), url)
+    }
+
+    /// Ends the pause of a link's site.
+    pub fn reopen(&self, url: &str) {
+        self.pace.end_pause(&self.options(), url);
+    }
+
+    /// Returns all sites that were used or that have settings.
+    #[must_use]
+    pub fn sites(&self) -> Vec<SiteView> {
+        self.pace.views(&self.options())
+    }
+
+    /// Saves an account's cookies for a site.
+    ///
+    /// # Errors
+    /// If the cookies cannot be used, or the disk fails.
+    pub fn keep_cookies(&self, site: &str, text: &str) -> Result<(), CookiesError> {
+        cookies::keep(&self.options(), site, text)?;
+        self.reopen(&format!("https://{}/", host_of(site).unwrap_or_default()));
+        Ok(())
+    }
+
+    /// Whether downloads from the site of a link use an account.
+    #[must_use]
+    pub fn has_login(&self, url: &str) -> bool {
+        login::is_used(&self.options(), url)
+    }
+
+    /// Whether the site offers a video without an account. This stores its details in `dir`. Any failure counts as no.
+    pub async fn works_without_login(&self, url: &str, dir: &Path) -> bool {
+        let Some(options) = login::removed(&self.options()).filter(|_| std::fs::create_dir_all(dir).is_ok())
+        else {
+            return false;
+        };
+        let access = ytdlp::SiteAccess { options: Arc::new(options), ..self.access() };
+        let (tools, details) =
+            (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
+        let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
+        download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.is_ok()
+    }
+
+    /// Deletes the saved cookies of a site.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn forget_cookies(&self, site: &str) -> Result<(), CookiesError> {
+        cookies::forget(&self.options(), site)
+    }
+
+    async fn tries(&self, url: &str) -> Tries {
+        Tries::begin(&self.tools, &self.unsupported, url).await
+    }
+
+    fn access(&self) -> ytdlp::SiteAccess<'_> {
+        let Self { plugins, pace, meter, tools, warnings, .. } = self;
+        ytdlp::SiteAccess {
+            options: self.options(),
+            plugins,
+            pace,
+            meter,
+            ytdlp: tools.ytdlp(),
+            warnings: warnings.as_ref(),
+        }
+    }
+
+    /// Starts to list the videos at `url`.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason.
+    pub async fn list<'a>(&'a self, url: &'a str, wish: ListRange) -> Result<Lister<'a>, Failure> {
+        self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
+        Lister::start(self.tries(url).await, self.access(), url, wish).await
+    }
+
+    /// Returns the next page of a listing. See [`Lister::next`].
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason.
+    pub async fn next(
+        &self,
+        lister: &mut Lister<'_>,
+        known: impl Fn(&VideoId) -> bool,
+    ) -> Result<Vec<Item>, Failure> {
+        let mut page = lister.next(&known).await;
+        while let Err(failure) = &page
+            && lister.restart_after(failure).await?
+        {
+            page = lister.next(&known).await;
+        }
+        if let Some(tries) = lister.tries.take() {
+            page = tries.end(&self.tools, &self.unsupported, page).await;
+        }
+        self.note(lister.url, page)
+    }
+
+    /// Downloads the video at `url` into `dir`, and resumes an earlier download. Before it starts, `known` receives the
+    /// video's ids. `progress` receives the progress. Both can stop the download by returning an error.
+    /// Thumbnail, subtitles and comments follow the media, as far as that is quick. The result names the missing ones.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason. Partial downloads stay in `dir`.
+    pub async fn fetch(
+        &self,
+        url: &str,
+        dir: &Path,
+        quality: Quality,
+        known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
+        progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
+    ) -> Result<DownloadOutcome, Failure> {
+        self.download(Download { url, dir, quality, parts: &PartOptions::QUICK }, known, progress).await
+    }
+
+    /// Downloads the details of the video at `url` and the selected parts into `dir`, however long that takes.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason. A part that fails is no error.
+    pub async fn fetch_parts(
+        &self,
+        url: &str,
+        dir: &Path,
+        quality: Quality,
+        parts: &PartOptions,
+        progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
+    ) -> Result<DownloadOutcome, Failure> {
+        let quality = Quality { media: false, max_bytes: None, since: None, ..quality };
+        self.download(Download { url, dir, quality, parts }, |_| Ok(()), progress).await
+    }
+
+    async fn download(
+        &self,
+        download: Download<'_>,
+        known: impl Fn(&[VideoId]) -> Result<(), Failure> + Send + Sync,
+        progress: impl Fn(Downloaded) -> Result<(), Failure> + Send + Sync,
+    ) -> Result<DownloadOutcome, Failure> {
+        let url = download.url;
+        self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
+        let mut guest = login::guest_first(&self.options(), url).map(Arc::new);
+        let mut tries = self.tries(url).await;
+        let fetched = loop {
+            let tools = Arc::clone(tries.tools());
+            let access = ytdlp::SiteAccess {
+                options: guest.clone().unwrap_or_else(|| self.options()),
+                ..self.access()
+            };
+            match download.run(&tools, &access, &known, &progress).await {
+                Err(failure) if guest.is_some() && login::may_help(&failure) => guest = None,
+                Err(failure) if tries.should_retry(&failure) => {}
+                fetched => break fetched,
+            }
+        };
+        let fetched = tries.end(&self.tools, &self.unsupported, fetched).await;
+        self.note(url, fetched)
+    }
+}

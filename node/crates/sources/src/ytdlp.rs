@@ -1,0 +1,166 @@
+//! Runs yt-dlp to identify, list and download videos.
+
+use std::{path::Path, sync::Arc};
+
+use horahora_protocol::VideoId;
+use horahora_storage::{
+    data_usage::DataUsage,
+    tables::{Code, Failure, VideoRow},
+};
+use horahora_system::{
+    settings::SourceOptions,
+    tools::{Toolset, ytdlp::LoadedYtDlp},
+};
+use tokio::sync::mpsc::Sender;
+
+use super::{Kind, LinkInfo, pace::Pace};
+use child::{Child, Event, Order};
+
+mod child;
+mod download;
+mod failure;
+mod listed_item;
+mod lister;
+mod parts;
+mod tries;
+
+pub(super) use download::Download;
+pub use lister::Lister;
+pub use parts::PartOptions;
+pub(super) use tries::{Tries, UnsupportedSites};
+
+/// Start of yt-dlp's filter for the earliest publication time. yt-dlp quotes it when it skips a video.
+const SINCE_FILTER: &str = "timestamp>=?";
+
+/// Everything needed to access source sites.
+#[derive(Debug, Clone)]
+pub(super) struct SiteAccess<'a> {
+    pub options: Arc<SourceOptions>,
+    /// The folder that contains Horahora's yt-dlp plugins.
+    pub plugins: &'a Path,
+    /// Limits the requests to each site.
+    pub pace: &'a Pace,
+    /// Counts the downloaded data.
+    pub meter: &'a DataUsage,
+    /// yt-dlp, already loaded.
+    pub ytdlp: &'a LoadedYtDlp,
+    /// Receives yt-dlp's warnings about a download.
+    pub warnings: Option<&'a Sender<String>>,
+}
+
+/// Returns yt-dlp's information about these links, in the same order, without contacting any site.
+///
+/// # Errors
+/// If yt-dlp does not run.
+pub async fn inspect(
+    ytdlp: &LoadedYtDlp,
+    tools: &Toolset,
+    plugins: &Path,
+    urls: &[&str],
+) -> Result<Vec<LinkInfo>, Failure> {
+    let mut found = Vec::new();
+    let (options, dir) = (SourceOptions::default(), std::env::temp_dir());
+    let order = Order { mode: "inspect", skip: 0, most: 1, dir: &dir, args: &[], urls };
+    let mut child = Child::start(ytdlp, tools, &options, plugins, order).await?;
+    while let Some(event) = child.next().await? {
+        if let (Event::Inspected { kind, extractor, site, id }, Some(url)) = (event, urls.get(found.len())) {
+            found.push(LinkInfo { site, ..inspected(&kind, extractor, id, url) });
+        }
+    }
+    child.finish().await?;
+    Ok(found)
+}
+
+fn inspected(kind: &str, extractor: Option<String>, id: Option<String>, url: &str) -> LinkInfo {
+    let kind = match kind {
+        "video" => Kind::Video,
+        "playlist" => Kind::Playlist,
+        _ => Kind::Unsupported,
+    };
+    let site = extractor.as_deref().unwrap_or_default();
+    let id = match kind {
+        Kind::Video if site == "generic" => Some(VideoId::generic(&canonical(url)).to_string()),
+        Kind::Video => id.and_then(|id| video_id(site, &id, url).ok()).map(|id| id.to_string()),
+        Kind::Playlist => id.map(|id| format!("{site}:{id}")),
+        Kind::Unsupported => None,
+    };
+    LinkInfo { extractor, site: None, kind, id, title: None, count: None, first: Vec::new() }
+}
+
+/// Whether a link leads to a video within a list. The user means the video.
+fn video_of_list(url: &str) -> bool {
+    url.contains("list=") && (url.contains("v=") || url.contains("youtu.be/"))
+}
+
+/// Whether a link is that of a list in which a person sets the order and new videos are mostly at the end. Other lists
+/// start with the newest.
+pub fn is_arranged(url: &str) -> bool {
+    let signs = [
+        "list=",
+        "/playlist",
+        "/series/",
+        "/seriesdetail",
+        "/mylist/",
+        "/favlist",
+        "/list/",
+        "/lists/",
+        "/collectiondetail",
+    ];
+    !url.contains("list=UU") && signs.iter().any(|sign| url.contains(sign))
+}
+
+/// Returns the id of a video. On sites whose ids are not unique, it is made from the URL.
+pub fn video_id(site: &str, id: &str, url: &str) -> Result<VideoId, horahora_protocol::id::IdError> {
+    match site {
+        "generic" | "html5" => Ok(by_address(url)),
+        // yt-dlp makes these ids from the last part of the address, and numbers the videos of a page.
+        "html5mediaembed" | "wordpressminiaudioplayerembed" | "wordpressplaylistembed" => {
+            Ok(VideoId::generic(&format!("{}#{id}", canonical(url))))
+        }
+        _ => VideoId::new(site, id),
+    }
+}
+
+/// Returns the id of a video that is identified by its URL.
+fn by_address(url: &str) -> VideoId {
+    VideoId::generic(&canonical(url))
+}
+
+/// Converts yt-dlp's names of a video to ids, and skips invalid ones.
+fn video_ids(names: &[(String, String)], url: &str) -> Vec<VideoId> {
+    names.iter().filter_map(|(site, id)| video_id(site, id, url).ok()).collect()
+}
+
+/// Returns a URL in standard form, without its fragment.
+fn canonical(url: &str) -> String {
+    url::Url::parse(url).map_or_else(
+        |_| url.to_owned(),
+        |mut url| {
+            url.set_fragment(None);
+            url.to_string()
+        },
+    )
+}
+
+/// Whether a video was skipped because it is older than its requests allow.
+#[must_use]
+pub fn is_too_old(video: &VideoRow) -> bool {
+    video.code == Some(Code::Unwanted)
+        && video.reason.as_ref().is_some_and(|reason| reason.contains(SINCE_FILTER))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn generic_ids_come_from_the_url() {
+        let id = video_id("generic", "x", "http://A.example/v.mp4#t=1").unwrap();
+        assert_eq!(id, VideoId::generic("http://a.example/v.mp4"));
+        assert_eq!(video_id("niconico", "sm9", "").unwrap().as_str(), "niconico:sm9");
+        let on_page = |id: &str, url: &str| video_id("html5mediaembed", id, url).unwrap();
+        let first = on_page("index-1", "https://a.example/index.html");
+        assert_ne!(first, on_page("index-1", "https://b.example/index.html"));
+        assert_ne!(first, on_page("index-2", "https://a.example/index.html"));
+    }
+}

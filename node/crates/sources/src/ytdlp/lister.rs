@@ -1,0 +1,286 @@
+//! Reads a list page by page, and detects its end.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ffi::OsString,
+    hash::{DefaultHasher, Hash, Hasher},
+    sync::Arc,
+};
+
+use horahora_protocol::VideoId;
+use horahora_storage::tables::{Code, Failure, LeftOut};
+use horahora_system::tools::Toolset;
+
+use super::{
+    Child, Event, Order, SiteAccess, Tries, failure::explain, is_arranged, listed_item::Episode,
+    video_of_list,
+};
+use crate::{Item, ListRange, metadata::fields::text};
+
+/// Number of known videos in a row after which the rest of a list counts as known. This is several pages on any site.
+const KNOWN_IN_A_ROW: u32 = 100;
+/// Number of requests without a new video after which reading stops. Some sites report more videos than they show, and yt-dlp
+/// would request the missing ones forever.
+const MAX_FRUITLESS_REQUESTS: u32 = 30;
+/// Maximum number of videos per page.
+const CHUNK: usize = 500;
+/// Arguments with which yt-dlp reads only the page of a video on YouTube, even if the video cannot be played.
+const TITLE_ONLY: [&str; 4] = [
+    "--no-playlist",
+    "--ignore-no-formats-error",
+    "--extractor-args",
+    "youtube:player_client=web;player_skip=configs,js;skip=hls,dash",
+];
+
+/// A list that is being read. Dropping it stops the process.
+pub struct Lister<'a> {
+    access: SiteAccess<'a>,
+    pub(crate) url: &'a str,
+    wish: ListRange,
+    /// Attempts with different versions of yt-dlp. `None` after the first page.
+    pub(crate) tries: Option<Tries>,
+    tools: Arc<Toolset>,
+    child: Option<Child>,
+    /// The failure that ended the list. It follows the videos that were found before it.
+    failure: Option<Failure>,
+    /// The next request of yt-dlp. It waits until the caller has stored the videos found so far.
+    asks: Option<String>,
+    /// Hashes of the videos found so far.
+    listed: BTreeSet<u64>,
+    /// Hashes of those that the list shows as deleted or private.
+    placeholders: BTreeSet<u64>,
+    /// The episodes on the last page of a feed, by their URLs.
+    episodes: BTreeMap<String, Episode>,
+    known_in_a_row: u32,
+    fruitless_requests: u32,
+    /// Whether the link is a list, even one with a single video.
+    pub list: bool,
+    /// Title of the source.
+    pub title: Option<String>,
+    /// Number of videos, as reported by the source.
+    pub count: Option<u64>,
+    /// Number of videos that were skipped at the start.
+    pub skipped: u64,
+    /// Parts of the list that cannot be archived.
+    pub left_out: LeftOut,
+    /// Whether the list was read to its end.
+    pub whole: bool,
+}
+
+impl std::fmt::Debug for Lister<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Lister")
+            .field("url", &self.url)
+            .field("listed", &self.listed.len())
+            .finish_non_exhaustive()
+    }
+}
+
+impl<'a> Lister<'a> {
+    pub(crate) async fn start(
+        tries: Tries,
+        access: SiteAccess<'a>,
+        url: &'a str,
+        wish: ListRange,
+    ) -> Result<Self, Failure> {
+        let tools = Arc::clone(tries.tools());
+        let child = run(&tools, &access, url, wish, &list_args(url, wish)).await?;
+        Ok(Self { tries: Some(tries), ..Self::of(child, tools, access, url, wish) })
+    }
+
+    /// Starts to read the title of a video of this list from the video's own page on YouTube.
+    ///
+    /// # Errors
+    /// If yt-dlp does not run.
+    pub async fn look_up_title<'b>(&mut self, url: &'b str) -> Result<Lister<'b>, Failure>
+    where
+        'a: 'b,
+    {
+        let wish = ListRange { skip: 0, most: 1, since: None };
+        let (tools, access) = (Arc::clone(&self.tools), self.access.clone());
+        let child = run(&tools, &access, url, wish, &TITLE_ONLY).await?;
+        Ok(Lister::of(child, tools, access, url, wish))
+    }
+
+    fn of(child: Child, tools: Arc<Toolset>, access: SiteAccess<'a>, url: &'a str, wish: ListRange) -> Self {
+        Self {
+            child: Some(child),
+            failure: None,
+            tries: None,
+            tools,
+            access,
+            url,
+            wish,
+            asks: None,
+            listed: BTreeSet::new(),
+            placeholders: BTreeSet::new(),
+            episodes: BTreeMap::new(),
+            known_in_a_row: 0,
+            fruitless_requests: 0,
+            list: false,
+            title: None,
+            count: None,
+            skipped: 0,
+            left_out: LeftOut::default(),
+            whole: false,
+        }
+    }
+
+    /// Restarts with another version of yt-dlp if the first one failed before it found a video. Returns whether it did.
+    pub(crate) async fn restart_after(&mut self, failure: &Failure) -> Result<bool, Failure> {
+        let Some(tries) = self.tries.as_mut().filter(|_| self.listed.is_empty()) else { return Ok(false) };
+        if !tries.should_retry(failure) {
+            return Ok(false);
+        }
+        self.tools = Arc::clone(tries.tools());
+        let args = list_args(self.url, self.wish);
+        self.child = Some(run(&self.tools, &self.access, self.url, self.wish, &args).await?);
+        (self.asks, self.fruitless_requests, self.left_out) = (None, 0, LeftOut::default());
+        Ok(true)
+    }
+
+    /// Whether the list offers this video, as far as it was read.
+    #[must_use]
+    pub fn has_listed(&self, id: &VideoId) -> bool {
+        self.listed.contains(&hash(id)) && !self.placeholders.contains(&hash(id))
+    }
+
+    /// Records that the archive has a listed video under the id `other`.
+    pub fn note_other_id(&mut self, listed: &VideoId, other: &VideoId) {
+        if self.has_listed(listed) {
+            self.listed.insert(hash(other));
+        }
+    }
+
+    /// The data of a feed about the entry with this URL on the last page.
+    #[must_use]
+    pub fn episode(&self, url: &str) -> Option<&Episode> {
+        self.episodes.get(url)
+    }
+
+    /// Whether the next page costs another request to the site.
+    #[must_use]
+    pub fn needs_request(&self) -> bool {
+        self.asks.is_some()
+    }
+
+    /// Returns the next videos in the order of the site, or none at the end. `known` returns whether a video is already
+    /// known. After many known videos in a row, the site is not asked for the rest of the list.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the reason. Videos that were returned before stay valid.
+    pub async fn next(&mut self, known: impl Fn(&VideoId) -> bool) -> Result<Vec<Item>, Failure> {
+        let mut page = Vec::new();
+        self.episodes.clear();
+        while page.len() < CHUNK {
+            let Some(child) = &mut self.child else { break };
+            if let Some(url) = self.asks.take() {
+                self.access.pace.ask(&self.access.options, &url).await?;
+                child.allow_request().await?;
+            }
+            match child.next().await? {
+                Some(Event::Ask { url }) => {
+                    self.asks = Some(url);
+                    self.fruitless_requests += 1;
+                    if self.known_in_a_row >= KNOWN_IN_A_ROW {
+                        self.child = None;
+                    } else if self.list && self.fruitless_requests > MAX_FRUITLESS_REQUESTS {
+                        self.child = None;
+                        if self.count.is_none_or(|count| count > self.skipped + self.listed.len() as u64) {
+                            self.left_out.add("the rest of the list", "the site does not show it");
+                        }
+                    }
+                    if !page.is_empty() {
+                        break;
+                    }
+                }
+                Some(Event::Source { title, count, skipped }) => {
+                    (self.list, self.title, self.count, self.skipped) =
+                        (true, text(&title), count.as_u64(), skipped);
+                }
+                // The first videos of a nested list may all be known from another one, so start counting again. Sources have
+                // few nested lists, so reading still ends.
+                Some(Event::List) => self.fruitless_requests = 0,
+                Some(Event::Unusable { title, reason }) => {
+                    let title = text(&title).unwrap_or_else(|| "an entry without a title".to_owned());
+                    self.left_out.add(&title, &text(&reason).unwrap_or_default());
+                }
+                Some(Event::Item(told)) => {
+                    let (is_placeholder, episode) = (told.is_placeholder(), told.episode());
+                    let Some(item) = told.item() else {
+                        self.left_out.add("an entry", "it has no link");
+                        continue;
+                    };
+                    if !self.listed.insert(hash(&item.id)) {
+                        continue;
+                    }
+                    self.placeholders.extend(is_placeholder.then(|| hash(&item.id)));
+                    self.episodes.extend(episode.map(|episode| (item.url.clone(), episode)));
+                    self.fruitless_requests = 0;
+                    let too_old = self.wish.since.zip(item.published).is_some_and(|(since, at)| at < since);
+                    let known = (too_old && !is_arranged(self.url)) || known(&item.id);
+                    self.known_in_a_row = if known { self.known_in_a_row + 1 } else { 0 };
+                    page.push(item);
+                }
+                Some(Event::Failure(mut reported)) => {
+                    if let Some(left) = self.left_out.sentence().filter(|_| self.listed.is_empty()) {
+                        reported.message = format!("{} {left}", reported.message);
+                    }
+                    self.failure = Some(reported.explain(&self.access.options, self.url));
+                    self.child = None;
+                }
+                Some(
+                    Event::Inspected { .. }
+                    | Event::Names { .. }
+                    | Event::Progress(_)
+                    | Event::Done { .. }
+                    | Event::End,
+                ) => {}
+                None => {
+                    if let Some(child) = self.child.take() {
+                        child.finish().await?;
+                        self.whole = true;
+                    }
+                }
+            }
+        }
+        if let Some(failure) = self.failure.take_if(|_| page.is_empty()) {
+            return Err(failure);
+        }
+        if self.child.is_none() && self.listed.is_empty() && self.skipped == 0 {
+            return Err(explain(Code::Unsupported, "There is no video at this link."));
+        }
+        Ok(page)
+    }
+}
+
+fn list_args(url: &str, wish: ListRange) -> Vec<&'static str> {
+    let mut args = vec![if video_of_list(url) { "--no-playlist" } else { "--yes-playlist" }];
+    // Without this, yt-dlp takes a page without data for the end of the list.
+    args.extend(["--extractor-args", "youtube:raise_incomplete_data"]);
+    if wish.since.is_some() {
+        // Without this, YouTube's lists contain no dates, and every video would need a request.
+        args.extend(["--extractor-args", "youtubetab:approximate_date"]);
+    }
+    args
+}
+
+async fn run(
+    tools: &Toolset,
+    access: &SiteAccess<'_>,
+    url: &str,
+    wish: ListRange,
+    args: &[&str],
+) -> Result<Child, Failure> {
+    let args: Vec<_> = args.iter().map(OsString::from).collect();
+    let dir = std::env::temp_dir();
+    let order =
+        Order { mode: "list", skip: wish.skip, most: wish.most, dir: &dir, args: &args, urls: &[url] };
+    Child::start(access.ytdlp, tools, &access.options, access.plugins, order).await
+}
+
+fn hash(id: &VideoId) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    id.hash(&mut hasher);
+    hasher.finish()
+}

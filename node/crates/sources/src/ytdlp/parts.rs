@@ -1,0 +1,117 @@
+//! The parts of a video besides its media: which ones to download, and the result for each.
+
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
+
+use horahora_protocol::{
+    limits,
+    missing::{MissingPart, Part},
+};
+use horahora_storage::tables::{Code, Failure};
+use horahora_system::secrets;
+use serde::Deserialize;
+
+use crate::Fetched;
+
+/// The most liked comments: 2,000 in all, with 200 replies, and 10 per thread. Videos with millions of comments would take days.
+const TOP_COMMENTS: &str = "youtube:max_comments=2000,all,200,10;comment_sort=top";
+const NEWEST_COMMENTS: &str = "youtube:max_comments=200,all,20,10;comment_sort=new";
+
+/// Selects the parts of a download. The default is all of them.
+#[derive(Debug, Clone, Default)]
+pub struct PartOptions {
+    /// Parts that are not needed, in one language or in all.
+    pub skipped: Vec<(Part, Option<String>)>,
+    /// Whether to leave slow parts to a later download, because the video waits for them.
+    pub is_quick: bool,
+    /// Whether a thumbnail is archived, so that only the site's best one is of interest.
+    pub has_thumbnail: bool,
+    /// Whether the most liked comments are archived, so that only the newest are of interest.
+    pub has_top_comments: bool,
+}
+
+impl PartOptions {
+    pub(crate) const QUICK: Self =
+        Self { skipped: Vec::new(), is_quick: true, has_thumbnail: false, has_top_comments: false };
+
+    /// Only the details.
+    pub(crate) fn none() -> Self {
+        let all =
+            [Part::Thumbnail, Part::Subtitles, Part::Captions, Part::Danmaku, Part::Comments, Part::Chat];
+        Self { skipped: all.map(|part| (part, None)).into(), ..Self::QUICK }
+    }
+
+    /// Whether a part is not downloaded in any language.
+    #[must_use]
+    pub fn skips(&self, part: Part) -> bool {
+        self.skipped.contains(&(part, None))
+    }
+
+    /// The driver's own options. The chat counts as comments.
+    pub(super) fn driver_args(&self, wants_comments: bool) -> Vec<OsString> {
+        let chat = (!wants_comments).then_some((Part::Chat, None));
+        let mut args: Vec<OsString> = Vec::new();
+        for (part, language) in self.skipped.iter().chain(&chat) {
+            let suffix = language.as_ref().map(|language| format!(":{language}")).unwrap_or_default();
+            args.extend(["--skip-part".into(), format!("{}{suffix}", part.name()).replace('\0', "").into()]);
+        }
+        args.extend(self.is_quick.then(|| "--hurry".into()));
+        args.extend(self.has_thumbnail.then(|| "--best-thumbnail".into()));
+        args
+    }
+
+    pub(super) fn comment_limits(&self) -> &'static str {
+        if self.has_top_comments { NEWEST_COMMENTS } else { TOP_COMMENTS }
+    }
+}
+
+/// The state of a part, as the driver reports it.
+#[derive(Debug, Deserialize)]
+pub(super) struct ReportedPart {
+    part: Part,
+    language: Option<String>,
+    /// Language, format and name of each file.
+    #[serde(default)]
+    files: Vec<(String, String, PathBuf)>,
+    kind: Option<Code>,
+    #[serde(default)]
+    pub details: String,
+}
+
+impl ReportedPart {
+    pub(super) fn to_missing(&self) -> MissingPart {
+        let (language, code) = (self.language.as_deref().map(published), self.kind.map(Code::name));
+        MissingPart { part: self.part, language, code, details: published(&self.details) }
+    }
+
+    /// Adds the result of an attempt to a download in `dir`.
+    pub(super) fn add_to(self, fetched: &mut Fetched, dir: &Path) {
+        let result = self.to_missing();
+        // Bilibili's danmaku are two tracks, each with a result of its own.
+        let pending =
+            fetched.missing.iter().position(|known| known.code.is_none() && known.is_same_part(&result));
+        pending.into_iter().for_each(|index| _ = fetched.missing.remove(index));
+        fetched.missing.extend(result.code.is_some().then_some(result));
+        for (language, format, file) in self.files {
+            match self.part {
+                Part::Thumbnail => fetched.thumbnail = Some(dir.join(file)),
+                _ => fetched.texts.push((language, format, dir.join(file))),
+            }
+        }
+    }
+}
+
+/// Gives the parts without a result the failure that ended the download.
+pub(super) fn fail_pending(missing: &mut [MissingPart], failure: &Failure) {
+    for part in missing.iter_mut().filter(|part| part.code.is_none()) {
+        part.code = Some(failure.code.name());
+    }
+}
+
+/// Makes a text fit for a feed entry.
+fn published(text: &str) -> String {
+    let text = secrets::hide(text);
+    text[..text.floor_char_boundary(limits::NAME_BYTES)].to_owned()
+}

@@ -1,0 +1,492 @@
+//! Blob store: files named by the hash of their content. A half-written blob is never visible.
+//!
+//! A blob is written to a temporary file on the same disk and then renamed. A single blob is synced at once, with its
+//! folder. Blobs that belong together are synced in one go.
+
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
+};
+
+use bytes::Bytes;
+use horahora_protocol::{Cid, Codec, Timestamp};
+use rustix::io::Errno;
+use thiserror::Error;
+
+mod bucket;
+mod buffer;
+mod delta;
+pub mod journal;
+mod layout;
+mod open_files;
+mod read;
+mod shared;
+mod write_out;
+
+pub use bucket::{Bucket, Standing};
+pub use buffer::Buffer;
+use horahora_system::{
+    clock,
+    disk::{self, Disk, DiskSpace},
+    file_system,
+};
+use journal::Journal;
+pub use layout::is_in_folder;
+use open_files::OpenFiles;
+pub use read::Found;
+
+use write_out::WriteOut;
+
+/// File extension of a damaged blob that was set aside.
+const ASIDE: &str = "damaged";
+
+/// Handle to the blob store of this node. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Blobs {
+    dir: Arc<PathBuf>,
+    next_temporary: Arc<AtomicU64>,
+    space: Option<Disk>,
+    write_out: Arc<WriteOut>,
+    /// Blobs marked for deletion. They count as absent.
+    marked: Arc<Mutex<BTreeSet<Cid>>>,
+    /// S3 bucket that stores most of the blobs, if one is set.
+    bucket: Option<Bucket>,
+    restored: Arc<delta::Restored>,
+    open_files: Arc<OpenFiles>,
+    opened: Timestamp,
+    /// Read-only blob folders of other nodes, from which blobs are copied or linked.
+    shared: Arc<Vec<PathBuf>>,
+}
+
+/// Reason why a blob could not be read or written.
+#[derive(Debug, Error)]
+pub enum BlobError {
+    /// The blob is not on this node.
+    #[error("the blob {0} is not on this node")]
+    Missing(Cid),
+    /// The bytes on the disk do not match the blob's hash.
+    #[error("the blob {0} is damaged on the disk")]
+    Damaged(Cid),
+    /// The disk is full.
+    #[error("the disk is full; free some space. No stored data was lost")]
+    Full(#[source] io::Error),
+    /// The disk failed.
+    #[error("the disk failed: {0}")]
+    Io(io::Error),
+    /// The bucket could not be reached or refused the request.
+    #[error(
+        "could not access the bucket {url}: {said}. The node retries automatically; no stored data was lost"
+    )]
+    Bucket {
+        /// URL of the bucket.
+        url: String,
+        /// Error message of the service.
+        said: String,
+    },
+    /// The content of a newly configured bucket could not be listed.
+    #[error("could not list the content of the bucket {url}: {said}")]
+    Unread {
+        /// URL of the bucket.
+        url: String,
+        /// Error message of the service.
+        said: String,
+    },
+    /// The blobs are in a different bucket from the configured one.
+    #[error(
+        "blobs of this node are in the bucket {url}. Set `bucket` to it, or copy all of it into {dir}, \
+         for example with `aws s3 sync {url} {dir}`, and delete {dir}/bucket"
+    )]
+    Elsewhere {
+        /// URL of the bucket that has the blobs.
+        url: String,
+        /// Folder of the blob store.
+        dir: PathBuf,
+    },
+}
+
+impl From<io::Error> for BlobError {
+    fn from(error: io::Error) -> Self {
+        if disk::is_full(&error) { Self::Full(error) } else { Self::Io(error) }
+    }
+}
+
+impl Blobs {
+    /// Opens or creates the folder and deletes temporary files that a crash left behind.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn open(dir: &Path) -> Result<Self, BlobError> {
+        let temporary = dir.join("tmp");
+        fs::create_dir_all(dir)?;
+        if temporary.exists() {
+            fs::remove_dir_all(&temporary)?;
+        }
+        layout::arrange(dir)?;
+        fs::create_dir_all(&temporary)?;
+        Ok(Self {
+            dir: Arc::new(dir.to_owned()),
+            next_temporary: Arc::default(),
+            space: None,
+            write_out: Arc::default(),
+            marked: Arc::default(),
+            bucket: None,
+            restored: Arc::default(),
+            open_files: Arc::default(),
+            opened: clock::now(),
+            shared: Arc::default(),
+        })
+    }
+
+    /// Returns the same store with a disk limit: files are refused if they would leave too little free space. Blocks
+    /// are small and always accepted.
+    #[must_use]
+    pub fn within(self, space: Disk) -> Self {
+        Self { space: Some(space), ..self }
+    }
+
+    /// Whether the disk has disappeared. Its blobs then seem absent, but are not lost.
+    #[must_use]
+    pub fn is_disk_missing(&self) -> bool {
+        self.space.as_ref().is_some_and(|space| space.label().is_missing())
+    }
+
+    /// Free and reserved disk space, if a disk limit is set.
+    #[must_use]
+    pub fn room(&self) -> Option<DiskSpace> {
+        self.space.as_ref().and_then(|space| space.room().ok())
+    }
+
+    /// Stores `bytes` and returns their address. Without a `journal` the blob is synced to disk when this returns.
+    ///
+    /// Unfinished work passes its `journal`. The blob is noted there before it appears, so that it can be cleaned up,
+    /// and survives a power cut only after [`Blobs::sync`].
+    ///
+    /// # Errors
+    /// When the disk is full or fails. The blob is then absent, never incomplete.
+    pub async fn put(&self, codec: Codec, bytes: Bytes, journal: Option<&Journal>) -> Result<Cid, BlobError> {
+        let (blobs, journal) = (self.clone(), journal.cloned());
+        blocking(move || blobs.put_now(codec, &bytes, journal.as_ref())).await
+    }
+
+    /// Stores a blob from another node that was already checked against its address. After a crash it is complete or
+    /// absent. It survives a power cut only after [`Blobs::sync`]; until then it could be fetched again.
+    ///
+    /// # Errors
+    /// When the disk is full or fails.
+    pub async fn put_fetched(&self, cid: Cid, bytes: Bytes) -> Result<(), BlobError> {
+        let blobs = self.clone();
+        blocking(move || {
+            blobs.check_room(cid.codec(), bytes.len())?;
+            blobs.unmark(&cid);
+            // Sync blocks at once: while a manifest cannot be read, the garbage collector deletes nothing that it may
+            // link.
+            blobs.place(&cid, |temporary| match cid.codec() {
+                Codec::DagCbor => write_synced(temporary, &bytes),
+                Codec::Raw => fs::write(temporary, &bytes),
+            })?;
+            blobs.write_out.written(&blobs.dir, bytes.len() as u64);
+            Ok(())
+        })
+        .await
+    }
+
+    /// Waits until all blobs written so far would survive a power cut.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn sync(&self) -> Result<(), BlobError> {
+        let blobs = self.clone();
+        blocking(move || Ok(blobs.write_out.sync(&blobs.dir)?)).await
+    }
+
+    /// Whether the blob is on this node and not marked for deletion.
+    #[must_use]
+    pub fn has(&self, cid: &Cid) -> bool {
+        !self.marked().contains(cid) && self.found(cid).is_ok()
+    }
+
+    /// Whether the blob is on this node, even if it is marked for deletion.
+    #[must_use]
+    pub fn is_on_disk(&self, cid: &Cid) -> bool {
+        self.found(cid).is_ok()
+    }
+
+    /// Whether the disk has any bytes of the blob, even if they are damaged and count as absent.
+    #[must_use]
+    pub fn has_bytes(&self, cid: &Cid) -> bool {
+        self.has(cid) || self.path(cid).with_extension(ASIDE).exists()
+    }
+
+    /// Marks blobs for deletion: from now on they count as absent. Writing one of them again removes its mark.
+    pub fn mark_for_deletion(&self, cids: &BTreeSet<Cid>) {
+        self.marked().extend(cids);
+    }
+
+    /// Removes the deletion mark of a blob.
+    pub fn unmark(&self, cid: &Cid) {
+        self.marked().remove(cid);
+    }
+
+    /// Deletes a blob if it is still marked for deletion. Returns the number of bytes freed.
+    #[must_use]
+    pub fn delete_marked(&self, cid: &Cid) -> u64 {
+        let mut marked = self.marked();
+        if !marked.remove(cid) {
+            return 0;
+        }
+        let path = self.path(cid);
+        let size =
+            delta::bytes_on_disk(&path).unwrap_or_else(|| self.found(cid).map_or(0, |found| found.len()));
+        let aside = path.with_extension(ASIDE);
+        let damaged = fs::metadata(&aside).map_or(0, |found| found.len());
+        if let Err(error) = self.remove(cid) {
+            tracing::warn!(%cid, "could not delete a blob: {error}");
+            return 0;
+        }
+        let _ = fs::remove_file(aside);
+        size + damaged
+    }
+
+    /// Removes all remaining deletion marks.
+    pub fn unmark_all(&self) {
+        self.marked().clear();
+    }
+
+    /// Size of the blob in bytes.
+    ///
+    /// # Errors
+    /// When the blob is not on this node.
+    pub fn size(&self, cid: &Cid) -> Result<u64, BlobError> {
+        if self.marked().contains(cid) {
+            return Err(BlobError::Missing(*cid));
+        }
+        self.found(cid).map(|found| found.len()).map_err(|error| unread(cid, error))
+    }
+
+    /// Time at which the blob was stored here, in seconds since 1970; 0 if it is not on this node.
+    #[must_use]
+    pub fn since(&self, cid: &Cid) -> i64 {
+        self.found(cid).map_or(0, |found| found.mtime())
+    }
+
+    /// Whether the blob was stored before this run opened the folder. Uses the change time, because copying a file may
+    /// keep its modification time.
+    #[must_use]
+    pub fn is_left_over(&self, cid: &Cid) -> bool {
+        let (path, ms) = (self.path(cid), |seconds, nanoseconds| seconds * 1_000 + nanoseconds / 1_000_000);
+        let here = fs::metadata(&path).or_else(|_| delta::metadata(&path));
+        let came = here.map(|found| ms(found.ctime(), found.ctime_nsec()));
+        let came = came
+            .or_else(|_| fs::metadata(bucket::stub(&path)).map(|stub| ms(stub.mtime(), stub.mtime_nsec())));
+        came.is_ok_and(|came| came < self.opened.0.cast_signed())
+    }
+
+    /// Removes a blob. Does nothing if it is absent.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn remove(&self, cid: &Cid) -> Result<(), BlobError> {
+        let path = self.path(cid);
+        self.remove_folder(&delta::folder(&path))?;
+        let removed = fs::remove_file(&path);
+        self.open_files.forget(cid);
+        match removed {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
+            _ => Ok(self.bucket.as_ref().map_or(Ok(()), |bucket| bucket.forget(&path, *cid))?),
+        }
+    }
+
+    /// Makes a damaged blob count as absent. Its bytes are kept under another name until the blob is stored again,
+    /// because most of them may be intact.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn set_aside(&self, cid: &Cid) -> Result<(), BlobError> {
+        let path = self.path(cid);
+        let aside = |file: PathBuf| match fs::rename(file, path.with_extension(ASIDE)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        };
+        // If both a stub and a file exist, the file's bytes are kept: it is renamed last.
+        if self.bucket.is_some() {
+            aside(bucket::stub(&path))?;
+        }
+        // The folder only has hard links to the bases, so the bases themselves stay.
+        self.remove_folder(&delta::folder(&path))?;
+        let renamed = aside(path.clone());
+        self.open_files.forget(cid);
+        Ok(renamed?)
+    }
+
+    /// Addresses of all blobs, in no particular order. Other files are ignored.
+    pub fn list(&self) -> impl Iterator<Item = Cid> {
+        self.files().filter_map(|file| {
+            let stands_for_it = self.bucket.is_some() && bucket::is_stub(&file) || delta::is_folder(&file);
+            let alone = stands_for_it && !file.with_extension("").exists();
+            let name = if alone { file.file_stem()? } else { file.file_name()? };
+            name.to_str()?.parse().ok()
+        })
+    }
+
+    fn check_room(&self, codec: Codec, bytes: usize) -> Result<(), BlobError> {
+        let Some(space) = self.space.as_ref().filter(|_| codec == Codec::Raw || self.is_disk_missing())
+        else {
+            return Ok(());
+        };
+        space
+            .check(bytes as u64)
+            .map_err(|lacks| BlobError::Full(io::Error::new(io::ErrorKind::StorageFull, lacks)))
+    }
+
+    fn put_now(&self, codec: Codec, bytes: &[u8], journal: Option<&Journal>) -> Result<Cid, BlobError> {
+        let cid = Cid::of(codec, bytes);
+        let path = self.path(&cid);
+        // The garbage collector marks blobs first and reads the journals afterwards, so the note must come first.
+        journal.map_or(Ok(()), |journal| journal.note(&cid))?;
+        self.unmark(&cid);
+        // Read the existing file again, so that storing a blob repairs a damaged copy.
+        let found = fs::read(&path).or_else(|_| delta::restore(&delta::folder(&path)));
+        if found.is_ok_and(|found| found == bytes) {
+            return Ok(cid);
+        }
+        self.check_room(codec, bytes.len())?;
+        if journal.is_some() {
+            self.place(&cid, |temporary| fs::write(temporary, bytes))?;
+            self.write_out.written(&self.dir, bytes.len() as u64);
+            return Ok(cid);
+        }
+        self.place(&cid, |temporary| write_synced(temporary, bytes))?;
+        fs::File::open(path.parent().expect("a blob is in a folder"))?.sync_all()?;
+        Ok(cid)
+    }
+
+    /// Writes a temporary file and renames it to the blob's path.
+    fn place(&self, cid: &Cid, write: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
+        let (path, temporary) = (self.path(cid), self.temporary());
+        let written = write(&temporary).and_then(|()| file_system::move_file(&temporary, &path));
+        self.open_files.forget(cid);
+        // A damaged copy that was set aside is no longer needed. Usually there is none.
+        let _ = fs::remove_file(if written.is_err() { temporary } else { path.with_extension(ASIDE) });
+        if let Some(bucket) = &self.bucket {
+            bucket.queue(*cid);
+        }
+        written
+    }
+
+    /// File metadata of a blob that is in the folder or in the bucket.
+    fn found(&self, cid: &Cid) -> io::Result<fs::Metadata> {
+        let path = self.path(cid);
+        let found = fs::metadata(&path).or_else(|_| delta::metadata(&path));
+        match found {
+            Err(_) if self.bucket.is_some() => fs::metadata(bucket::stub(&path)),
+            found => found,
+        }
+    }
+
+    fn marked(&self) -> MutexGuard<'_, BTreeSet<Cid>> {
+        self.marked.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// All files in the subfolders of the blob store.
+    fn files(&self) -> impl Iterator<Item = PathBuf> {
+        let read = |path: PathBuf| fs::read_dir(path).into_iter().flatten().flatten();
+        read(self.dir.to_path_buf()).flat_map(move |folder| read(folder.path())).map(|file| file.path())
+    }
+
+    fn path(&self, cid: &Cid) -> PathBuf {
+        layout::path(&self.dir, cid)
+    }
+}
+
+fn write_synced(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    fs::write(path, bytes)?;
+    fs::File::open(path)?.sync_data()
+}
+
+/// Converts a read error. An unreadable sector and damage found by the file system count as a damaged blob.
+fn unread(cid: &Cid, error: io::Error) -> BlobError {
+    match Errno::from_io_error(&error) {
+        Some(Errno::NOENT) => BlobError::Missing(*cid),
+        Some(Errno::IO | Errno::BADMSG | Errno::UCLEAN) => BlobError::Damaged(*cid),
+        _ => error.into(),
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, BlobError> + Send + 'static,
+) -> Result<T, BlobError> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| BlobError::Io(io::Error::other(error)))?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_blob_is_whole_or_absent() {
+        let dir = tempfile::tempdir().unwrap();
+        let blobs = Blobs::open(dir.path()).unwrap();
+        let journal = Journal::open(&dir.path().join("journal")).unwrap();
+        let cid = blobs.put(Codec::Raw, Bytes::from_static(b"bytes"), Some(&journal)).await.unwrap();
+        assert!(blobs.has(&cid));
+        assert_eq!(blobs.read(cid, 1, 3).await.unwrap(), "yte");
+        assert_eq!(blobs.read(cid, 9, 3).await.unwrap(), "");
+        assert_eq!(blobs.list().collect::<Vec<_>>(), [cid]);
+        assert_eq!(journal::read(&dir.path().join("journal")), [cid]);
+        fs::write(blobs.path(&cid), b"bites").unwrap();
+        assert!(matches!(blobs.read_verified(cid).await, Err(BlobError::Damaged(_))));
+        blobs.remove(&cid).unwrap();
+        assert!(matches!(blobs.read(cid, 0, 1).await, Err(BlobError::Missing(_))));
+        blobs.remove(&cid).unwrap();
+    }
+
+    #[tokio::test]
+    async fn marked_blobs_are_absent_and_survive_if_written_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let blobs = Blobs::open(dir.path()).unwrap();
+        let put = async |bytes: &'static [u8]| {
+            blobs.put(Codec::Raw, Bytes::from_static(bytes), None).await.unwrap()
+        };
+        let all = [put(b"gone").await, put(b"stored again").await, put(b"unmarked").await];
+        blobs.mark_for_deletion(&all.into());
+        assert!(all.iter().all(|cid| !blobs.has(cid) && blobs.size(cid).is_err()));
+        put(b"stored again").await;
+        assert_eq!([blobs.delete_marked(&all[0]), blobs.delete_marked(&all[1])], [4, 0]);
+        blobs.unmark_all();
+        assert_eq!(all.map(|cid| blobs.has(&cid)), [false, true, true]);
+    }
+
+    #[tokio::test]
+    async fn damaged_blobs_are_absent_and_kept_until_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let blobs = Blobs::open(dir.path()).unwrap();
+        let cid = blobs.put(Codec::Raw, Bytes::from_static(b"bytes"), None).await.unwrap();
+        let aside = blobs.path(&cid).with_extension(ASIDE);
+        fs::write(blobs.path(&cid), b"bites").unwrap();
+        blobs.set_aside(&cid).unwrap();
+        assert!(!blobs.has(&cid) && fs::read(&aside).unwrap() == b"bites" && blobs.list().count() == 0);
+        blobs.put_fetched(cid, Bytes::from_static(b"bytes")).await.unwrap();
+        assert!(blobs.has(&cid) && !aside.exists());
+        fs::write(blobs.path(&cid), b"bites").unwrap();
+        blobs.set_aside(&cid).unwrap();
+        blobs.set_aside(&cid).unwrap();
+        assert!(blobs.has_bytes(&cid));
+        blobs.mark_for_deletion(&[cid].into());
+        assert_eq!(blobs.delete_marked(&cid), 5, "deletion removes damaged bytes as well");
+        assert!(!blobs.has_bytes(&cid) && !aside.exists());
+    }
+
+    #[test]
+    fn temporary_files_of_a_crash_are_deleted_at_start() {
+        let dir = tempfile::tempdir().unwrap();
+        Blobs::open(dir.path()).unwrap();
+        let leftover = dir.path().join("tmp/7");
+        fs::write(&leftover, b"half").unwrap();
+        let blobs = Blobs::open(dir.path()).unwrap();
+        assert!(!leftover.exists());
+        assert_eq!(blobs.list().count(), 0);
+    }
+}

@@ -1,0 +1,438 @@
+//! Stores blobs in an S3 bucket, for archives that are larger than the local disk.
+//!
+//! Each blob is first written into the local folder, as without a bucket. A background task then uploads it, so writers
+//! never wait for the bucket, and the node keeps working while the bucket is unreachable.
+//!
+//! An uploaded blob has a stub beside its path: an empty (sparse) file with the blob's length and the time at which it
+//! was stored. The node therefore knows its blobs without asking the bucket. Small blocks also stay in the folder, and
+//! so do the newest blobs while there is disk space.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use futures::StreamExt;
+use horahora_protocol::{Cid, Codec};
+use horahora_system::{disk::Disk, opaque::Opaque, tasks::Tasks};
+use object_store::{ObjectStore, ObjectStoreExt, path::Path as Key};
+use rustix::fs::{Timespec, Timestamps, futimens};
+use tokio::{sync::Notify, time::sleep};
+
+use super::{BlobError, Blobs, blocking, write_synced};
+
+mod service;
+
+use service::Service;
+
+/// File extension of a stub.
+const STUB: &str = "bucket";
+/// File extension of a marker for a blob that must still be deleted from the bucket.
+const TO_DELETE: &str = "gone";
+/// File in the blob folder with the URL of its bucket.
+const URL_FILE: &str = "bucket";
+/// Maximum number of parallel uploads and deletions. Each blob has at most a few MB.
+const PARALLEL: usize = 16;
+/// Number of blobs processed before the next batch is chosen.
+const BATCH: usize = 256;
+/// Shortest and longest delay between retries while the bucket does not answer.
+const PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
+/// Number of uploaded bytes after which the disk space is checked again.
+const PORTION: u64 = 1 << 30;
+/// The oldest uploaded blobs are deleted from the disk when less than this is free, in addition to the reserve.
+const SCARCE: u64 = 2 << 30;
+const HOUR_S: i64 = 3_600;
+/// Code that S3 uses for a missing object ("Error Responses" in its API reference).
+const NO_OBJECT: &str = "NoSuchKey";
+
+/// Handle to an S3 bucket. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Bucket(Opaque<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    service: Service,
+    /// Maximum number of bytes that also stay on the disk. `None` keeps as many as fit.
+    cache: Option<u64>,
+    /// Blobs whose files changed. The files show what has to be uploaded or deleted.
+    open: Mutex<BTreeSet<Cid>>,
+    under_way: AtomicUsize,
+    news: Notify,
+    trouble: Mutex<Option<String>>,
+}
+
+/// Status of a bucket.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Standing {
+    /// URL of the bucket.
+    pub url: String,
+    /// Number of blobs that still have to be uploaded or deleted.
+    pub waiting: usize,
+    /// Last error message, if the bucket does not answer.
+    pub trouble: Option<String>,
+}
+
+impl Bucket {
+    /// Parses a URL such as `s3://name/folder?endpoint=https://s3.example.org&region=here`. Options that are missing in
+    /// the URL, such as `access_key_id` and `secret_access_key`, are read from the usual environment variables, such as
+    /// `AWS_ACCESS_KEY_ID`. Sends no request yet.
+    ///
+    /// # Errors
+    /// When the URL does not name a bucket. The message tells why.
+    pub fn named(url: &str, cache: Option<u64>) -> Result<Self, String> {
+        let inner = Inner {
+            service: Service::named(url)?,
+            cache,
+            open: Mutex::default(),
+            under_way: AtomicUsize::new(0),
+            news: Notify::new(),
+            trouble: Mutex::default(),
+        };
+        Ok(Self(Opaque::new(inner)))
+    }
+
+    /// Current status of the bucket.
+    #[must_use]
+    pub fn standing(&self) -> Standing {
+        let trouble = self.0.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        Standing { url: self.0.service.url.clone(), waiting: self.waiting(), trouble }
+    }
+
+    /// Queues a blob whose files changed.
+    pub(super) fn queue(&self, cid: Cid) {
+        self.open().insert(cid);
+        self.0.news.notify_one();
+    }
+
+    /// Queues the deletion of a blob from the bucket. The marker file survives a crash.
+    pub(super) fn forget(&self, path: &Path, cid: Cid) -> io::Result<()> {
+        let stub = fs::remove_file(stub(path));
+        if stub.is_ok() || path.with_extension(super::ASIDE).exists() {
+            fs::write(path.with_extension(TO_DELETE), "")?;
+            self.queue(cid);
+        }
+        Ok(())
+    }
+
+    /// Reads a range of a blob from the bucket.
+    pub(super) async fn read(
+        &self,
+        path: &Path,
+        cid: Cid,
+        start: u64,
+        length: u64,
+    ) -> Result<Bytes, BlobError> {
+        let size = fs::metadata(stub(path)).map_err(|error| super::unread(&cid, error))?.len();
+        let end = start.saturating_add(length).min(size);
+        if start >= end {
+            return Ok(Bytes::new());
+        }
+        self.record_answer(self.0.service.store.get_range(&key(&cid), start..end).await, cid)
+    }
+
+    fn waiting(&self) -> usize {
+        self.open().len() + self.0.under_way.load(Ordering::Relaxed)
+    }
+
+    fn open(&self) -> MutexGuard<'_, BTreeSet<Cid>> {
+        self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Converts an answer of the bucket and remembers whether the bucket is reachable.
+    fn record_answer<T>(&self, answer: object_store::Result<T>, cid: Cid) -> Result<T, BlobError> {
+        let (answer, trouble) = match answer {
+            Ok(answer) => (Ok(answer), None),
+            // A proxy may also answer 404 while the service behind it is down, but without the service's own error
+            // code.
+            Err(object_store::Error::NotFound { source, .. }) if source.to_string().contains(NO_OBJECT) => {
+                (Err(BlobError::Missing(cid)), None)
+            }
+            Err(error) => {
+                let said = self.0.service.said(&error);
+                (Err(BlobError::Bucket { url: self.0.service.url.clone(), said: said.clone() }), Some(said))
+            }
+        };
+        *self.0.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble;
+        answer
+    }
+
+    async fn run(&self, blobs: &Blobs) {
+        let here = blobs.clone();
+        match blocking(move || Ok(here.unfinished())).await {
+            Ok(found) => self.open().extend(found),
+            Err(error) => tracing::error!("could not read the blob folder: {error}"),
+        }
+        let (mut pause, mut moved) = (PAUSES[0], PORTION);
+        loop {
+            let wanted = blobs.space.as_ref().map_or(0, Disk::refused);
+            if moved >= PORTION || wanted > 0 {
+                let here = blobs.clone();
+                let _ = blocking(move || Ok(here.evict(wanted)?)).await;
+                moved = 0;
+            }
+            let batch: Vec<Cid> = self.open().iter().take(BATCH).copied().collect();
+            if batch.is_empty() {
+                tokio::select! {
+                    () = self.0.news.notified() => {}
+                    () = blobs.no_room() => {}
+                }
+                continue;
+            }
+            let trouble = Mutex::new(None);
+            let settle = async |cid| {
+                if trouble.lock().unwrap_or_else(PoisonError::into_inner).is_some() {
+                    return 0;
+                }
+                // Remove the blob from the queue first, so that a change during the upload queues it again.
+                self.0.under_way.fetch_add(1, Ordering::Relaxed);
+                self.open().remove(&cid);
+                let settled = self.settle(blobs, cid).await;
+                let bytes = settled.unwrap_or_else(|error| {
+                    self.open().insert(cid);
+                    *trouble.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
+                    0
+                });
+                self.0.under_way.fetch_sub(1, Ordering::Relaxed);
+                bytes
+            };
+            // Finish the whole batch even after an error, because each blob puts itself back into the queue.
+            let done = futures::stream::iter(batch).map(settle).buffer_unordered(PARALLEL);
+            moved += done.fold(0, async |sum, bytes| sum + bytes).await;
+            match trouble.into_inner().unwrap_or_else(PoisonError::into_inner) {
+                None => pause = PAUSES[0],
+                Some(error) => {
+                    tracing::warn!(waiting = self.waiting(), "{error}");
+                    sleep(pause).await;
+                    pause = (pause * 2).min(PAUSES[1]);
+                }
+            }
+        }
+    }
+
+    /// Uploads a blob to the bucket or deletes it there, depending on its files in the folder. Returns the number of uploaded
+    /// bytes.
+    async fn settle(&self, blobs: &Blobs, cid: Cid) -> Result<u64, BlobError> {
+        let path = blobs.path(&cid);
+        let (stub, gone) = (stub(&path), path.with_extension(TO_DELETE));
+        if gone.exists() {
+            match self.record_answer(self.0.service.store.delete(&key(&cid)).await, cid) {
+                Ok(()) | Err(BlobError::Missing(_)) => fs::remove_file(&gone)?,
+                Err(error) => return Err(error),
+            }
+        }
+        let stays = cid.codec() == Codec::DagCbor;
+        blobs.store_whole(&cid)?;
+        match (path.exists(), stub.exists()) {
+            (true, true) if stays => Ok(0),
+            (true, _) => {
+                let bytes = match blobs.read_verified(cid).await {
+                    Ok(bytes) => bytes,
+                    // A damaged blob is uploaded after it was repaired from other nodes.
+                    Err(BlobError::Missing(_) | BlobError::Damaged(_)) => return Ok(0),
+                    Err(error) => return Err(error),
+                };
+                let (length, changed_at) = (bytes.len() as u64, changed_at(&path)?);
+                self.record_answer(self.0.service.store.put(&key(&cid), bytes.into()).await, cid)?;
+                // Hold the lock on deletion marks, so that the blob is not deleted between the check and the stub.
+                let marked = blobs.marked();
+                if path.exists() {
+                    let stub = fs::File::create(&stub)?;
+                    stub.set_len(length)?;
+                    futimens(&stub, &changed_at).map_err(io::Error::from)?;
+                    if !stays && self.0.cache == Some(0) {
+                        fs::remove_file(&path)?;
+                        blobs.open_files.forget(&cid);
+                    }
+                } else {
+                    fs::write(&gone, "")?;
+                    self.queue(cid);
+                }
+                drop(marked);
+                Ok(length)
+            }
+            (false, true) if stays => {
+                let bytes = self.read(&path, cid, 0, u64::MAX).await?;
+                if cid.matches(&bytes) {
+                    blobs.place(&cid, |temporary| fs::write(temporary, &bytes))?;
+                }
+                Ok(0)
+            }
+            (false, _) => Ok(0),
+        }
+    }
+
+    /// Creates stubs for all blobs in the bucket, because the local folder is new or was lost.
+    async fn adopt(&self, dir: &Path) -> Result<(), BlobError> {
+        let service = &self.0.service;
+        let (mut list, mut found) = (service.store.list(None), 0_u64);
+        while let Some(object) = list.next().await {
+            let object = object.map_err(|error| BlobError::Unread {
+                url: service.url.clone(),
+                said: service.said(&error),
+            })?;
+            let Some(cid) = object.location.filename().and_then(|name| name.parse::<Cid>().ok()) else {
+                continue;
+            };
+            fs::File::create(stub(&super::layout::path(dir, &cid)))?.set_len(object.size)?;
+            found += 1;
+            if found.is_multiple_of(100_000) {
+                tracing::info!(found, "listing the blobs in the bucket");
+            }
+        }
+        tracing::info!(found, url = service.url, "the blob store now uses a bucket");
+        Ok(())
+    }
+}
+
+impl Blobs {
+    /// Adds a bucket to the blob store. On first use, all blobs that the bucket already has count as stored here.
+    ///
+    /// # Errors
+    /// When the blobs are in a different bucket, or when a new bucket does not answer.
+    pub async fn beside(self, bucket: Option<Bucket>) -> Result<Self, BlobError> {
+        let mark = self.dir.join(URL_FILE);
+        let known = fs::read_to_string(&mark).ok().map(|url| url.trim().to_owned());
+        // A power cut may have left the file empty.
+        let known = known.filter(|url| !url.is_empty());
+        match (&bucket, known) {
+            (None, None) => {}
+            (Some(bucket), Some(url)) if url == bucket.0.service.url => {}
+            (_, Some(url)) => return Err(BlobError::Elsewhere { url, dir: self.dir.to_path_buf() }),
+            (Some(bucket), None) => {
+                bucket.adopt(&self.dir).await?;
+                write_synced(&mark, bucket.0.service.url.as_bytes())?;
+            }
+        }
+        Ok(Self { bucket, ..self })
+    }
+
+    /// Starts the task that uploads new blobs, if a bucket is set.
+    pub fn start(&self, tasks: &Tasks) {
+        let Some(bucket) = self.bucket.clone() else { return };
+        let blobs = self.clone();
+        tasks.spawn("bucket", async move { bucket.run(&blobs).await });
+    }
+
+    /// Status of the bucket, if one is set.
+    #[must_use]
+    pub fn bucket(&self) -> Option<Standing> {
+        self.bucket.as_ref().map(Bucket::standing)
+    }
+
+    /// Blobs that an earlier run did not finish uploading or deleting.
+    fn unfinished(&self) -> Vec<Cid> {
+        let open = |path: PathBuf| {
+            let cid: Cid = path.file_stem()?.to_str()?.parse().ok()?;
+            let stays = cid.codec() == Codec::DagCbor;
+            let open = match path.extension() {
+                None => !stub(&path).exists(),
+                Some(ending) if ending == STUB => stays && !path.with_extension("").exists(),
+                Some(_) if super::delta::is_folder(&path) => true,
+                Some(ending) => ending == TO_DELETE,
+            };
+            open.then_some(cid)
+        };
+        self.files().filter_map(open).collect()
+    }
+
+    /// Waits until a write is refused for lack of disk space.
+    async fn no_room(&self) {
+        match &self.space {
+            Some(space) => space.no_room().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Deletes uploaded blobs from the disk, the oldest first, until enough space is free. `wanted` is the additional
+    /// space needed in bytes.
+    fn evict(&self, wanted: u64) -> io::Result<()> {
+        let Some(bucket) = &self.bucket else { return Ok(()) };
+        // Group the files by hour instead of listing them: there may be millions.
+        let spare = |path: &Path| {
+            let raw = path.file_name()?.to_str()?.parse::<Cid>().ok()?.codec() == Codec::Raw;
+            let found = fs::metadata(path).ok().filter(|_| raw && stub(path).exists())?;
+            Some((found.mtime() / HOUR_S, found.len()))
+        };
+        let mut hours = BTreeMap::<i64, u64>::new();
+        for (hour, bytes) in self.files().filter_map(|path| spare(&path)) {
+            *hours.entry(hour).or_default() += bytes;
+        }
+        let all: u64 = hours.values().sum();
+        let disk = self.room().map_or(0, |room| {
+            room.keep_free.saturating_add(SCARCE).saturating_add(wanted).saturating_sub(room.free)
+        });
+        let mut lacking = disk.max(bucket.0.cache.map_or(0, |cache| all.saturating_sub(cache)));
+        let mut until = None;
+        for (hour, bytes) in hours {
+            if lacking == 0 {
+                break;
+            }
+            lacking = lacking.saturating_sub(bytes);
+            until = Some(hour);
+        }
+        let Some(until) = until else { return Ok(()) };
+        for path in self.files() {
+            if spare(&path).is_some_and(|(hour, _)| hour <= until) {
+                fs::remove_file(path)?;
+            }
+        }
+        self.open_files.clear();
+        Ok(())
+    }
+}
+
+/// Time of the last change of a blob's file.
+fn changed_at(path: &Path) -> io::Result<Timestamps> {
+    let found = fs::metadata(path)?;
+    let at = Timespec { tv_sec: found.ctime(), tv_nsec: found.ctime_nsec() };
+    Ok(Timestamps { last_access: at, last_modification: at })
+}
+
+pub(super) fn stub(path: &Path) -> PathBuf {
+    path.with_extension(STUB)
+}
+
+pub(super) fn is_stub(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == STUB)
+}
+
+/// Object key of a blob. It equals the path in the folder, so that any tool can copy the folder into the bucket.
+fn key(cid: &Cid) -> Key {
+    Key::from(super::layout::path(Path::new(""), cid).to_string_lossy().as_ref())
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_system::settings::{LiveSettings, SettingValues};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn uploaded_blobs_are_evicted_when_space_is_needed() {
+        let dir = tempfile::tempdir().unwrap();
+        let tuned = LiveSettings::default();
+        tuned.set(SettingValues { keep_free: 0, ..SettingValues::default() });
+        let blobs = Blobs::open(dir.path()).unwrap().within(Disk::new(dir.path().to_owned(), tuned));
+        let cid = blobs.put(Codec::Raw, Bytes::from_static(b"also in the bucket"), None).await.unwrap();
+        let path = blobs.path(&cid);
+        fs::write(stub(&path), "").unwrap();
+        fs::write(dir.path().join(URL_FILE), "s3://archive").unwrap();
+        let bucket = Bucket::named("s3://archive?access_key_id=a&secret_access_key=b", None).unwrap();
+        let blobs = blobs.beside(Some(bucket)).await.unwrap();
+        blobs.evict(0).unwrap();
+        assert!(path.exists(), "there is enough space");
+        let space = blobs.space.clone().unwrap();
+        assert!(space.check(1 << 60).is_err() && space.check(1).is_ok());
+        blobs.no_room().await;
+        blobs.evict(space.refused()).unwrap();
+        assert!(!path.exists() && space.refused() == 0);
+    }
+}

@@ -1,0 +1,510 @@
+//! Database: typed tables over sled. No other module uses sled.
+//!
+//! A [`Batch`] changes any number of tables in one transaction. Before the node promises something to the outside that
+//! depends on a batch, [`Store::durable`] must have returned: sled's own flush does not call fsync.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    marker::PhantomData,
+    path::Path,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, RwLock, TryLockError,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    thread,
+    time::Duration,
+};
+
+use serde::{Serialize, de::DeserializeOwned};
+use sled::{
+    Tree,
+    transaction::{ConflictableTransactionError, TransactionError, Transactional},
+};
+use thiserror::Error;
+use tokio::sync::watch;
+use tokio::{
+    runtime::{Handle, RuntimeFlavor},
+    task::block_in_place,
+};
+use tokio_util::sync::CancellationToken;
+
+mod backup;
+mod changes;
+mod engine;
+mod migrate;
+mod trees;
+
+pub use changes::Changes;
+pub use trees::{Origin, tables_from};
+
+use horahora_system::{disk, opaque::Opaque};
+
+use trees::{TREES, index_of};
+
+/// Whether the database was restored from a backup and the node has not started since. Stored under [`RESTORED_KEY`].
+pub const RESTORED: Table<bool> = Table::named("meta");
+
+/// Key of the only row of [`RESTORED`].
+pub const RESTORED_KEY: &[u8] = b"restored";
+
+/// Version of the database schema. Newer databases are refused, older ones are migrated.
+const SCHEMA: u64 = 6;
+/// Tables that decide who is logged in, and with which role.
+const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), index_of("tokens")];
+/// Delay between attempts to lock the data folder, and their number: 3 s in total.
+const RETRY: Duration = Duration::from_millis(100);
+const ATTEMPTS: u32 = 30;
+/// Tables with video ids as keys whose content is shown in video lists.
+const VIDEO_TABLES: [usize; 2] = [index_of("videos"), index_of("tallies")];
+
+/// Reason why a database operation failed.
+#[derive(Debug, Error)]
+pub enum StoreError {
+    /// Another process has the database open.
+    #[error("the data folder is in use by another horahora process; stop it first")]
+    InUse,
+    /// The database was written by a later version.
+    #[error("the data folder was written by a later version (schema {0}); update Horahora")]
+    TooNew(u64),
+    /// A record does not match the type of its table.
+    #[error("a record of the table “{table}” is damaged; stop the node and run `horahora rebuild`")]
+    Damaged {
+        /// Name of the table.
+        table: &'static str,
+    },
+    /// The disk or the database failed.
+    #[error("the database failed: {0}")]
+    Sled(sled::Error),
+    /// The disk failed.
+    #[error("the disk failed: {0}")]
+    Io(#[from] std::io::Error),
+}
+
+impl From<sled::Error> for StoreError {
+    fn from(error: sled::Error) -> Self {
+        match error {
+            sled::Error::Io(error) => Self::Io(error),
+            error => Self::Sled(error),
+        }
+    }
+}
+
+impl StoreError {
+    /// Whether the failure only means that the disk is full.
+    #[must_use]
+    pub fn disk_is_full(&self) -> bool {
+        disk::is_full(self)
+    }
+}
+
+/// Table with byte keys and values of type `V`.
+#[derive(Debug)]
+pub struct Table<V> {
+    index: usize,
+    value: PhantomData<fn() -> V>,
+}
+
+impl<V> Table<V> {
+    /// Returns the table with this name in `TREES`.
+    pub const fn named(name: &str) -> Self {
+        Self { index: index_of(name), value: PhantomData }
+    }
+
+    /// Name of the table on disk.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        TREES[self.index].0
+    }
+}
+
+/// Changes that are written together. If a record is changed twice, the later change counts.
+#[derive(Debug, Default)]
+#[must_use]
+pub struct Batch(BTreeMap<(usize, Vec<u8>), Option<Vec<u8>>>);
+
+impl Batch {
+    /// Sets a record.
+    pub fn put<V: Serialize>(&mut self, table: &Table<V>, key: &[u8], value: &V) {
+        let bytes = serde_ipld_dagcbor::to_vec(value).expect("rows have a DAG-CBOR form");
+        self.0.insert((table.index, key.to_vec()), Some(bytes));
+    }
+
+    /// Whether nothing was changed.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Removes a record.
+    pub fn remove<V>(&mut self, table: &Table<V>, key: &[u8]) {
+        self.0.insert((table.index, key.to_vec()), None);
+    }
+}
+
+/// Handle to the open database. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Store {
+    db: Opaque<sled::Db>,
+    trees: Opaque<Vec<Tree>>,
+    files: Arc<engine::Files>,
+    changing: Arc<Mutex<()>>,
+    /// Locked for writing by a backup and for reading by every write.
+    quiet: Arc<RwLock<()>>,
+    videos: Changes,
+    writes: Arc<AtomicU64>,
+    /// Cancelled once a write has failed.
+    failed: CancellationToken,
+    /// Notifies after each write to [`ACCESS_TABLES`].
+    access: watch::Sender<()>,
+    /// Tables with at least one unreadable record.
+    damaged: Arc<Mutex<BTreeSet<&'static str>>>,
+}
+
+impl Store {
+    /// Opens or creates the database in `dir`. Retries for a moment if it is locked: a child process that the previous
+    /// holder has just forked keeps the lock until it executes another program.
+    ///
+    /// # Errors
+    /// When another process uses the database, a later version wrote it, or the disk fails.
+    pub fn open(dir: &Path) -> Result<Self, StoreError> {
+        let mut tries = 0;
+        let db = loop {
+            match engine::open(dir) {
+                Err(sled::Error::Io(io)) if io.to_string().contains("lock") => {
+                    tries += 1;
+                    if tries > ATTEMPTS {
+                        return Err(StoreError::InUse);
+                    }
+                    thread::sleep(RETRY);
+                }
+                opened => break opened?,
+            }
+        };
+        let trees = TREES.iter().map(|(name, _)| db.open_tree(name)).collect::<Result<Vec<_>, _>>()?;
+        let (trees, files) = (Opaque::new(trees), Arc::new(engine::Files::of(dir)?));
+        let store = Self {
+            db: Opaque::new(db),
+            trees,
+            files,
+            changing: Arc::default(),
+            quiet: Arc::default(),
+            videos: Changes::default(),
+            access: watch::Sender::new(()),
+            writes: Arc::default(),
+            failed: CancellationToken::new(),
+            damaged: Arc::default(),
+        };
+        let schema: Table<u64> = Table::named("meta");
+        match store.get(&schema, b"schema")? {
+            Some(SCHEMA) => {}
+            Some(newer) if newer > SCHEMA => return Err(StoreError::TooNew(newer)),
+            Some(older) => {
+                migrate::keep_old(&store, dir)?;
+                migrate::from(&store, older)?;
+                // The migration reads records of the old form on purpose, so they do not count as damaged.
+                store.damaged_now().clear();
+            }
+            None => {
+                let mut batch = Batch::default();
+                batch.put(&schema, b"schema", &SCHEMA);
+                store.write(batch)?;
+            }
+        }
+        Ok(store)
+    }
+
+    /// Lock for rows that several tasks change (videos, requests, jobs). Hold it from reading a row until the result is
+    /// written. Otherwise one of two writers overwrites the changes of the other.
+    pub fn changing(&self) -> MutexGuard<'_, ()> {
+        match self.changing.try_lock() {
+            Ok(changing) => changing,
+            Err(TryLockError::Poisoned(left)) => left.into_inner(),
+            Err(TryLockError::WouldBlock) => {
+                blocking_wait(|| self.changing.lock().unwrap_or_else(PoisonError::into_inner))
+            }
+        }
+    }
+
+    /// Reads one record.
+    ///
+    /// # Errors
+    /// When the disk fails, or the record is damaged.
+    pub fn get<V: DeserializeOwned>(&self, table: &Table<V>, key: &[u8]) -> Result<Option<V>, StoreError> {
+        self.trees[table.index].get(key)?.map(|bytes| self.read(table, &bytes)).transpose()
+    }
+
+    /// Reads one record as it will be once `batch` is written.
+    ///
+    /// # Errors
+    /// When the disk fails, or the record is damaged.
+    pub fn get_after<V: DeserializeOwned>(
+        &self,
+        batch: &Batch,
+        table: &Table<V>,
+        key: &[u8],
+    ) -> Result<Option<V>, StoreError> {
+        match batch.0.get(&(table.index, key.to_vec())) {
+            Some(changed) => changed.as_ref().map(|bytes| self.read(table, bytes)).transpose(),
+            None => self.get(table, key),
+        }
+    }
+
+    /// Returns up to `limit` records in key order, whose keys start with `prefix` and are greater than `after`.
+    ///
+    /// # Errors
+    /// When the disk fails, or a record is damaged.
+    pub fn scan<V: DeserializeOwned>(
+        &self,
+        table: &Table<V>,
+        prefix: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+        use std::ops::Bound::{Excluded, Included, Unbounded};
+        let start = after.map_or(Included(prefix.to_vec()), |key| Excluded(key.to_vec()));
+        self.trees[table.index]
+            .range((start, Unbounded))
+            .take_while(|item| item.as_ref().map_or(true, |(key, _)| key.starts_with(prefix)))
+            .take(limit)
+            .map(|item| {
+                let (key, bytes) = item?;
+                Ok((key.to_vec(), self.read(table, &bytes)?))
+            })
+            .collect()
+    }
+
+    /// Returns all readable records of a table.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn readable<V: DeserializeOwned>(&self, table: &Table<V>) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+        let keys = self.keys(table, None, usize::MAX)?.into_iter();
+        let read = |key: Vec<u8>| if_readable(self.get(table, &key)).map(|row| row.map(|row| (key, row)));
+        keys.filter_map(|key| read(key).transpose()).collect()
+    }
+
+    /// Returns the first and the last records whose keys start with `prefix`, up to `limit` of each, in key order.
+    ///
+    /// # Errors
+    /// When the disk fails, or a record is damaged.
+    pub fn ends<V: DeserializeOwned>(
+        &self,
+        table: &Table<V>,
+        prefix: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+        let mut found = self.scan(table, prefix, None, limit)?;
+        let Some((after, _)) = found.last().filter(|_| found.len() == limit) else { return Ok(found) };
+        let (after, mut last) = (after.clone(), Vec::new());
+        for item in self.trees[table.index].scan_prefix(prefix).rev().take(limit) {
+            let (key, bytes) = item?;
+            if *key <= *after {
+                break;
+            }
+            last.push((key.to_vec(), self.read(table, &bytes)?));
+        }
+        found.extend(last.into_iter().rev());
+        Ok(found)
+    }
+
+    /// Returns up to `limit` keys of a table that are greater than `after`, in order.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn keys<V>(
+        &self,
+        table: &Table<V>,
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<Vec<Vec<u8>>, StoreError> {
+        use std::ops::Bound::{Excluded, Unbounded};
+        let start = after.map_or(Unbounded, |key| Excluded(key.to_vec()));
+        let keys = self.trees[table.index].range::<Vec<u8>, _>((start, Unbounded)).keys().take(limit);
+        keys.map(|key| Ok(key?.to_vec())).collect()
+    }
+
+    /// Writes all changes of `batch` in one transaction.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn write(&self, batch: Batch) -> Result<(), StoreError> {
+        let _writing = match self.quiet.try_read() {
+            Ok(writing) => writing,
+            Err(TryLockError::Poisoned(left)) => left.into_inner(),
+            // A backup of a large database takes long.
+            Err(TryLockError::WouldBlock) => {
+                blocking_wait(|| self.quiet.read().unwrap_or_else(PoisonError::into_inner))
+            }
+        };
+        if batch.0.is_empty() {
+            return Ok(());
+        }
+        // Each tree of a transaction costs time, even if nothing in it changes.
+        let mut changed: Vec<usize> = batch.0.keys().map(|(index, _)| *index).collect();
+        changed.dedup();
+        let trees: Vec<Tree> = changed.iter().map(|index| self.trees[*index].clone()).collect();
+        let done = trees.as_slice().transaction(|trees| {
+            for ((index, key), value) in &batch.0 {
+                let tree = &trees[changed.partition_point(|changed| changed < index)];
+                match value {
+                    Some(value) => tree.insert(key.as_slice(), value.as_slice())?,
+                    None => tree.remove(key.as_slice())?,
+                };
+            }
+            Ok::<(), ConflictableTransactionError<()>>(())
+        });
+        done.map_err(|error| match error {
+            TransactionError::Storage(error) => self.mark_failed(error.into()),
+            TransactionError::Abort(()) => unreachable!("nothing in the transaction aborts"),
+        })?;
+        self.writes.fetch_add(1, Relaxed);
+        if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
+            self.access.send_replace(());
+        }
+        let videos = batch.0.into_keys().filter(|(index, _)| VIDEO_TABLES.contains(index));
+        self.videos.add(videos.map(|(_, key)| key));
+        Ok(())
+    }
+
+    /// Number of batches written since the start.
+    #[must_use]
+    pub fn writes(&self) -> u64 {
+        self.writes.load(Relaxed)
+    }
+
+    /// Ids of videos whose data in lists has changed.
+    #[must_use]
+    pub fn changed_videos(&self) -> &Changes {
+        &self.videos
+    }
+
+    /// Notifies when an account, a session or a token changes.
+    #[must_use]
+    pub fn changed_access(&self) -> watch::Receiver<()> {
+        self.access.subscribe()
+    }
+
+    /// Waits until everything written so far would survive a crash and a power cut.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn durable(&self) -> Result<(), StoreError> {
+        let (db, files) = (self.db.clone(), Arc::clone(&self.files));
+        // Not `flush_async`: it waits in the same few threads that sled writes with, so seven calls at once would wait
+        // for writes that never begin.
+        let synced = tokio::task::spawn_blocking(move || {
+            db.flush()?;
+            Ok(files.sync()?)
+        });
+        synced.await.map_err(std::io::Error::other)?.map_err(|error| self.mark_failed(error))
+    }
+
+    /// Token that is cancelled once a write has failed. sled then refuses all later writes until it is reopened. Stored data
+    /// can still be read.
+    #[must_use]
+    pub fn failed(&self) -> CancellationToken {
+        self.failed.clone()
+    }
+
+    fn mark_failed(&self, error: StoreError) -> StoreError {
+        self.failed.cancel();
+        error
+    }
+
+    fn read<V: DeserializeOwned>(&self, table: &Table<V>, bytes: &[u8]) -> Result<V, StoreError> {
+        serde_ipld_dagcbor::from_slice(bytes).map_err(|_| {
+            let table = table.name();
+            if self.damaged_now().insert(table) {
+                tracing::error!(
+                    table,
+                    "a database record is damaged; stop the node and run `horahora rebuild`"
+                );
+            }
+            StoreError::Damaged { table }
+        })
+    }
+
+    /// Tables in which an unreadable record was found since the start.
+    #[must_use]
+    pub fn damaged(&self) -> Vec<&'static str> {
+        self.damaged_now().iter().copied().collect()
+    }
+
+    fn damaged_now(&self) -> MutexGuard<'_, BTreeSet<&'static str>> {
+        self.damaged.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Runs a blocking wait without blocking other tasks on this runtime thread.
+fn blocking_wait<T>(wait: impl FnOnce() -> T) -> T {
+    let many = |runtime: Handle| runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
+    if Handle::try_current().is_ok_and(many) { block_in_place(wait) } else { wait() }
+}
+
+/// Treats a damaged record as absent, where it must not stop the others. The health page reports the damage.
+///
+/// # Errors
+/// When the disk fails.
+pub fn if_readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
+    match found {
+        Err(StoreError::Damaged { .. }) => Ok(None),
+        found => found,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_database_of_a_later_version_is_refused() {
+        // An older program drops unknown fields whenever it writes a row.
+        assert_eq!((SCHEMA, TREES.len()), (6, 75), "increase the schema version for a new table or field");
+        let dir = tempfile::tempdir().unwrap();
+        let schema: Table<u64> = Table::named("meta");
+        let mut batch = Batch::default();
+        batch.put(&schema, b"schema", &(SCHEMA + 1));
+        Store::open(dir.path()).unwrap().write(batch).unwrap();
+        assert!(matches!(Store::open(dir.path()), Err(StoreError::TooNew(_))));
+    }
+
+    #[test]
+    fn a_full_disk_is_recognised_in_the_first_and_later_errors_of_sled() {
+        let full = sled::Error::Io(std::io::ErrorKind::StorageFull.into());
+        let later = full.clone();
+        assert!(StoreError::from(full).disk_is_full() && StoreError::from(later).disk_is_full());
+        assert!(!StoreError::from(sled::Error::Unsupported(String::new())).disk_is_full());
+    }
+
+    #[test]
+    fn a_damaged_record_is_reported_and_the_others_stay_readable() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let (text, number): (Table<String>, Table<u64>) = (Table::named("jobs"), Table::named("jobs"));
+        let mut batch = Batch::default();
+        batch.put(&text, b"damaged", &"no number".to_owned());
+        batch.put(&number, b"whole", &7);
+        store.write(batch).unwrap();
+        assert!(store.damaged().is_empty());
+        assert!(matches!(store.get(&number, b"damaged"), Err(StoreError::Damaged { table: "jobs" })));
+        assert_eq!(if_readable(store.get(&number, b"damaged")).unwrap(), None);
+        assert_eq!(if_readable(store.get(&number, b"whole")).unwrap(), Some(7));
+        assert_eq!(store.damaged(), ["jobs"]);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn many_callers_can_wait_for_the_disk_at_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let (store, table) = (&store, &Table::<u64>::named("meta"));
+        let write = |number: u64| async move {
+            let mut batch = Batch::default();
+            batch.put(table, &number.to_be_bytes(), &number);
+            store.write(batch)?;
+            store.durable().await
+        };
+        for _round in 0..20 {
+            futures::future::try_join_all((0..64).map(write)).await.unwrap();
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Backup of the database as one stream of records, and its restore. A record has tree, key and value, each preceded by
+//! its length (`u32`, big-endian).
+
+use std::{
+    io::{self, Read, Write},
+    path::Path,
+    sync::PoisonError,
+};
+
+use serde::de::IgnoredAny;
+
+use super::{Origin, Store, StoreError, TREES, engine, trees::is_carried};
+
+/// Number of records written in one batch.
+const BATCH: usize = 2_000;
+/// Maximum length of a part of a record. A longer one means that the backup is damaged.
+const LONGEST: usize = 64 << 20;
+
+impl Store {
+    /// Writes a consistent snapshot of all records. Other writes wait until it is done.
+    ///
+    /// # Errors
+    /// When the database or `out` fails.
+    pub fn dump(&self, out: &mut impl Write) -> Result<(), StoreError> {
+        self.dump_some(out, |_| true, |_, _| true)
+    }
+
+    /// Like [`Store::dump`], but only for selected tables and records.
+    ///
+    /// # Errors
+    /// When the database or `out` fails.
+    pub fn dump_some(
+        &self,
+        out: &mut impl Write,
+        has_table: impl Fn(&str) -> bool,
+        has_record: impl Fn(&str, &[u8]) -> bool,
+    ) -> Result<(), StoreError> {
+        let _quiet = self.quiet.write().unwrap_or_else(PoisonError::into_inner);
+        let trees = TREES.iter().map(|(name, _)| *name).zip(&*self.trees);
+        for (name, tree) in trees.filter(|(name, _)| has_table(name)) {
+            for record in tree {
+                let (key, value) = record?;
+                if !has_record(name, &key) {
+                    continue;
+                }
+                for part in [name.as_bytes(), &key, &value] {
+                    let length = u32::try_from(part.len()).map_err(io::Error::other)?;
+                    out.write_all(&length.to_be_bytes())?;
+                    out.write_all(part)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies the records that cannot be rebuilt from feeds and blobs into another database. Returns whether all of
+    /// them were readable.
+    ///
+    /// # Errors
+    /// When the other database fails.
+    pub fn carry(&self, to: &Self) -> Result<bool, StoreError> {
+        let mut whole = true;
+        for (at, (name, origin)) in
+            TREES.iter().enumerate().filter(|(_, (_, origin))| *origin != Origin::Feeds)
+        {
+            for record in &self.trees[at] {
+                // sled cannot continue after a damaged record.
+                let Ok((key, value)) = record else {
+                    whole = false;
+                    break;
+                };
+                if !is_carried(name, *origin, &key) {
+                    continue;
+                }
+                if serde_ipld_dagcbor::from_slice::<IgnoredAny>(&value).is_ok() {
+                    to.trees[at].insert(key, value)?;
+                } else {
+                    whole = false;
+                }
+            }
+        }
+        Ok(whole)
+    }
+
+    /// Creates the database in `dir` from the output of [`Store::dump`].
+    ///
+    /// # Errors
+    /// When the backup is incomplete or from a later version, or the disk fails.
+    pub fn load(dir: &Path, from: &mut impl Read) -> Result<(), StoreError> {
+        let db = engine::open(dir)?;
+        let mut batches: Vec<(sled::Batch, usize)> = vec![(sled::Batch::default(), 0); TREES.len()];
+        let trees = TREES.iter().map(|(name, _)| db.open_tree(name)).collect::<Result<Vec<_>, _>>()?;
+        while let Some(name) = part(from)? {
+            let (key, value) = part(from)?.zip(part(from)?).ok_or_else(damaged_backup)?;
+            let at =
+                TREES.iter().position(|(known, _)| known.as_bytes() == name).ok_or(StoreError::TooNew(0))?;
+            let (batch, records) = &mut batches[at];
+            batch.insert(key, value);
+            *records += 1;
+            if *records >= BATCH {
+                trees[at].apply_batch(std::mem::take(batch))?;
+                *records = 0;
+            }
+        }
+        for ((batch, _), tree) in batches.into_iter().zip(&trees) {
+            tree.apply_batch(batch)?;
+        }
+        db.flush()?;
+        Ok(())
+    }
+}
+
+/// Reads one part of a record. Returns `None` at the end of the stream.
+fn part(from: &mut impl Read) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut length = [0; 4];
+    match from.read(&mut length[..1])? {
+        0 => return Ok(None),
+        _ => from.read_exact(&mut length[1..])?,
+    }
+    let length = u32::from_be_bytes(length) as usize;
+    if length > LONGEST {
+        return Err(damaged_backup().into());
+    }
+    let mut bytes = vec![0; length];
+    from.read_exact(&mut bytes)?;
+    Ok(Some(bytes))
+}
+
+fn damaged_backup() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, "the backup is damaged")
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{Timestamp, VideoId};
+
+    use super::*;
+    use crate::{
+        db::Batch,
+        tables::{KEPT, VIDEOS, VideoRow},
+    };
+
+    #[test]
+    fn all_records_are_restored_and_an_incomplete_backup_is_refused() {
+        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let store = Store::open(from.path()).unwrap();
+        let mut batch = Batch::default();
+        for number in 0..3_000_u64 {
+            let id: VideoId = format!("niconico:sm{number}").parse().unwrap();
+            let row = VideoRow::queued(id.clone(), "a title".into(), String::new(), Timestamp(number));
+            batch.put(&VIDEOS, id.as_str().as_bytes(), &row);
+            batch.put(&KEPT, id.as_str().as_bytes(), &Timestamp(number));
+        }
+        store.write(batch).unwrap();
+        let mut dumped = Vec::new();
+        store.dump(&mut dumped).unwrap();
+        assert!(Store::load(&from.path().join("cut"), &mut &dumped[..dumped.len() / 2]).is_err());
+        Store::load(to.path(), &mut dumped.as_slice()).unwrap();
+        let again = Store::open(to.path()).unwrap();
+        let mut second = Vec::new();
+        again.dump(&mut second).unwrap();
+        assert!(second == dumped, "the databases are identical");
+    }
+}

@@ -1,0 +1,56 @@
+//! Tables and rows of files that users upload.
+
+use horahora_protocol::{NodeId, Timestamp, VideoId, group::GroupId};
+use serde::{Deserialize, Serialize};
+
+use crate::db::Table;
+
+/// Uploaded files, under their ids.
+pub const UPLOADS: Table<UploadRow> = Table::named("uploads");
+
+/// A row of [`UPLOADS`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UploadRow {
+    /// Public key of the user. `None` if the node's admin uploaded it without an account.
+    pub by: Option<NodeId>,
+    /// Name of the user.
+    pub by_name: String,
+    /// File name, also used in the upload's folder.
+    pub name: String,
+    /// Size of the file in bytes.
+    pub bytes: u64,
+    /// Time of the last change.
+    pub at: Timestamp,
+    /// Title and other details, once the user has entered them.
+    pub words: Option<Words>,
+    /// State of the upload.
+    pub stand: UploadStand,
+}
+
+/// Details that a user entered for an upload.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Words {
+    /// Title of the video.
+    pub title: String,
+    /// Description of the video.
+    pub description: String,
+    /// Tags of the video.
+    pub tags: Vec<String>,
+    /// Group that receives the video. `None` means the node's own group.
+    pub group: Option<GroupId>,
+}
+
+/// State of an upload.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum UploadStand {
+    /// Data, details or approval by a moderator are missing.
+    Open,
+    /// Approved by a moderator.
+    Approved,
+    /// Rejected by a moderator, with the reason.
+    Refused(String),
+    /// Archived as this video.
+    Taken(VideoId),
+    /// Could not be archived, with the reason.
+    Failed(String),
+}

@@ -1,0 +1,237 @@
+//! Rows of videos, captures and manifests.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp, VideoId,
+    audit::Audited,
+    copying::About,
+    entry::Capture,
+    group::GroupId,
+    manifest::{Manifest, Rendition, Segment},
+    summary::Summary,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{Code, State};
+use crate::db::Table;
+
+/// Reason why a video is not fetched or not shown: it lacks approval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApprovalHold {
+    /// [`Code::Approval`] or [`Code::Disapproved`].
+    pub code: Code,
+    /// Explanation for people.
+    pub reason: String,
+}
+
+/// A row of [`super::MANIFESTS`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ManifestRow {
+    /// Capture that the manifest belongs to.
+    pub capture: Cid,
+    /// Video of the capture.
+    pub video: VideoId,
+    /// Node that made the manifest.
+    pub by: NodeId,
+}
+
+/// A row of [`super::HOLDINGS`]. The manifest block itself is not counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Holding {
+    /// Number of the manifest's blobs on this node.
+    pub blobs: u64,
+    /// Their size in bytes.
+    pub bytes: u64,
+    /// Number of all blobs of the manifest.
+    pub of_blobs: u64,
+    /// Their size in bytes.
+    pub of_bytes: u64,
+}
+
+impl Holding {
+    /// Whether this node has every blob of the manifest.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        self.blobs == self.of_blobs && self.of_blobs > 0
+    }
+}
+
+/// A row of [`super::VIDEOS`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct VideoRow {
+    /// Id of the video.
+    pub id: VideoId,
+    /// Title, or the id until the site reported one.
+    pub title: String,
+    /// Name of the creator.
+    pub creator: Option<String>,
+    /// Site's id of the creator, which stays the same if the name changes.
+    #[serde(default)]
+    pub creator_id: Option<String>,
+    /// First tags of the video, at most [`horahora_protocol::limits::TAGS`].
+    #[serde(default)]
+    pub tags: Vec<String>,
+    /// Length in milliseconds, 0 until known.
+    pub duration_ms: u64,
+    /// URL of the source.
+    pub url: String,
+    /// Time at which this node learned of the video.
+    pub added: Timestamp,
+    /// Time at which the site published the video.
+    pub published_at: Option<Timestamp>,
+    /// Capture that is shown.
+    pub capture: Option<Cid>,
+    /// Latest manifest, or `None` until the video is playable.
+    pub manifest: Option<Cid>,
+    /// Whether the video has a thumbnail.
+    pub poster: bool,
+    /// Whether the video has audio only.
+    pub audio_only: bool,
+    /// State of the video.
+    pub state: State,
+    /// Code of the last failure.
+    pub code: Option<Code>,
+    /// Reason of the last failure, for people.
+    pub reason: Option<String>,
+    /// Groups in which this node archives the video.
+    #[serde(default)]
+    pub groups: Vec<GroupId>,
+    /// Known captures of the video, at most [`horahora_protocol::limits::CAPTURES_SHOWN`].
+    #[serde(default)]
+    pub captures: Vec<Cid>,
+    /// Requests that list the video.
+    #[serde(default)]
+    pub requests: Vec<Cid>,
+    /// Time since which the video is missing from the original site, according to a member.
+    #[serde(default)]
+    pub gone: Option<Timestamp>,
+    /// Time and author of the last report on the video's availability there.
+    #[serde(default)]
+    pub origin_said: Option<(Timestamp, NodeId)>,
+    /// Reason why only moderators see the video, while its groups have not approved it.
+    #[serde(default)]
+    pub unseen: Option<ApprovalHold>,
+}
+
+impl VideoRow {
+    /// Properties that determine the number of copies, together with the votes for the video.
+    #[must_use]
+    pub fn about(&self, votes: u64) -> About<'_> {
+        let (creator, tags, requests) = (self.creator_id.as_deref(), &self.tags, &self.requests);
+        About { video: &self.id, creator, tags, requests, votes }
+    }
+
+    /// Creates the row of a video of which only the source is known.
+    #[must_use]
+    pub fn queued(id: VideoId, title: String, url: String, added: Timestamp) -> Self {
+        Self {
+            id,
+            title,
+            creator: None,
+            creator_id: None,
+            tags: Vec::new(),
+            duration_ms: 0,
+            url,
+            added,
+            published_at: None,
+            capture: None,
+            manifest: None,
+            poster: false,
+            audio_only: false,
+            state: State::Queued,
+            code: None,
+            reason: None,
+            groups: Vec::new(),
+            captures: Vec::new(),
+            requests: Vec::new(),
+            gone: None,
+            origin_said: None,
+            unseen: None,
+        }
+    }
+
+    /// All known captures. Earlier versions stored only the one shown.
+    pub fn all_captures(&self) -> impl Iterator<Item = Cid> {
+        let shown = self.capture.filter(|shown| !self.captures.contains(shown));
+        self.captures.iter().copied().chain(shown)
+    }
+}
+
+/// Videos that this node mirrors because the group's rules placed a copy here, under their ids.
+pub const MIRRORED: Table<Timestamp> = Table::named("mirrored");
+/// Manifests that were imported from a CAR file and are in no feed, under their video ids. They stay here until this
+/// node publishes captures of them. Further copies of a video wait under `video ‖ 0 ‖ manifest`.
+pub const BROUGHT: Table<Cid> = Table::named("brought");
+/// Videos that were deleted on this node, under their ids.
+pub const DROPPED: Table<DroppedRow> = Table::named("dropped");
+
+/// A row of [`DROPPED`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DroppedRow {
+    /// Time of the deletion.
+    pub at: Timestamp,
+    /// Name of the user who deleted the video, or of the part of the program that did.
+    pub by: String,
+    /// Reason for the deletion.
+    pub reason: String,
+}
+
+/// Results of this node's last storage check of each other node, under the other node's key.
+pub const AUDITS: Table<Audited> = Table::named("audits");
+
+/// A row of [`super::TOLD`].
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct ManifestSummary {
+    /// First blob of each original file.
+    pub original: Vec<Cid>,
+    /// Title and other details for lists.
+    pub summary: Summary,
+    /// Time of the capture. Earlier versions did not store it.
+    #[serde(default)]
+    pub fetched_at: Timestamp,
+}
+
+impl ManifestSummary {
+    /// Summary from a feed entry.
+    #[must_use]
+    pub fn of(entry: &Capture) -> Self {
+        Self {
+            original: entry.original.clone(),
+            summary: entry.summary.clone().unwrap_or_default(),
+            fetched_at: entry.fetched_at,
+        }
+    }
+}
+
+/// A row of [`super::CAPTURES`]: a capture and, while it is unfinished, the draft of its next manifest.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CaptureRow {
+    /// Captured video.
+    pub video: VideoId,
+    /// Time at which the capture started.
+    pub started: Timestamp,
+    /// Draft of the manifest. Its `renditions` are the complete ones.
+    pub draft: Option<Manifest>,
+    /// Names of all planned rungs.
+    pub rungs: Vec<String>,
+    /// Manifest revisions, oldest first.
+    pub revisions: Vec<Cid>,
+    /// Node that makes the capture. `None` means this node.
+    #[serde(default)]
+    pub by: Option<NodeId>,
+    /// Groups that the capture belongs to.
+    #[serde(default)]
+    pub groups: Vec<GroupId>,
+    /// Whether its author had published a conflicting history before. The capture then does not count for the group.
+    #[serde(default)]
+    pub disputed: bool,
+}
+
+/// A row of [`super::SEGMENTS`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SegmentRow {
+    /// Init segment and description of the rendition, with an empty list of segments.
+    Head(Box<Rendition>),
+    /// One segment.
+    Segment(Segment),
+}

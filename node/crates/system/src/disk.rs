@@ -1,0 +1,480 @@
+//! Free space on the disk of the data folder. Some space is always kept free for the database, the system and other programs.
+//! There can also be a limit for everything in the data folder.
+
+use std::{
+    error::Error,
+    fmt, fs, io,
+    path::{Path, PathBuf},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use horahora_protocol::Timestamp;
+use rustix::fs::FallocateFlags;
+use tokio::sync::Notify;
+
+use super::{clock, settings::LiveSettings};
+
+mod label;
+mod usage;
+
+pub use label::{BLOBS, Label};
+use usage::Usage;
+
+/// The disk of the data folder, and the space to keep free. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Disk {
+    dir: Arc<PathBuf>,
+    tuned: LiveSettings,
+    refused_space: Arc<RefusedSpace>,
+    /// Maximum size of the folder in bytes. `u64::MAX` if there is none.
+    limit: Arc<AtomicU64>,
+    usage: Usage,
+    label: Label,
+}
+
+/// Requests for space that were refused. Code that can free space waits for them.
+#[derive(Debug, Default)]
+struct RefusedSpace {
+    wanted: AtomicU64,
+    changed: Notify,
+    /// The last request that the limit refused, and its time.
+    over_limit: Mutex<(u64, Timestamp)>,
+    limited: Notify,
+}
+
+/// Folders of the data folder that grow while a video is archived, besides that of the videos.
+const WORK_FOLDERS: [&str; 3] = ["db", "jobs", "uploads"];
+/// Time for which space is kept for a refused request. Jobs that wait for space ask more often.
+const PENDING_MS: u64 = 60_000;
+
+/// A node deletes copies that it does not need if free space is below this or a twentieth of its capacity, whichever is less.
+const LOW_SPACE: u64 = 1 << 30;
+
+/// Disk space for copies of other nodes' videos.
+#[derive(Debug, Clone)]
+pub struct StorageQuota {
+    /// The disk.
+    pub space: Disk,
+    /// Name of the failure domain, for example a house.
+    pub domain: String,
+    /// Time for which other nodes may be offline, or fail storage checks, before their copies are replaced.
+    pub repair_after_ms: u64,
+    /// The last value that [`StorageQuota::capacity`] returned.
+    last_capacity: Arc<Mutex<u64>>,
+    /// Whether the blobs are in a bucket, which has no size limit.
+    boundless: bool,
+}
+
+impl StorageQuota {
+    /// The quota of a node that stores its blobs on a disk.
+    #[must_use]
+    pub fn new(space: Disk, domain: String, repair_after_ms: u64) -> Self {
+        Self { space, domain, repair_after_ms, last_capacity: Arc::default(), boundless: false }
+    }
+
+    /// The quota of a node that stores its blobs in a bucket. The disk is no limit. Nothing is stored until `mirror_gb` is set,
+    /// because storage in a bucket costs money.
+    #[must_use]
+    pub fn boundless(self) -> Self {
+        Self { boundless: true, ..self }
+    }
+
+    /// Maximum bytes of all stored data. None if only the disk limits it.
+    fn most(&self) -> Option<u64> {
+        self.space.tuned.now().most.or(self.boundless.then_some(0))
+    }
+
+    /// Bytes that this node can store in total, including the `held` ones. Small changes keep the old value: all members use it
+    /// to choose which node keeps a copy, so they need the same number.
+    #[must_use]
+    pub fn capacity(&self, held: u64) -> u64 {
+        let now = held.saturating_add(self.room(held));
+        let mut last_capacity = self.last_capacity.lock().unwrap_or_else(PoisonError::into_inner);
+        if now.abs_diff(*last_capacity) > *last_capacity / 4 {
+            *last_capacity = now;
+        }
+        *last_capacity
+    }
+
+    /// Bytes to delete so that there is space for new copies. 0 if there is enough space.
+    #[must_use]
+    pub fn lacking(&self, held: u64) -> u64 {
+        let spare = LOW_SPACE.min(held.saturating_add(self.room(held)) / 20);
+        let disk =
+            self.disk().map_or(0, |room| room.keep_free.saturating_add(spare).saturating_sub(room.free));
+        let quota = self.most().map_or(0, |most| held.saturating_add(spare).saturating_sub(most));
+        let limit = self.limit().map_or(0, |limit| {
+            limit.used.saturating_add(self.space.pending()).saturating_add(spare).saturating_sub(limit.most)
+        });
+        // Delete twice as much as necessary, to avoid deleting a little each time.
+        match disk.max(quota).max(limit) {
+            0 => 0,
+            lacking => lacking.saturating_add(spare),
+        }
+    }
+
+    /// Bytes that this node can store in addition to the `held` ones.
+    #[must_use]
+    pub fn room(&self, held: u64) -> u64 {
+        let full = if self.boundless { u64::MAX } else { 0 };
+        let free = self.disk().map_or(full, |room| room.free.saturating_sub(room.keep_free));
+        // New downloads come first.
+        let left =
+            self.limit().map_or(full.max(free), |limit| limit.left().saturating_sub(self.space.pending()));
+        let free = free.min(left);
+        self.most().map_or(free, |most| free.min(most.saturating_sub(held)))
+    }
+
+    /// Bytes to free so that downloads can continue which the storage limit of this node stopped.
+    #[must_use]
+    pub fn needed_for_downloads(&self) -> u64 {
+        let pending = self.space.pending();
+        let limit = self.limit().filter(|_| pending > 0);
+        limit.map_or(0, |limit| limit.used.saturating_add(pending).saturating_sub(limit.most))
+    }
+
+    /// The limit for the data folder, unless the blobs are in a bucket.
+    fn limit(&self) -> Option<SpaceLimit> {
+        self.space.usage().filter(|_| !self.boundless)
+    }
+
+    /// The space on the disk, unless the blobs are in a bucket.
+    fn disk(&self) -> Option<DiskSpace> {
+        self.space.room().ok().filter(|_| !self.boundless)
+    }
+}
+
+/// The paths in a folder. Empty if it cannot be read.
+pub fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+/// Whether an error means that the disk, or the user's quota on it, is full.
+#[must_use]
+pub fn is_full(error: &(dyn Error + 'static)) -> bool {
+    let mut next = Some(error);
+    while let Some(error) = next {
+        let io = error.downcast_ref::<io::Error>();
+        let kind = io.map(io::Error::kind);
+        if matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)) {
+            return true;
+        }
+        next = match io {
+            // For an I/O error that wraps another error, `source` skips the wrapped one.
+            Some(io) => io.get_ref().map(|wrapped| wrapped as &(dyn Error + 'static)),
+            None => error.source(),
+        };
+    }
+    false
+}
+
+/// Disk space in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+pub struct DiskSpace {
+    /// Space that this user can still write.
+    pub free: u64,
+    /// Size of the disk.
+    pub total: u64,
+    /// Space to keep free.
+    pub keep_free: u64,
+}
+
+/// The limit for everything in the data folder, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SpaceLimit {
+    /// Size of the data folder.
+    pub used: u64,
+    /// Its maximum size.
+    pub most: u64,
+}
+
+impl SpaceLimit {
+    /// Bytes that can still be written.
+    #[must_use]
+    pub fn left(&self) -> u64 {
+        self.most.saturating_sub(self.used)
+    }
+}
+
+/// There is not enough disk space.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DiskFull {
+    /// The available space.
+    pub room: DiskSpace,
+    /// The requested space in bytes.
+    pub wanted: u64,
+    /// The limit for the data folder, if that is the reason.
+    pub limit: Option<SpaceLimit>,
+    /// Whether the reason is that the disk with the videos is missing.
+    pub is_missing: bool,
+}
+
+impl Disk {
+    /// The disk of the folder `dir`.
+    #[must_use]
+    pub fn new(dir: PathBuf, tuned: LiveSettings) -> Self {
+        let limit = Arc::new(AtomicU64::new(u64::MAX));
+        Self {
+            label: Label::new(&dir),
+            dir: Arc::new(dir),
+            tuned,
+            refused_space: Arc::default(),
+            limit,
+            usage: Usage::default(),
+        }
+    }
+
+    /// Sets the maximum size of the folder in bytes.
+    pub fn set_limit(&self, most: Option<u64>) {
+        self.limit.store(most.unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    /// The maximum size of the folder in bytes.
+    #[must_use]
+    pub fn limit(&self) -> Option<u64> {
+        Some(self.limit.load(Ordering::Relaxed)).filter(|most| *most < u64::MAX)
+    }
+
+    /// The maximum size of the folder and its current size. None without a limit, and until the size was measured.
+    #[must_use]
+    pub fn usage(&self) -> Option<SpaceLimit> {
+        let most = self.limit()?;
+        let free = self.room().ok()?.free;
+        Some(SpaceLimit { used: self.usage.now(&self.dir, free)?, most })
+    }
+
+    /// Bytes that a download needs, if the limit refused it a moment ago.
+    fn pending(&self) -> u64 {
+        let (bytes, at) = *self.refused_space.over_limit.lock().unwrap_or_else(PoisonError::into_inner);
+        if clock::steady().ms_since(at) < PENDING_MS { bytes } else { 0 }
+    }
+
+    /// The current space on the disk that has the videos.
+    ///
+    /// # Errors
+    /// If the operating system cannot read it.
+    pub fn room(&self) -> io::Result<DiskSpace> {
+        self.room_in(BLOBS).or_else(|_| self.room_in(""))
+    }
+
+    /// The label of the disk that has the videos.
+    #[must_use]
+    pub fn label(&self) -> &Label {
+        &self.label
+    }
+
+    /// The folder for videos, if its disk was missing at the last check.
+    #[must_use]
+    pub fn missing(&self) -> Option<PathBuf> {
+        self.label.was_missing().then(|| self.dir.join(BLOBS))
+    }
+
+    /// Whether a temporary file fits into a folder of the data folder. Nothing is deleted to make space for it.
+    #[must_use]
+    pub fn fits(&self, folder: &str, bytes: u64) -> bool {
+        let has_room =
+            !self.room_in(folder).is_ok_and(|room| room.free < room.keep_free.saturating_add(bytes));
+        let fits =
+            has_room && self.usage().is_none_or(|limit| limit.left().saturating_sub(self.pending()) >= bytes);
+        if fits {
+            self.usage.request(bytes);
+        }
+        fits
+    }
+
+    fn room_in(&self, folder: &str) -> io::Result<DiskSpace> {
+        let found = rustix::fs::statvfs(self.dir.join(folder))?;
+        let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
+        let keep_free = self.tuned.now().keep_free;
+        Ok(DiskSpace { free: bytes(found.f_bavail), total: bytes(found.f_blocks), keep_free })
+    }
+
+    /// Checks whether `wanted` more bytes can be written. If the disk space is unknown, they can.
+    ///
+    /// # Errors
+    /// If there is not enough space.
+    pub fn check(&self, wanted: u64) -> Result<(), DiskFull> {
+        let Ok(room) = self.room() else { return Ok(()) };
+        let refused = |room| DiskFull { room, wanted, limit: None, is_missing: false };
+        if self.label.is_missing() {
+            return Err(DiskFull { is_missing: true, ..refused(room) });
+        }
+        // Each folder can be on a disk of its own, and every disk keeps the reserve.
+        let mut others = WORK_FOLDERS.iter().filter_map(|folder| self.room_in(folder).ok());
+        if let Some(other) = others.find(|other| other.free < other.keep_free && other.total != room.total) {
+            return Err(refused(other));
+        }
+        let full = room.free < room.keep_free.saturating_add(wanted);
+        let limit = self.usage().filter(|limit| !full && limit.left() < wanted.max(1));
+        if !full && limit.is_none() {
+            self.usage.request(wanted);
+            return Ok(());
+        }
+        let lacking = limit.map_or(0, |limit| {
+            self.note_pending(wanted, limit);
+            // Code that frees space compares this with the free space on the disk, which is enough here.
+            limit.used.saturating_sub(limit.most).saturating_add(room.free.saturating_sub(room.keep_free))
+        });
+        self.refused_space.wanted.fetch_max(wanted.max(1).saturating_add(lacking), Ordering::Relaxed);
+        self.refused_space.changed.notify_one();
+        Err(DiskFull { limit, ..refused(room) })
+    }
+
+    /// Notes a request that the limit refused, so that copies for groups are deleted for it. A larger one counts first.
+    fn note_pending(&self, wanted: u64, limit: SpaceLimit) {
+        let mut last = self.refused_space.over_limit.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = clock::steady();
+        let is_first = wanted >= last.0 || now.ms_since(last.1) >= PENDING_MS;
+        // Deleting everything would not help a request that is larger than the limit.
+        if is_first && wanted <= limit.most {
+            *last = (wanted.max(1), now);
+            self.refused_space.limited.notify_one();
+        }
+    }
+
+    /// Whether `bytes` can be written now. This also tests the user's quota, which the free space does not include. File
+    /// systems that cannot reserve space always pass.
+    #[must_use]
+    pub fn can_write(&self, bytes: u64) -> bool {
+        let reserve = || {
+            let file = tempfile::tempfile_in(&*self.dir)?;
+            Ok(rustix::fs::fallocate(file, FallocateFlags::empty(), 0, bytes)?)
+        };
+        !reserve().is_err_and(|error: io::Error| is_full(&error))
+    }
+
+    /// The largest request that was refused since the last call. 0 if there was none.
+    #[must_use]
+    pub fn refused(&self) -> u64 {
+        self.refused_space.wanted.swap(0, Ordering::Relaxed)
+    }
+
+    /// Waits until the limit for the folder refuses a request. Only one task can wait.
+    pub async fn limit_reached(&self) {
+        self.refused_space.limited.notified().await;
+    }
+
+    /// Waits until a request for space is refused. Only one task can wait.
+    pub async fn no_room(&self) {
+        self.refused_space.changed.notified().await;
+    }
+}
+
+impl std::error::Error for DiskFull {}
+
+impl fmt::Display for DiskFull {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_missing {
+            return write!(
+                f,
+                "The disk with this node's videos is missing. Mount it; the node then continues automatically."
+            );
+        }
+        let DiskSpace { free, keep_free, .. } = self.room;
+        if let Some(SpaceLimit { used, most }) = self.limit {
+            write!(f, "The node uses {} of at most {} (total_gb). ", size(used), size(most))?;
+            if self.wanted > 0 {
+                write!(f, "{} more are needed. ", size(self.wanted))?;
+            }
+            return write!(
+                f,
+                "Delete videos or raise the limit in the settings; the node then continues automatically."
+            );
+        }
+        write!(
+            f,
+            "The node's disk has only {} free, and {} are reserved (keep_free_mb). ",
+            size(free),
+            size(keep_free)
+        )?;
+        if self.wanted > 0 {
+            write!(f, "{} more are needed. ", size(self.wanted))?;
+        }
+        write!(f, "Free some space; the node then continues automatically.")
+    }
+}
+
+/// Formats a size such as "4.1 MB".
+#[must_use]
+pub fn size(bytes: u64) -> String {
+    match bytes {
+        bytes if bytes < 1_000 => format!("{bytes} B"),
+        bytes if bytes < 1_000_000 => format!("{:.0} kB", bytes as f64 / 1e3),
+        bytes if bytes < 1_000_000_000 => format!("{:.1} MB", bytes as f64 / 1e6),
+        bytes if bytes < 1_000_000_000_000 => format!("{:.2} GB", bytes as f64 / 1e9),
+        bytes => format!("{:.2} TB", bytes as f64 / 1e12),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::SettingValues;
+
+    #[test]
+    fn the_reserved_space_is_not_used() {
+        let dir = tempfile::tempdir().unwrap();
+        let room = Disk::new(dir.path().to_owned(), LiveSettings::default()).room().unwrap();
+        assert!(room.free > 0 && room.free <= room.total);
+        let tuned = LiveSettings::default();
+        let space = |keep_free| {
+            tuned.set(SettingValues { keep_free, most: Some(1_000), ..SettingValues::default() });
+            Disk::new(dir.path().to_owned(), tuned.clone())
+        };
+        assert!(space(0).check(1).is_ok());
+        assert!(space(room.total).check(0).is_err());
+        let said = space(0).check(room.total + 1).unwrap_err().to_string();
+        assert!(said.contains("GB more are needed"), "{said}");
+        assert!(space(0).check(u64::MAX).is_err());
+        assert!(Disk::new("/nonexistent".into(), tuned.clone()).check(1).is_ok());
+        let share = StorageQuota::new(space(0), String::new(), 0);
+        let said = [0, 100, 1_200, 1_300].map(|held| share.capacity(held));
+        assert_eq!(said, [1_000, 1_000, 1_000, 1_300], "small changes keep the old value");
+        assert!(space(0).can_write(1 << 20) && !space(0).can_write(room.total * 2));
+    }
+
+    #[test]
+    fn the_limit_for_the_data_folder_counts_everything_in_it() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("film"), vec![7; 4 << 20]).unwrap();
+        let tuned = LiveSettings::default();
+        tuned.set(SettingValues::default());
+        let disk = Disk::new(dir.path().to_owned(), tuned);
+        assert_eq!(disk.usage(), None, "there is no limit");
+        disk.set_limit(Some(6 << 20));
+        let limit = loop {
+            // The first measurement takes a moment.
+            if let Some(limit) = disk.usage() {
+                break limit;
+            }
+            std::thread::yield_now();
+        };
+        assert!((4 << 20..5 << 20).contains(&limit.used), "{limit:?}");
+        let share = StorageQuota::new(disk.clone(), String::new(), 0);
+        assert!(share.room(0) <= 2 << 20 && share.room(0) > 0);
+        assert_eq!(share.lacking(4 << 20), 0);
+        assert!(disk.check(1 << 20).is_ok());
+        let refused = disk.check(3 << 20).unwrap_err();
+        let said = refused.to_string();
+        assert!(
+            said.contains("at most 6.3 MB") && said.contains("Delete videos or raise the limit"),
+            "{said}"
+        );
+        assert!(share.lacking(4 << 20) > 0 && share.room(0) == 0, "copies for groups make way");
+        disk.set_limit(None);
+        assert!(disk.check(3 << 20).is_ok() && share.room(0) > 6 << 20);
+    }
+
+    #[test]
+    fn full_disks_and_quotas_are_recognised_inside_other_errors() {
+        let errno = |errno: rustix::io::Errno| io::Error::from(errno);
+        let wrapped = io::Error::other(io::Error::other(errno(rustix::io::Errno::NOSPC)));
+        for error in [errno(rustix::io::Errno::NOSPC), errno(rustix::io::Errno::DQUOT), wrapped] {
+            assert!(is_full(&error), "{error}");
+        }
+        assert!(!is_full(&errno(rustix::io::Errno::ACCESS)) && !is_full(&io::Error::other("full")));
+    }
+}

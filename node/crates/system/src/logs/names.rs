@@ -1,0 +1,169 @@
+//! Stable names of modules for `HORAHORA_LOG` and the log page. They stay the same when code moves to another module.
+
+/// Pairs of the name in the log and the module in the code, where the two differ.
+const NAMES: &[(&str, &str)] = &[
+    ("net::book", "net::peer_store"),
+    ("net::refusals", "net::misbehaviour"),
+    ("net::everyone", "net::ask_many"),
+    ("net::provide", "net::announce"),
+    ("approval", "ledger::approval"),
+    ("audit", "replication::audit"),
+    ("backup", "replication::backup"),
+    ("blobs", "storage::blobs"),
+    ("catalogue", "ledger::catalogue"),
+    ("catalogue::learn", "ledger::apply"),
+    ("claims", "archive::claims"),
+    ("claims::act", "archive::claims::outputs"),
+    ("claims::shell", "archive::claims::coordinator"),
+    ("clock", "system::clock"),
+    ("community", "users::comments"),
+    ("community::learn", "ledger::apply::comments"),
+    ("config::hours", "system::settings::hours"),
+    ("config::tuned", "system::settings"),
+    ("copies", "ledger::copies"),
+    ("deposits", "replication::peer_backup"),
+    ("feeds", "ledger::feeds"),
+    ("feeds::others", "ledger::feeds::remote"),
+    ("fetch", "net::fetch"),
+    ("groups", "ledger::groups"),
+    ("growing", "ledger::in_progress"),
+    ("history", "replication::statistics"),
+    ("identity", "system::identity"),
+    ("ingest", "archive::sources"),
+    ("ingest::source", "system::source_url"),
+    ("jobs", "archive::jobs"),
+    ("live", "system::events"),
+    ("logs", "system::logs"),
+    ("media::hardware", "system::tools::hardware"),
+    ("mirror", "replication::mirror"),
+    ("moderation", "users::moderation"),
+    ("moderation::standings", "ledger::measures"),
+    ("notify", "system::notify"),
+    ("owner", "system::ownership"),
+    ("people", "users::accounts"),
+    ("process", "system::process"),
+    ("requests", "archive::requests"),
+    ("requests::control", "ledger::apply::admission"),
+    ("requests::feed", "ledger::apply::requests"),
+    ("rest", "net::bandwidth"),
+    ("scrub", "replication::scrub"),
+    ("search", "users::search"),
+    ("search::words", "system::text"),
+    ("space", "system::disk"),
+    ("spawn", "system::tasks"),
+    ("store", "storage::db"),
+    ("store::rows", "storage::tables"),
+    ("tools", "system::tools"),
+    ("traces", "system::traces"),
+    ("uploads", "users::uploads"),
+    ("verify", "replication::verify"),
+];
+
+/// Pairs of a module in [`NAMES`] and the path in the code. Other modules are in the crate `horahora`.
+const CRATES: &[(&str, &str)] = &[
+    ("archive", "horahora_archive"),
+    ("archive::sources", "horahora_sources"),
+    ("archive::sources::folder", "horahora_import::folder"),
+    ("archive::sources::link_file", "horahora_import::link_file"),
+    ("config", "horahora_app::config"),
+    ("http", "horahora_http"),
+    ("http::connections", "horahora_server"),
+    ("ledger", "horahora_ledger"),
+    ("media", "horahora_media"),
+    ("media::danmaku", "horahora_subtitles::danmaku"),
+    ("media::replies", "horahora_subtitles::replies"),
+    ("media::texts", "horahora_subtitles::texts"),
+    ("net", "horahora_net"),
+    ("net::bandwidth::meter", "horahora_storage::data_usage"),
+    ("rebuild", "horahora_app::rebuild"),
+    ("replication", "horahora_replication"),
+    ("storage", "horahora_storage"),
+    ("system", "horahora_system"),
+    ("users", "horahora_app"),
+    ("users::accounts", "horahora_accounts"),
+    ("users::search", "horahora_search"),
+];
+
+/// Starts of directives that name a module of the node. Logs of an earlier release showed the second.
+const PREFIXES: [&str; 2] = ["horahora::", "horahora_engine::"];
+
+/// The rest of a path, if it is inside a module.
+fn below<'a>(path: &'a str, module: &str) -> Option<&'a str> {
+    path.strip_prefix(module).filter(|rest| rest.is_empty() || rest.starts_with("::"))
+}
+
+/// Replaces the start of a path. The longest matching start is the most exact one.
+fn replace<'a>(path: &str, pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Option<String> {
+    let found = pairs.filter_map(|(from, to)| Some((from.len(), to, below(path, from)?)));
+    found.max().map(|(_, to, rest)| format!("{to}{rest}"))
+}
+
+/// The log name of a tracing target such as `horahora_archive::jobs::capture`.
+#[must_use]
+pub fn name_of(target: &str) -> String {
+    let module = replace(target, CRATES.iter().map(|(module, path)| (*path, *module)));
+    let module = module.unwrap_or_else(|| target.strip_prefix(PREFIXES[0]).unwrap_or(target).to_owned());
+    replace(&module, NAMES.iter().map(|(name, module)| (*module, *name))).unwrap_or(module)
+}
+
+/// Replaces log names by paths in the code, in directives for [`tracing_subscriber::EnvFilter`]. Paths stay unchanged.
+#[must_use]
+pub fn directives(text: &str) -> String {
+    let translate = |directive: &str| {
+        let Some(rest) = PREFIXES.iter().find_map(|prefix| directive.trim().strip_prefix(prefix)) else {
+            return vec![directive.to_owned()];
+        };
+        let (name, level) = rest.split_at(rest.find(['=', '[']).unwrap_or(rest.len()));
+        let module = replace(name, NAMES.iter().copied()).unwrap_or_else(|| name.to_owned());
+        let path = replace(&module, CRATES.iter().copied()).unwrap_or_else(|| format!("horahora::{module}"));
+        // Parts of a module can be in other crates.
+        let parts =
+            CRATES.iter().filter(|(part, _)| below(part, &module).is_some_and(|rest| !rest.is_empty()));
+        let paths = [path.as_str()].into_iter().chain(parts.map(|(_, path)| *path));
+        paths.map(|path| format!("{path}{level}")).collect()
+    };
+    text.split(',').flat_map(translate).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn log_names_stay_when_code_moves() {
+        for (target, name) in [
+            ("horahora_archive::jobs::capture", "jobs::capture"),
+            ("horahora_system::tools::hardware", "media::hardware"),
+            ("horahora_import::folder::walk", "ingest::folder::walk"),
+            ("horahora_app::uploads", "uploads"),
+            ("horahora_app::config", "config"),
+            ("horahora_http::media", "http::media"),
+            ("horahora_server", "http::connections"),
+            ("horahora::cli::run", "cli::run"),
+            ("tantivy", "tantivy"),
+        ] {
+            assert_eq!(name_of(target), name);
+        }
+    }
+
+    #[test]
+    fn directives_reach_every_crate_of_a_module() {
+        for (wanted, expected) in [
+            ("info", "info"),
+            ("horahora=info", "horahora=info"),
+            ("info,horahora::jobs=debug", "info,horahora_archive::jobs=debug"),
+            (" horahora::store::engine=warn", "horahora_storage::db::engine=warn"),
+            ("horahora::archive::jobs=trace", "horahora_archive::jobs=trace"),
+            ("horahora_engine::archive::jobs=trace", "horahora_archive::jobs=trace"),
+            ("horahora::http::media=debug", "horahora_http::media=debug"),
+            ("horahora::http::connections=debug", "horahora_server=debug"),
+            ("horahora::node=debug", "horahora::node=debug"),
+            (
+                "horahora::ingest=debug",
+                "horahora_sources=debug,horahora_import::folder=debug,horahora_import::link_file=debug",
+            ),
+        ] {
+            assert_eq!(directives(wanted), expected);
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! Hardware encoders for H.264. The node tests which ones work. x264 takes over if they fail.
+//!
+//! Their output differs between computers, so nodes that check a rendition compare the images, not the bytes.
+
+use std::{path::Path, time::Duration};
+
+use clap::ValueEnum;
+use serde::Deserialize;
+
+use super::Toolset;
+use crate::{
+    process::{Confinement, Invocation},
+    settings::written,
+};
+
+/// Maximum address space of an ffmpeg process. Decoding 4K with a few dozen frames in memory takes about 2 GiB.
+pub const FFMPEG_MEMORY: u64 = 8 << 30;
+
+/// The test video, the minimum and maximum size of the result, and the time limit.
+const TRY: &str = "testsrc2=s=640x360:r=25:d=1";
+const TRY_BYTES: usize = 1_000;
+const TRY_MOST: usize = 16 << 20;
+const TRY_LIMIT: Duration = Duration::from_secs(20);
+/// Device files that show whether there is a graphics card.
+const RENDERER: &str = "/dev/dri/renderD128";
+const NVIDIA: &str = "/dev/nvidiactl";
+/// Device files that a hardware encoder opens.
+const DEVICES: [&str; 7] = [
+    "/dev/dri",
+    NVIDIA,
+    "/dev/nvidia0",
+    "/dev/nvidia-uvm",
+    "/dev/nvidia-uvm-tools",
+    "/dev/nvidia-modeset",
+    "/dev/nvidia-caps",
+];
+/// Drivers read the details of the hardware here.
+const SYSTEM: &str = "/sys";
+/// CUDA reserves addresses for the memory of the computer and the graphics card together. The memory in use is still limited by
+/// the card.
+const ADDRESSES: u64 = 1 << 42;
+
+/// A type of hardware encoder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Hardware {
+    /// NVIDIA NVENC.
+    Nvenc,
+    /// Intel Quick Sync.
+    Qsv,
+    /// VAAPI, for AMD and Intel.
+    Vaapi,
+}
+
+/// Which hardware encoder to use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Choice {
+    /// Use the first one that works
+    #[default]
+    Auto,
+    /// Use x264 on the CPU: identical files on every node
+    Never,
+    /// NVIDIA NVENC
+    Nvenc,
+    /// Intel Quick Sync
+    Qsv,
+    /// VAAPI, for AMD and Intel
+    Vaapi,
+}
+
+impl written::Written for Choice {
+    fn read(text: &str) -> Result<Self, String> {
+        written::choice(text)
+    }
+}
+
+impl Hardware {
+    /// The name in settings, as in [`Choice`].
+    #[must_use]
+    pub fn key(self) -> &'static str {
+        match self {
+            Self::Nvenc => "nvenc",
+            Self::Qsv => "qsv",
+            Self::Vaapi => "vaapi",
+        }
+    }
+
+    /// The name for people.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Nvenc => "NVENC",
+            Self::Qsv => "Quick Sync",
+            Self::Vaapi => "VAAPI",
+        }
+    }
+
+    /// Arguments for ffmpeg before its input.
+    #[must_use]
+    pub fn before_input(self) -> Vec<String> {
+        match self {
+            Self::Nvenc | Self::Qsv => Vec::new(),
+            Self::Vaapi => {
+                let device = format!("vaapi=card:{RENDERER}");
+                ["-init_hw_device", &device, "-filter_hw_device", "card"].map(str::to_owned).into()
+            }
+        }
+    }
+
+    /// Filter that copies frames to the memory of the graphics card, if the encoder needs it.
+    pub fn upload(self) -> &'static str {
+        match self {
+            Self::Nvenc => "",
+            Self::Qsv => ",format=nv12",
+            Self::Vaapi => ",format=nv12,hwupload",
+        }
+    }
+
+    /// Arguments for the encoder. Key frames are placed only where requested, and there are no B-frames.
+    pub fn encoder(self) -> &'static str {
+        match self {
+            Self::Nvenc => "h264_nvenc -preset p5 -rc vbr -no-scenecut 1 -forced-idr 1 -bf 0",
+            Self::Qsv => "h264_qsv -preset medium -forced_idr 1 -bf 0",
+            Self::Vaapi => "h264_vaapi -rc_mode VBR -bf 0",
+        }
+    }
+
+    /// The sandbox for this encoder, which allows access to the graphics card.
+    pub fn confinement(tools: &Toolset, source: &Path) -> Confinement {
+        Confinement::reading(&[source, &tools.bin, Path::new(SYSTEM)], ADDRESSES.max(FFMPEG_MEMORY))
+            .using(&DEVICES)
+    }
+
+    /// Encodes a test video to find out whether the encoder works.
+    async fn works(self, tools: &Toolset) -> bool {
+        let filter = format!("format=yuv420p{}", self.upload());
+        let tried = Invocation::new(&tools.ffmpeg)
+            .args(["-nostdin", "-v", "error"])
+            .args(self.before_input())
+            .args(["-f", "lavfi", "-i", TRY, "-vf", &filter, "-c:v"])
+            .args(self.encoder().split(' '))
+            .args(["-b:v", "1M", "-maxrate", "2M", "-bufsize", "4M", "-f", "h264", "pipe:1"])
+            .confined(Self::confinement(tools, &tools.bin))
+            .output(TRY_LIMIT, TRY_MOST)
+            .await;
+        match tried {
+            Ok(bytes) => bytes.len() >= TRY_BYTES,
+            Err(error) => {
+                tracing::debug!(encoder = self.name(), "hardware encoder does not work: {error}");
+                false
+            }
+        }
+    }
+}
+
+/// Finds the hardware encoder to use. The automatic choice tests only encoders whose device exists.
+pub async fn find(tools: &Toolset, choice: Choice) -> Option<Hardware> {
+    let card = |path: &str| Path::new(path).exists();
+    let all: &[(Hardware, bool)] = match choice {
+        Choice::Never => &[],
+        Choice::Auto => &[
+            (Hardware::Nvenc, card(NVIDIA)),
+            (Hardware::Qsv, card(RENDERER)),
+            (Hardware::Vaapi, card(RENDERER)),
+        ],
+        Choice::Nvenc => &[(Hardware::Nvenc, true)],
+        Choice::Qsv => &[(Hardware::Qsv, true)],
+        Choice::Vaapi => &[(Hardware::Vaapi, true)],
+    };
+    for (hardware, _) in all.iter().filter(|(_, tried)| *tried) {
+        if hardware.works(tools).await {
+            tracing::info!(encoder = hardware.name(), "using a hardware encoder");
+            return Some(*hardware);
+        }
+    }
+    if !matches!(choice, Choice::Auto | Choice::Never) {
+        tracing::warn!(?choice, "the chosen hardware encoder does not work on this computer; using x264");
+    }
+    None
+}

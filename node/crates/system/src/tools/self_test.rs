@@ -1,0 +1,88 @@
+//! Tests the tools with real work: ffmpeg encodes a frame, and Deno runs a script. `--version` also works where those fail.
+//!
+//! The tests are child processes of the node. They therefore have the restrictions of its service, which a command in a terminal
+//! does not have.
+
+use std::{
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+    time::Duration,
+};
+
+use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY, update::CHECK};
+use crate::{
+    file_system,
+    process::{Confinement, Invocation},
+};
+
+/// Two frames, so that the encoder also predicts one from the other.
+const FRAMES: &str = "testsrc2=s=320x180:r=25:d=0.08";
+/// The header of the result has less than 1,000 bytes, and the frames have several thousand.
+const MIN_OUTPUT_BYTES: usize = 1_500;
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
+/// A test takes a tenth of a second, but its program may have to be read from a sleeping disk.
+const TIME_LIMIT: Duration = Duration::from_secs(60);
+
+/// The result of a test.
+pub type TestResult = Result<(), ToolFault>;
+
+/// The test and its latest result. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub(super) struct SelfTest(Arc<Inner>);
+
+#[derive(Debug, Default)]
+struct Inner {
+    encoder_args: OnceLock<Vec<String>>,
+    latest: Mutex<Option<TestResult>>,
+    /// Many requests must not start many programs at once.
+    running: tokio::sync::Mutex<()>,
+}
+
+impl SelfTest {
+    /// Makes the test encode with these arguments of ffmpeg. They come from a higher layer, and are set once.
+    pub(super) fn set_encoder_args(&self, args: Vec<String>) {
+        self.0.encoder_args.get_or_init(|| args);
+    }
+
+    /// Runs the test. Logs a fault that is new.
+    pub(super) async fn run(&self, tools: &Toolset) -> TestResult {
+        let _running = self.0.running.lock().await;
+        let result = self.test(tools).await;
+        let before = self.0.latest.lock().unwrap_or_else(PoisonError::into_inner).replace(result.clone());
+        if let Err(fault) = &result
+            && before.as_ref() != Some(&result)
+        {
+            tracing::error!("the test of the tools failed: {fault}");
+        }
+        result
+    }
+
+    /// The result of the latest run.
+    pub(super) fn latest(&self) -> Option<TestResult> {
+        self.0.latest.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    async fn test(&self, tools: &Toolset) -> TestResult {
+        if file_system::is_noexec(&tools.ffmpeg) {
+            return Err(ToolFault::NoExec);
+        }
+        let sandbox = || Confinement::reading(&[&tools.bin], FFMPEG_MEMORY);
+        if let Some(args) = self.0.encoder_args.get() {
+            let ffmpeg = Invocation::new(&tools.ffmpeg)
+                .args(["-nostdin", "-v", "error", "-f", "lavfi", "-i", FRAMES])
+                .args(args)
+                .args(["pipe:1"]);
+            if output("ffmpeg", ffmpeg.confined(sandbox())).await?.len() < MIN_OUTPUT_BYTES {
+                return Err(ToolFault::Broken {
+                    tool: "ffmpeg",
+                    why: "the test frame is missing".to_owned(),
+                });
+            }
+        }
+        output("ffprobe", Invocation::new(&tools.ffprobe).args(["-version"]).confined(sandbox())).await?;
+        output("Deno", Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK])).await.map(drop)
+    }
+}
+
+async fn output(tool: &'static str, program: Invocation) -> Result<Vec<u8>, ToolFault> {
+    program.output(TIME_LIMIT, MAX_OUTPUT_BYTES).await.map_err(|error| ToolFault::of(tool, &error))
+}

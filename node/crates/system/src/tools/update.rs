@@ -1,0 +1,163 @@
+//! Updates yt-dlp without a new release of Horahora, because sites change often.
+//!
+//! Each version has its own folder `yt-dlp-VERSION` next to the environment. It is used only after it passes the test in
+//! `check.py`. The file `yt-dlp-current` contains the version in use. Without this file, or if that version no longer runs, the
+//! environment's own version is used.
+
+use std::{fs, path::Path, time::Duration};
+
+use anyhow::{Context, Result, bail};
+
+use super::{
+    Toolset, rollback,
+    versions::{CURRENT, folder_of, is_newer, numbers, over, write_name},
+    ytdlp,
+};
+use crate::{
+    clock,
+    process::{Invocation, ProcessError},
+};
+
+pub(super) const CHECK: &str = include_str!("check.py");
+/// `check.py` exits with this status or a higher one if only Deno failed.
+const DENO_FAILED: i32 = 100;
+/// A dependency that each yt-dlp needs in an exact version. All other dependencies are in the environment.
+const SOLVER: &str = "yt-dlp-ejs";
+/// Prints the version of the yt-dlp in a folder, and the version of [`SOLVER`] that it needs.
+const VERSION_SCRIPT: &str = "import sys; from importlib.metadata import distributions
+found = next(d for d in distributions(path=[sys.argv[1]]) if d.metadata['Name'] == 'yt-dlp')
+needs = [need.split(';')[0].strip() for need in found.requires or () if need.startswith(sys.argv[2])]
+sys.path.insert(0, sys.argv[1])
+from yt_dlp.version import __version__ as version
+print(version, *needs[:1])";
+/// File whose time is that of the last check for updates.
+const LAST_CHECK: &str = "yt-dlp-looked";
+/// File in an environment whose time is that of its last use.
+const LAST_USE: &str = "used";
+pub(super) const DAY: Duration = Duration::from_secs(24 * 3600);
+/// Unused environments and versions are deleted after this time.
+const UNUSED_FOR: Duration = Duration::from_secs(30 * 24 * 3600);
+const STEP: Duration = Duration::from_secs(600);
+const OUTPUT: usize = 1 << 20;
+
+/// Time until the next check for a newer yt-dlp: a day after the last one.
+pub(super) fn due_in(dir: &Path) -> Duration {
+    let looked = fs::metadata(dir.join(LAST_CHECK)).and_then(|file| file.modified());
+    match looked {
+        Ok(at) => DAY.saturating_sub(at.elapsed().unwrap_or_default()),
+        Err(_) => {
+            note_check(dir);
+            DAY
+        }
+    }
+}
+
+fn note_check(dir: &Path) {
+    if let Err(error) = fs::write(dir.join(LAST_CHECK), b"") {
+        tracing::warn!("could not write to the tools folder: {error}");
+    }
+}
+
+/// Checks for a newer yt-dlp, and installs it if it passes its test. None if the current version is the newest.
+pub(super) async fn look(dir: &Path, using: &Toolset) -> Result<Option<Toolset>> {
+    note_check(dir);
+    clean(dir, using);
+    let new = dir.join(format!(".yt-dlp-new-{}", std::process::id()));
+    let _ = fs::remove_dir_all(&new);
+    let fetched = fetch(&new, using).await;
+    let found = match fetched {
+        Ok(version) if is_newer(&version, using) && !rollback::is_given_up(dir, &version) => {
+            take(dir, &new, &version, using).await.map(Some)
+        }
+        Ok(_) => Ok(None),
+        Err(error) => Err(error),
+    };
+    let _ = fs::remove_dir_all(&new);
+    found
+}
+
+/// Downloads the newest yt-dlp to a folder and returns its version.
+async fn fetch(new: &Path, using: &Toolset) -> Result<String> {
+    let install = async |package: &str| {
+        let options =
+            ["-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--only-binary", ":all:"];
+        let pip = Invocation::new(&using.python).args(options).args(["--target"]).args([new]).args([package]);
+        pip.output(STEP, OUTPUT).await.with_context(|| format!("could not download the newest {package}"))
+    };
+    install("yt-dlp").await?;
+    let script = Invocation::new(&using.python).args(["-I", "-c", VERSION_SCRIPT]).args([new]).args([SOLVER]);
+    let said =
+        script.output(STEP, OUTPUT).await.context("could not read the version of the newest yt-dlp")?;
+    let said = String::from_utf8_lossy(&said).into_owned();
+    let mut words = said.split_whitespace();
+    let version = words.next().unwrap_or_default().to_owned();
+    // yt-dlp accepts only the exact version that it was released with.
+    install(words.next().unwrap_or(SOLVER)).await?;
+    if numbers(&version).is_empty() {
+        bail!("the newest yt-dlp has an invalid version: {version:?}");
+    }
+    Ok(version)
+}
+
+async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset) -> Result<Toolset> {
+    let tools = over(using.clone(), new.to_owned(), version);
+    check(&tools).await.with_context(|| format!("yt-dlp {version} did not pass its test"))?;
+    let folder = folder_of(dir, version);
+    let _ = fs::remove_dir_all(&folder);
+    fs::rename(new, &folder)?;
+    rollback::note_before(dir, using)?;
+    write_name(dir, CURRENT, version)?;
+    Ok(over(tools, folder, version))
+}
+
+/// Tests a version of yt-dlp.
+pub(super) async fn check(tools: &Toolset) -> Result<(), ProcessError> {
+    let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
+    let folder = std::env::temp_dir().join(format!("horahora-check-{name}"));
+    fs::create_dir_all(&folder)?;
+    let plugins = ytdlp::write_plugins(&folder);
+    let checked = async {
+        let script = Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK, ytdlp::DRIVER]);
+        let script = script.args([plugins?]).dir(&folder).env("HORAHORA_YTDLP", tools.overlay());
+        script.output(STEP, OUTPUT).await
+    };
+    let checked = checked.await;
+    let _ = fs::remove_dir_all(&folder);
+    match checked {
+        // Deno is not part of yt-dlp, and only YouTube needs it. Its failure must not block the fixes for other sites.
+        Err(ProcessError::Failed { status, tail })
+            if status.code().is_some_and(|code| code >= DENO_FAILED) =>
+        {
+            tracing::warn!("yt-dlp passed its test, but Deno does not run: {tail}");
+            Ok(())
+        }
+        checked => checked.map(drop),
+    }
+}
+
+/// Records that an environment is in use, for other nodes that share the folder.
+pub(super) fn note_use(using: &Toolset) {
+    let _ = fs::write(using.bin.parent().unwrap_or(&using.bin).join(LAST_USE), b"");
+}
+
+/// Deletes versions that have not been used for a long time. Other nodes that share the folder record each day which ones they
+/// use.
+fn clean(dir: &Path, using: &Toolset) {
+    note_use(using);
+    let venv = using.bin.parent().unwrap_or(&using.bin);
+    let other = rollback::other(dir, using).and_then(|other| other.newer);
+    let touched = |path: &Path| fs::metadata(path)?.modified();
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        let path = entry.path();
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let ours =
+            ["yt-dlp-2", ".yt-dlp-new-", ".deleted-", "venv-"].iter().any(|start| name.starts_with(start));
+        // An environment without this file belongs to an older version of Horahora, which may still be running.
+        let sign = if name.starts_with("venv-") { path.join(LAST_USE) } else { path.clone() };
+        let age = touched(&sign).ok().and_then(|at| at.elapsed().ok());
+        let in_use = path == venv || [&using.newer, &other].into_iter().flatten().any(|used| *used == path);
+        if ours && !in_use && age.is_some_and(|age| age > UNUSED_FOR) {
+            let _ = fs::remove_dir_all(path);
+        }
+    }
+}

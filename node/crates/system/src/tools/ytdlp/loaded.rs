@@ -1,0 +1,193 @@
+//! Keeps yt-dlp loaded in a Python process that forks for each run.
+//!
+//! Most of the time of a short run would be spent on loading yt-dlp and the link patterns of its 1,800 extractors. The process
+//! exits when it has been idle for a while, which frees its memory.
+
+use std::{
+    ffi::{OsStr, OsString},
+    io::{self, IoSlice},
+    mem::MaybeUninit,
+    os::{
+        fd::{AsFd as _, OwnedFd},
+        unix::{ffi::OsStrExt as _, net::UnixStream as Socket},
+    },
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, Shared},
+};
+use horahora_protocol::Timestamp;
+use rustix::{
+    net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg},
+    pipe::{PipeFlags, pipe_with},
+};
+use tokio::{
+    io::AsyncWriteExt as _,
+    net::{UnixStream, unix::pipe::Receiver},
+};
+
+use super::DRIVER;
+use crate::{
+    clock,
+    process::{Invocation, ProcessError, Running, tail},
+    tasks::Tasks,
+    tools::Toolset,
+};
+
+/// Idle time after which the process exits.
+const IDLE: Duration = Duration::from_secs(120);
+
+/// Handle to the loaded yt-dlp. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct LoadedYtDlp {
+    process: Arc<Mutex<Option<Process>>>,
+    tasks: Tasks,
+}
+
+/// The process that forks for each run.
+#[derive(Debug)]
+struct Process {
+    tools: ToolPaths,
+    running: Running,
+    orders: Socket,
+    complaints: Complaints,
+    last_used: Timestamp,
+}
+
+/// The paths that yt-dlp was loaded from.
+#[derive(Debug, PartialEq, Eq)]
+struct ToolPaths {
+    python: PathBuf,
+    ytdlp: OsString,
+}
+
+/// The last lines of the process's error output, available after it exits. They are needed only if a run does not start.
+type Complaints = Shared<BoxFuture<'static, String>>;
+
+/// The input of a run.
+#[derive(Debug)]
+pub struct RunOrder<'a> {
+    /// Whether links may lead to this computer and its network.
+    pub allow_private: bool,
+    /// Working folder.
+    pub dir: &'a Path,
+    /// Arguments for the driver.
+    pub args: Vec<OsString>,
+}
+
+/// A run of yt-dlp. Dropping `dialog` ends it together with all processes that it started.
+#[derive(Debug)]
+pub struct Run {
+    /// Connection to the driver: it sends lines and receives responses.
+    pub dialog: UnixStream,
+    /// Its error output.
+    pub complaints: Receiver,
+    /// The reason why yt-dlp could not be loaded. Pending while it is loaded.
+    pub load_error: Complaints,
+}
+
+impl LoadedYtDlp {
+    /// Creates a handle. yt-dlp is loaded at the first run.
+    #[must_use]
+    pub fn new(tasks: &Tasks) -> Self {
+        Self { process: Arc::default(), tasks: tasks.clone() }
+    }
+
+    /// Starts a run. Loads yt-dlp first if necessary.
+    ///
+    /// # Errors
+    /// If Python could not be started.
+    pub async fn run(&self, tools: &Toolset, order: &RunOrder<'_>) -> Result<Run, ProcessError> {
+        let mut run = self.fork(tools)?;
+        run.dialog.write_all(&order.bytes()).await?;
+        Ok(run)
+    }
+
+    fn fork(&self, tools: &Toolset) -> Result<Run, ProcessError> {
+        let mut process = lock(&self.process);
+        let paths = ToolPaths { python: tools.python.clone(), ytdlp: tools.overlay() };
+        let usable = process.as_mut().is_some_and(|known| known.tools == paths && known.running.is_running());
+        if !usable {
+            *process = Some(Process::start(tools, paths)?);
+            self.end_when_idle();
+        }
+        let process = process.as_mut().ok_or_else(|| io::Error::other("yt-dlp is not loaded"))?;
+        process.last_used = clock::steady();
+        Ok(process.fork()?)
+    }
+
+    fn end_when_idle(&self) {
+        let process = Arc::downgrade(&self.process);
+        self.tasks.spawn("yt-dlp", async move {
+            loop {
+                tokio::time::sleep(IDLE).await;
+                let Some(process) = process.upgrade() else { return };
+                let mut process = lock(&process);
+                let idle_ms = process.as_ref().map(|known| clock::steady().ms_since(known.last_used));
+                if idle_ms.is_none_or(|ms| u128::from(ms) >= IDLE.as_millis()) {
+                    *process = None;
+                    return;
+                }
+            }
+        });
+    }
+}
+
+fn lock(process: &Mutex<Option<Process>>) -> MutexGuard<'_, Option<Process>> {
+    process.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl RunOrder<'_> {
+    /// The input in the format that the driver reads: see `serve` there.
+    fn bytes(&self) -> Vec<u8> {
+        let flag = OsStr::new(if self.allow_private { "1" } else { "" });
+        let parts = [flag, self.dir.as_os_str()].into_iter().chain(self.args.iter().map(OsString::as_os_str));
+        let parts: Vec<u8> = parts.flat_map(|part| part.as_bytes().iter().copied().chain([0])).collect();
+        [format!("{:08x}", parts.len()).as_bytes(), &parts].concat()
+    }
+}
+
+impl Process {
+    fn start(tools: &Toolset, paths: ToolPaths) -> Result<Self, ProcessError> {
+        let (orders, theirs) = Socket::pair()?;
+        let inherited = std::env::var_os("PATH").unwrap_or_default();
+        let path =
+            std::env::join_paths(std::iter::once(tools.bin.clone()).chain(std::env::split_paths(&inherited)));
+        let mut running = Invocation::new(&tools.python)
+            .args(["-I", "-X", "utf8", "-c", DRIVER, "serve"])
+            .env("PATH", path.unwrap_or_default())
+            // The node installs a fixed version of Deno.
+            .env("DENO_NO_UPDATE_CHECK", "1")
+            .env("HORAHORA_YTDLP", tools.overlay())
+            .connected(theirs.into())
+            .start()?;
+        let (_, stderr) = running.pipes();
+        let complaints = async move { tail(stderr, |_| false).await }.boxed().shared();
+        Ok(Self { tools: paths, running, orders, complaints, last_used: clock::steady() })
+    }
+
+    fn fork(&self) -> io::Result<Run> {
+        let (dialog, theirs) = Socket::pair()?;
+        let (complaints, their_complaints) = pipe_with(PipeFlags::CLOEXEC)?;
+        self.send(&theirs.into(), &their_complaints)?;
+        dialog.set_nonblocking(true)?;
+        Ok(Run {
+            dialog: UnixStream::from_std(dialog)?,
+            complaints: Receiver::from_owned_fd(complaints)?,
+            load_error: self.complaints.clone(),
+        })
+    }
+
+    fn send(&self, dialog: &OwnedFd, complaints: &OwnedFd) -> io::Result<()> {
+        let ends = [dialog.as_fd(), complaints.as_fd()];
+        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(2))];
+        let mut attached = SendAncillaryBuffer::new(&mut space);
+        attached.push(SendAncillaryMessage::ScmRights(&ends));
+        sendmsg(&self.orders, &[IoSlice::new(b"r")], &mut attached, SendFlags::NOSIGNAL)?;
+        Ok(())
+    }
+}

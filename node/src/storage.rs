@@ -1,5 +1,0 @@
-//! Storage on disk: the database, its tables, and blobs named by their hashes.
-
-pub mod blobs;
-pub mod db;
-pub mod tables;
