@@ -1,6 +1,6 @@
 //! A short version of the fuzz tests: decodes the stored inputs, and damaged variants of them.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
 #[expect(unreachable_pub, reason = "to the fuzzer this is a crate")]
 #[path = "../fuzz/src/lib.rs"]
@@ -25,9 +25,13 @@ fn damage(bytes: &mut Vec<u8>, chance: &mut fastrand::Rng) {
 #[test]
 fn no_decoder_breaks_on_what_strangers_send() {
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus");
+    let unpacked = tempfile::tempdir().unwrap();
     let mut chance = fastrand::Rng::with_seed(1);
     for (name, decode) in decoders::DECODERS {
-        let pieces: Vec<_> = fs::read_dir(corpora.join(name)).unwrap().flatten().collect();
+        let archive = corpora.join(format!("{name}.tar.gz"));
+        let status = Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(unpacked.path()).status();
+        assert!(status.unwrap().success(), "could not unpack {}", archive.display());
+        let pieces: Vec<_> = fs::read_dir(unpacked.path().join(name)).unwrap().flatten().collect();
         assert!(!pieces.is_empty(), "{name} has a corpus");
         for piece in pieces {
             let bytes = fs::read(piece.path()).unwrap();
