@@ -12,7 +12,12 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_ledger::{announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups};
+use horahora_ledger::{
+    announce::DhtAnnouncer,
+    catalogue::{Catalogue, Transaction},
+    feeds::Feeds,
+    groups::Groups,
+};
 use horahora_protocol::{
     Cid, Codec, NodeId, Signed, Verified, codec,
     entry::Entry,
@@ -31,7 +36,6 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
         Block, CAPTURES, DROPPED, DroppedRow, GROUPS, GroupRow, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed,
-        VIDEOS,
     },
 };
 use horahora_system::{clock, events::Events, identity};
@@ -247,13 +251,13 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<us
     for (key, mut row) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
         if row.groups.len() > 1 || row.groups.contains(&catalogue.groups().local()) {
             order_revisions(blobs, &mut row.revisions).await;
-            let mut batch = Batch::default();
-            batch.put(&CAPTURES, &key, &row);
+            let mut tx = Transaction::begin(store);
+            tx.put(&CAPTURES, &key, &row);
             if let Some(mut video) = catalogue.video(&row.video)? {
-                catalogue.show(&mut video, &mut batch)?;
-                batch.put(&VIDEOS, row.video.as_str().as_bytes(), &video);
+                catalogue.show(&mut video, &mut tx)?;
+                tx.put_video(&video);
             }
-            store.write(batch)?;
+            tx.commit()?;
         }
         let Some(last) = row.revisions.last() else { continue };
         if let Ok(block) = blobs.read_verified(*last).await

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply::{requests, withdrawal},
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError},
     in_progress::CapturesInProgress,
     withdrawals::Withdrawn,
@@ -20,7 +20,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{CAPTURES, RequestRow, VIDEOS, VideoRow},
+    tables::{CAPTURES, RequestRow, VideoRow},
 };
 use horahora_system::{
     secrets::has_secret,
@@ -231,16 +231,15 @@ impl Audience {
         let _publishing = self.publishing.write().await;
         let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
         for page in videos.chunks(MAX_WITHDRAWN) {
-            let _changing = self.store.changing();
-            let mut batch = Batch::default();
+            let mut tx = Transaction::begin(&self.store);
             for id in page {
                 let Some(mut video) = self.catalogue.video(id)? else { continue };
                 captures.extend(self.captures_in(group, &video)?);
                 requests.extend(self.single_requests(group, &video)?);
-                withdrawal::keep_out(&self.catalogue, group, &mut video, &mut batch);
-                batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+                withdrawal::keep_out(&self.catalogue, group, &mut video, &mut tx);
+                tx.put_video(&video);
             }
-            self.store.write(batch)?;
+            tx.commit()?;
         }
         for capture in &captures {
             self.in_progress.end(capture);
@@ -256,8 +255,8 @@ impl Audience {
             .map(|part| Withdrawal { requests: part.to_vec(), ..empty.clone() });
         for body in of_captures.chain(of_requests).collect::<Vec<_>>() {
             let (mut applied, groups) = (Ok(()), self.feeds.places(vec![*group], false).await);
-            let publish = self.feeds.publish(&groups, Body::Withdrawal(body.clone()), |_, batch| {
-                applied = withdrawal::apply(&self.catalogue, (group, &self.feeds.me()), &body, batch);
+            let publish = self.feeds.publish(&groups, Body::Withdrawal(body.clone()), |_, tx| {
+                applied = withdrawal::apply(&self.catalogue, (group, &self.feeds.me()), &body, tx);
             });
             publish.await?;
             applied?;

@@ -24,7 +24,7 @@ use horahora_storage::db::Store;
 use horahora_system::{clock, events::Events, tasks::Tasks};
 use tokio::sync::mpsc;
 
-use super::jobs::Jobs;
+use crate::jobs::Jobs;
 
 mod check;
 mod coordinator;
@@ -35,7 +35,7 @@ mod saved;
 mod witness;
 
 /// Everything that the claims task needs from the rest of the node.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Deps {
     /// The node's key.
     pub key: Arc<NodeKey>,
@@ -54,7 +54,7 @@ pub struct Deps {
     /// Exchanges claims with other members.
     pub sync: FeedSync,
     /// Events for open pages.
-    pub live: Events,
+    pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
 }

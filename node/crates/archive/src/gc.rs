@@ -38,7 +38,9 @@ mod ended_work;
 mod strays;
 mod videos;
 
-pub use videos::VideoGarbage;
+pub use ended_work::{collect_ended_work, end_journal};
+pub use strays::collect_strays;
+pub use videos::{VideoGarbage, find_garbage_of, set_aside_damaged_manifests};
 
 /// Captures per database read.
 const PAGE: usize = 500;
@@ -131,7 +133,7 @@ impl GarbageCollector {
         }
         self.keep_captures(&mut candidates, read).await?;
         self.keep_unpublished_imports(&mut candidates).await?;
-        self.keep_growing_renditions(&mut candidates)?;
+        self.keep_renditions_in_progress(&mut candidates)?;
         self.keep_received_renditions(&mut candidates).await?;
         for block in self.feeds.blocks().await? {
             candidates.remove(&Cid::of(Codec::DagCbor, &block));
@@ -182,9 +184,9 @@ impl GarbageCollector {
         Ok(())
     }
 
-    fn keep_growing_renditions(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
-        for (_, growing) in self.store.scan(&SEGMENTS, b"", None, usize::MAX)? {
-            match growing {
+    fn keep_renditions_in_progress(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
+        for (_, row) in self.store.scan(&SEGMENTS, b"", None, usize::MAX)? {
+            match row {
                 SegmentRow::Head(rendition) => _ = candidates.remove(&rendition.init.cid),
                 SegmentRow::Segment(segment) => _ = candidates.remove(&segment.cid),
             }

@@ -1,87 +1,113 @@
 //! Jobs: units of work that are stored in the database, their order and their results.
 //!
-//! Workers (`worker`) get their next job from the `scheduler`. After a crash the database row still exists and the job
-//! runs again, so every job must be able to run twice. Each kind of job has a module of the same name: `listing`,
-//! `capture`, `rendition` (with `extras` and `redo`), `keep` and `look`.
+//! Workers (`worker`) get their next job from the `scheduler`, and store its state in the `queue`. After a crash the database
+//! row still exists and the job runs again, so every job must be able to run twice.
 //!
-//! [`Jobs`] is the interface for other modules. [`Inner`] contains the steps that jobs consist of.
+//! Each `JobKind` has a module of the same name with one `run` method. The kinds do not call each other. They use shared parts,
+//! such as `Publisher` and `WorkFolders`, which `parts` creates. [`Jobs`] is the interface for other modules.
+//!
+//! Take locks in this order: the revisions lock of the garbage collector, the database lock ([`Store::changing`]), the scheduler
+//! lock. Take none of them while original files are restored or compressed.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
+use bytes::Bytes;
+use futures::Stream;
 use horahora_ledger::{
     approval::Approvals, catalogue::Catalogue, feeds::Feeds, in_progress::CapturesInProgress,
 };
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
-use horahora_protocol::{NodeKey, VideoId};
-use horahora_sources::Ingest;
+use horahora_protocol::{Cid, NodeKey, VideoId, group::GroupId, manifest::Rendition};
+use horahora_sources::{Closed, Fetched, Ingest};
 use horahora_storage::{
     blobs::Blobs,
-    db::{Store, StoreError, if_readable},
-    tables::{Failure, JOBS, JobKey, JobRow, OPEN_JOBS, State},
+    db::{Store, StoreError},
+    tables::{CaptureRow, Code, Failure, JobKey, JobRow, VideoRow, Words},
 };
 use horahora_system::{
     disk::Disk, events::Events, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools,
 };
-use tokio::sync::Mutex;
 
-use super::{audience::Audience, deletion::Gate, gc::GarbageCollector, safety::Safety};
+use crate::{
+    audience::Audience,
+    deletion::{Cause, Clearance, DeleteError, Gate},
+    gc::{self, GarbageError},
+    safety::Safety,
+};
 
-mod adopt;
-mod approval_details;
-mod brought;
+mod archiver;
+mod availability;
 mod capture;
 mod car;
-mod changes;
-mod check;
-mod check_rendition;
 mod delete;
 mod delta;
 mod details;
+mod disk_space;
 mod encode;
+mod episodes;
 mod extras;
 mod fetch_blobs;
+mod files;
+mod group_jobs;
 mod import;
 mod keep;
+mod kind;
 mod later_files;
+mod listed;
 mod listing;
-mod look;
-mod lost;
-mod origin;
+mod local;
 mod part_retries;
-mod privacy;
-
+mod parts;
+mod pins;
 mod priority;
 mod publish;
+mod queue;
+mod recheck;
+mod recheck_times;
 mod redo;
 mod rendition;
-mod room;
+mod revisions;
+mod rows;
 mod scheduler;
-
-mod shared;
+mod source_checks;
 mod source_media;
-mod state;
+mod source_site;
+mod step;
+mod text_tracks;
 mod work_folder;
 mod worker;
 
-pub use capture::media_type;
-pub use car::{Imported, TakeError};
-pub(crate) use check::check_key;
+use availability::download_again;
+use details::embedded_details;
+use encode::playable_renditions;
+use group_jobs::GroupJobs;
+use local::{car_copies::resume_car_copies, is_imported};
+use parts::Parts;
+use redo::queue_redo;
+use source_checks::SourceChecks;
 
+pub use car::{Imported, TakeError};
 pub use delta::delta_compress;
-pub use extras::EXTRAS;
-pub use import::{Preview, PreviewedVideo, Standing};
-pub use keep::keep_job;
+pub use files::media_type;
+pub use import::preview::{Preview, PreviewedVideo, Standing};
+pub use kind::{EXTRAS, REDO};
+pub use pins::keep_job;
 pub use priority::PriorityClass;
-pub use redo::REDO;
-use scheduler::Scheduler;
 pub use worker::{FETCHERS, LISTERS};
+
+pub(crate) use source_checks::check_key;
 
 /// Handle to the node's jobs. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Jobs(Opaque<Inner>);
+pub struct Jobs(Opaque<Parts>);
 
 /// Everything that jobs need from the rest of the node.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Deps {
     // Storage.
     /// The database.
@@ -89,7 +115,7 @@ pub struct Deps {
     /// The blobs.
     pub blobs: Blobs,
     /// Free space on the disk.
-    pub space: Disk,
+    pub disk: Disk,
     /// Folder for the files of unfinished jobs.
     pub dir: PathBuf,
 
@@ -101,7 +127,7 @@ pub struct Deps {
     /// The videos that the groups have.
     pub catalogue: Catalogue,
     /// Captures that are not published yet.
-    pub growing: CapturesInProgress,
+    pub in_progress: CapturesInProgress,
     /// Decides which member does which job.
     pub claims: Claims,
     /// Counts the copies of videos.
@@ -121,7 +147,7 @@ pub struct Deps {
 
     // Settings.
     /// Quiet hours, in which no new job starts.
-    pub rest: QuietHours,
+    pub quiet_hours: QuietHours,
     /// Which nodes' copies are used instead of downloading a video.
     pub adopt: Adopt,
     /// Whether to encode video in AV1 as well.
@@ -131,24 +157,9 @@ pub struct Deps {
 
     // The running process.
     /// Progress and events.
-    pub live: Events,
+    pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
-}
-
-/// State that all jobs share.
-///
-/// Take locks in this order: the revisions lock of the garbage collector, the database lock ([`Store::changing`]), the
-/// scheduler lock. While holding `restoring` or `compressing`, take none of them.
-#[derive(Debug)]
-struct Inner {
-    deps: Deps,
-    scheduler: Scheduler,
-    garbage: GarbageCollector,
-    /// Held while original files are restored, because two jobs of one capture need the same files.
-    restoring: Mutex<()>,
-    /// Held while a video is delta-compressed, so that only one is at a time.
-    compressing: Mutex<()>,
 }
 
 impl Jobs {
@@ -158,32 +169,31 @@ impl Jobs {
     /// If the disk fails.
     pub fn open(deps: Deps) -> anyhow::Result<Self> {
         std::fs::create_dir_all(&deps.dir)?;
-        let (store, blobs, dir) = (deps.store.clone(), deps.blobs.clone(), deps.dir.clone());
-        let garbage =
-            GarbageCollector::new(store.clone(), blobs, deps.feeds.clone(), deps.catalogue.clone(), dir);
-        let scheduler = Scheduler::new(store, deps.ingest.clone(), deps.rest.clone(), deps.space.clone());
-        let (restoring, compressing) = (Mutex::default(), Mutex::default());
-        let jobs = Self(Opaque::new(Inner { deps, scheduler, garbage, restoring, compressing }));
-        for mut job in jobs.open_jobs(usize::MAX)? {
-            if job.state == State::Running {
-                job.state = State::Queued;
-                // An unreadable video must not keep the node from starting.
-                if_readable(jobs.set(job).map(Some))?;
-            }
-        }
-        jobs.0.resume_brought()?;
-        jobs.0.resume_copies()?;
-        jobs.0.clear_folders()?;
-        jobs.resume_keeping()?;
+        let jobs = Self(Opaque::new(Parts::new(deps)));
+        jobs.0.shared.queue.requeue_interrupted()?;
+        resume_car_copies(&jobs.0.deps.store, jobs.0.deps.key.node_id())?;
+        jobs.0.shared.copies.resume()?;
+        jobs.0.shared.folders.clear()?;
+        jobs.0.shared.pins.resume()?;
         Ok(jobs)
+    }
+
+    /// The jobs that the members of a group divide among themselves.
+    pub(crate) fn group_jobs(&self) -> &GroupJobs {
+        &self.0.shared.group_jobs
+    }
+
+    /// The quick checks of followed sources.
+    pub(crate) fn source_checks(&self) -> &SourceChecks {
+        &self.0.source_checks
     }
 
     /// Starts the workers and the background tasks that maintain the jobs.
     pub fn start(&self, tasks: &Tasks) {
-        self.collect_garbage(tasks);
-        self.follow_revisions(tasks);
-        self.follow_tools(tasks);
-        self.start_workers(tasks);
+        self.0.shared.folders.collect_garbage(tasks);
+        self.0.revisions.follow(tasks);
+        self.0.shared.queue.follow_tools(tasks);
+        self.0.workers.start(tasks);
     }
 
     /// The approval rules and verdicts of the groups.
@@ -213,7 +223,7 @@ impl Jobs {
     /// Quiet hours, in which no new job starts.
     #[must_use]
     pub fn rest(&self) -> &QuietHours {
-        &self.0.deps.rest
+        &self.0.deps.quiet_hours
     }
 
     /// Number of renditions that are encoded at the same time.
@@ -227,12 +237,25 @@ impl Jobs {
     /// # Errors
     /// When the disk fails.
     pub async fn publish_in_new_groups(&self, videos: &[VideoId]) -> Result<(), Failure> {
-        self.0.share(videos).await
+        self.0.shared.publisher.share(videos).await
     }
 
     /// Makes idle workers check for new jobs.
     pub fn wake(&self) {
-        self.0.scheduler.wake();
+        self.0.shared.scheduler.wake();
+    }
+
+    /// Returns a video with a capture that is available. If no reachable node has a complete copy of the shown one, it is
+    /// one of `others`.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn available_version(
+        &self,
+        video: VideoRow,
+        others: Vec<(Cid, CaptureRow)>,
+    ) -> Result<VideoRow, StoreError> {
+        self.0.shared.availability.available_version(video, others).await
     }
 
     /// Returns a job.
@@ -240,7 +263,7 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub fn get(&self, key: &JobKey) -> Result<Option<JobRow>, StoreError> {
-        self.named(&key.text())
+        self.0.shared.queue.get(key)
     }
 
     /// Returns the job with this name.
@@ -248,7 +271,7 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub fn named(&self, name: &str) -> Result<Option<JobRow>, StoreError> {
-        self.0.deps.store.get(&JOBS, name.as_bytes())
+        self.0.shared.queue.named(name)
     }
 
     /// Returns jobs that have not ended: first the running ones, then the oldest of each kind.
@@ -256,30 +279,255 @@ impl Jobs {
     /// # Errors
     /// If the database fails.
     pub fn open_jobs(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
-        let mut jobs = Vec::new();
-        for name in self.0.scheduler.running() {
-            jobs.extend(self.named(&name)?);
-        }
-        let at_work: BTreeSet<_> = jobs.iter().map(|job: &JobRow| job.key.clone()).collect();
-        for (_, key) in self.0.deps.store.scan(&OPEN_JOBS, b"", None, limit)? {
-            if !at_work.contains(&key) {
-                jobs.extend(if_readable(self.get(&key))?);
-            }
-        }
-        jobs.retain(|job| !job.state.ended());
-        jobs.truncate(limit);
-        Ok(jobs)
+        self.0.shared.queue.open_jobs(limit)
     }
-}
 
-impl Inner {
-    /// Checks whether this many more bytes may be written to the disk.
-    fn has_room(&self, bytes: u64) -> Result<(), Failure> {
-        self.deps.space.check(bytes).map_err(|full| Failure::no_room(&full))
+    /// Whether the capture of a video is still to be made.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
+        self.0.shared.queue.is_capturing(video)
+    }
+
+    /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not
+    /// count: any node with the video can make them.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
+        self.0.shared.queue.worked_on()
+    }
+
+    /// Retries an ended or waiting job now.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
+        self.0.shared.queue.retry(key)
+    }
+
+    /// Immediately retries waiting jobs that failed for one of these reasons, because the cause may be gone.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
+        self.0.shared.queue.try_again(causes)
+    }
+
+    /// Retries jobs that wait for a node with a copy, because a node has connected.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn retry_waiting_copies(&self) -> Result<(), StoreError> {
+        self.0.shared.queue.retry_waiting_copies()
+    }
+
+    /// Whether any of these videos was archived, but no node has a complete copy of it any more.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn lost_any(&self, videos: &[VideoId]) -> Result<bool, StoreError> {
+        self.0.shared.availability.lost_any(videos)
+    }
+
+    /// Whether this node, or another one that was online recently, has a complete copy of a video.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn is_held(&self, video: &VideoId) -> Result<bool, StoreError> {
+        self.0.shared.availability.is_stored(video)
+    }
+
+    /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
+    /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
+        download_again(
+            &self.0.deps.store,
+            &self.0.deps.catalogue,
+            &self.0.deps.safety,
+            &self.0.shared.queue,
+            video,
+            is_requested,
+        )
+    }
+
+    /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
+    /// encoded.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn growing(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
+        playable_renditions(&self.0.deps.store, capture)
+    }
+
+    /// Whether files of a video were imported on this node. No site is known to offer the same files.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub fn is_imported(&self, video: &VideoId) -> Result<bool, StoreError> {
+        is_imported(&self.0.deps.store, &self.0.shared.queue, video)
+    }
+
+    /// Returns what the import of a folder or file into a group would do.
+    ///
+    /// # Errors
+    /// If the folder cannot be read, or the database fails.
+    pub async fn preview_import(&self, dir: &Path, group: &GroupId) -> Result<Preview, Failure> {
+        self.0.previewer.preview(dir, group).await
+    }
+
+    /// Imports an uploaded file. Without a group, it stays on this node. Returns the id of the video.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or this node may not write in the group.
+    pub async fn take_file(
+        &self,
+        title: &str,
+        files: Fetched,
+        group: Option<GroupId>,
+    ) -> Result<VideoId, Failure> {
+        self.0.uploads.import(title, files, group).await
+    }
+
+    /// Checks this node's captures of a video and encodes outdated renditions again. Returns the number of captures to
+    /// check.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn redo(&self, video: &VideoRow) -> Result<usize, StoreError> {
+        queue_redo(&self.0.deps.catalogue, &self.0.shared.queue, video)
+    }
+
+    /// Keeps a complete copy of a video on this node, including later revisions. The decision is on the disk when this
+    /// returns.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn keep(&self, video: &VideoRow) -> Result<(), StoreError> {
+        self.0.shared.pins.pin(video).await
+    }
+
+    /// Keeps a complete copy of a video because the group chose this node to store one.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn mirror(&self, video: &VideoRow) -> Result<(), StoreError> {
+        self.0.shared.pins.mirror(video).await
+    }
+
+    /// Fetches the data of a video that the disk lost. Only for this node's `own` videos and those that it keeps.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn bring_back(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
+        self.0.shared.pins.restore(video, own).await
+    }
+
+    /// Stops keeping a video. Its data stays until the space is needed.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn let_go(&self, video: &VideoRow) -> Result<(), StoreError> {
+        self.0.shared.pins.unpin(video).await
+    }
+
+    /// Returns the job that keeps a video, or `None` if the video is not kept.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn kept(&self, video: &VideoId) -> Result<Option<JobRow>, StoreError> {
+        self.0.shared.pins.job_of(video)
+    }
+
+    /// Regularly creates jobs for videos that are due for a check.
+    pub fn follow_looks(&self, tasks: &Tasks) {
+        self.0.rechecks.follow(tasks)
+    }
+
+    /// Checks an archived video for changes now. Returns false if this node did not download it.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn look_again(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        self.0.rechecks.queue_now(video)
+    }
+
+    /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.
+    ///
+    /// # Errors
+    /// If the disk or the database fails.
+    pub async fn describe(
+        &self,
+        video: &VideoId,
+        words: &Words,
+        thumbnail: Option<&Path>,
+    ) -> Result<(), Failure> {
+        self.0.details.describe(video, words, thumbnail).await
+    }
+
+    /// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not
+    /// installed yet.
+    pub async fn embedded_details(&self, file: &Path) -> (String, String) {
+        embedded_details(&self.0.deps.tools, file).await
+    }
+
+    /// Deletes everything of a video except its manifests. It is not fetched again until somebody wants to keep it.
+    /// Returns the number of bytes freed.
+    ///
+    /// # Errors
+    /// See [`DeleteError`].
+    pub async fn delete(
+        &self,
+        video: &VideoId,
+        cause: Cause,
+        by: &str,
+        reason: &str,
+    ) -> Result<u64, DeleteError> {
+        self.0.deleter.delete(video, cause, by, reason).await
+    }
+
+    /// Deletes this node's copies of videos that other nodes store, because the disk space is needed. The videos can still be
+    /// watched and mirrored again later. Returns the number of deleted bytes.
+    ///
+    /// # Errors
+    /// See [`DeleteError`].
+    pub async fn delete_copies(&self, cleared: Vec<Clearance>) -> Result<u64, DeleteError> {
+        self.0.deleter.delete_copies(cleared).await
+    }
+
+    /// Imports the videos of a CAR file into a group's archive, by default this node's own. For videos that a feed
+    /// already lists, the missing blobs are stored. New videos become captures of this node.
+    ///
+    /// # Errors
+    /// See [`TakeError`].
+    pub async fn take_car(
+        &self,
+        file: impl Stream<Item = io::Result<Bytes>>,
+        group: Option<GroupId>,
+    ) -> Result<Imported, TakeError> {
+        self.0.car_importer.import(file, group).await
+    }
+
+    /// Returns until when nothing is fetched from `url`, and why: quiet hours, a paused site or a full disk.
+    #[must_use]
+    pub fn closed(&self, url: &str) -> Option<Closed> {
+        self.0.shared.scheduler.closed(url)
+    }
+
+    /// Deletes media files that a power cut left behind and nothing needs. Returns the number of bytes freed.
+    ///
+    /// # Errors
+    /// If the database fails, or if something cannot be read, because that might link any blob. Nothing is deleted then.
+    pub async fn remove_strays(&self) -> Result<u64, GarbageError> {
+        gc::collect_strays(&self.0.shared.garbage).await
     }
 }
 
 /// Wraps an error of this node's disk or database.
-fn disk(error: impl Into<Box<dyn std::error::Error>>) -> Failure {
+fn local_io(error: impl Into<Box<dyn std::error::Error>>) -> Failure {
     Failure::local(error)
 }

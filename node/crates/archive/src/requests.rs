@@ -1,38 +1,58 @@
 //! Archive requests: the videos and lists that people want archived, and the state of each request.
 
-use std::sync::Arc;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use horahora_ledger::{
-    apply::requests::{
-        canonical, default_options, find, insert_request, options_of, subscribe, told_options, videos_of,
+    apply::{
+        admission::change_request,
+        requests::{
+            canonical, default_options, find, insert_request, is_local, list_job, options_of, put, subscribe,
+            told_options, videos_of,
+        },
     },
     approval::Approvals,
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{
-    Cid, VideoId,
+    Cid, Codec, VideoId,
+    approval::{Step, Verdict},
+    codec,
     entry::{Body, Request},
     group::GroupId,
-    request::{Options, Stand},
+    request::{Options, RequestChange, Stand},
 };
 use horahora_sources::{Ingest, LinkInfo, SourceError, check_link};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{Block, Failure, JobKey, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
+    tables::{
+        Block, Code, Failure, JobKey, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow,
+        aged_key,
+    },
 };
-use horahora_system::events::Events;
+use horahora_system::{clock, events::Events, read_text, tasks::Tasks};
 use thiserror::Error;
 use tokio::sync::Mutex;
+use url::Url;
 
-use super::{audience::Audience, jobs::Jobs};
+use crate::{
+    audience::{Audience, Placement},
+    jobs::{Jobs, Preview},
+};
 
 mod approve;
 mod checks;
 mod control;
 mod creators;
-mod import;
 mod new_videos;
 mod view;
+
+use approve::Approver;
+use checks::CheckPlanner;
+use control::list_again;
+use view::Views;
 
 pub use approve::{Filter, Queue, ruling};
 pub use checks::Late;
@@ -47,14 +67,12 @@ pub struct Requests {
     feeds: Feeds,
     ingest: Ingest,
     jobs: Jobs,
-    live: Events,
-    approvals: Approvals,
+    events: Events,
+    approver: Approver,
     /// Held while checking whether a source was requested before, so that it does not get two requests.
     submitting: Arc<Mutex<()>>,
-    /// Recent views of long requests, which take a while to build.
-    counted: Arc<view::Counted>,
-    /// Schedule for checking followed sources for new videos.
-    checks: Arc<checks::Plan>,
+    views: Arc<Views>,
+    checks: Arc<CheckPlanner>,
 }
 
 /// Videos of a request per database read.
@@ -104,11 +122,13 @@ impl Requests {
         feeds: Feeds,
         ingest: Ingest,
         jobs: Jobs,
-        live: Events,
+        events: Events,
     ) -> Result<Self, StoreError> {
-        let approvals = jobs.approvals();
-        let (submitting, counted, checks) = (Arc::default(), Arc::default(), Arc::default());
-        Ok(Self { store, feeds, ingest, jobs, live, approvals, submitting, counted, checks })
+        let approver = Approver::new(store.clone(), feeds.clone(), jobs.clone(), events.clone());
+        let checks = Arc::new(CheckPlanner::new(store.clone(), feeds.clone(), ingest.clone(), jobs.clone()));
+        let views =
+            Arc::new(Views::new(store.clone(), feeds.clone(), jobs.clone(), events.clone(), checks.clone()));
+        Ok(Self { store, feeds, ingest, jobs, events, approver, submitting: Arc::default(), views, checks })
     }
 
     /// Access to the source sites.
@@ -133,24 +153,24 @@ impl Requests {
     }
 
     /// Adds a request and returns its id. The request is on the disk when this returns. A source that was requested
-    /// before keeps its request, and whatever failed in it is retried. `wish` turns the current options into the wanted
+    /// before keeps its request, and whatever failed in it is retried. `edit_options` turns the current options into the wanted
     /// ones. For a new request, the current options are the defaults.
     ///
     /// # Errors
-    /// If the link can never be archived, `wish` fails, the options are too long, or the disk fails.
+    /// If the link can never be archived, `edit_options` fails, the options are too long, or the disk fails.
     pub async fn submit<E: From<RequestError>>(
         &self,
         text: &str,
         group: Option<GroupId>,
-        wish: impl Fn(Options) -> Result<Options, E>,
+        edit_options: impl Fn(Options) -> Result<Options, E>,
     ) -> Result<Cid, E> {
-        let options = wish(default_options())?;
+        let options = edit_options(default_options())?;
         if !options.is_bounded() {
             return Err(RequestError::TooLong.into());
         }
         let (id, row) = self.find_or_create(text, group, options).await?;
         let before = options_of(&row);
-        let options = wish(before.clone())?;
+        let options = edit_options(before.clone())?;
         if row.stand == Stand::Paused || options != before {
             self.change(&id, Some(Stand::Active), Some(options)).await?;
         }
@@ -187,7 +207,7 @@ impl Requests {
             self.store.durable().await?;
             return Ok((known.id, known));
         }
-        let told = told_options(options.follow);
+        let announced = told_options(options.follow);
         let body = Body::Request(Request { v: 1, url: text.trim().to_owned(), follow: options.follow });
         let groups = [group];
         let mut made = None;
@@ -197,13 +217,13 @@ impl Requests {
                 // This node may start before the options are published, so its row already contains them.
                 let row = insert_request(batch, entry, (text, &url), options);
                 Audience::remember(&row.id, placement, batch);
-                made = Some(RequestRow { options: Some(told), ..row });
+                made = Some(RequestRow { options: Some(announced), ..row });
             })
             .await?;
         let row = made.ok_or(FeedsError::NotAMember)?;
         let id = row.id;
         self.jobs.wake();
-        self.live.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
         Ok((id, row))
     }
 
@@ -233,7 +253,7 @@ impl Requests {
         let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
         self.subscribe(&key, &row).await?;
         self.store.durable().await?;
-        self.live.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
         Ok(())
     }
 
@@ -241,7 +261,7 @@ impl Requests {
         if row.stand == Stand::Paused {
             return Ok(());
         }
-        let view = self.view(&row)?;
+        let view = self.views.view(&row)?;
         if view.state == State::Waiting {
             self.jobs.retry(&JobKey::List { request: row.id, n: row.listings - 1 })?;
             let mut after: Option<Vec<u8>> = None;
@@ -259,7 +279,7 @@ impl Requests {
                 || row.is_list()
                 || self.jobs.lost_any(&self.first_videos(&row.id)?)?)
         {
-            self.list_again(key, false)?;
+            list_again(&self.store, &self.jobs, key, false)?;
         }
         Ok(())
     }
@@ -273,7 +293,7 @@ impl Requests {
     /// # Errors
     /// If the database fails.
     pub fn get(&self, id: &Cid) -> Result<Option<RequestView>, StoreError> {
-        find(&self.store, id)?.map(|(_, row)| self.view(&row)).transpose()
+        find(&self.store, id)?.map(|(_, row)| self.views.view(&row)).transpose()
     }
 
     /// Returns videos of a request in the order in which they were found, and the key of the next page.
@@ -308,7 +328,192 @@ impl Requests {
         let rows = self.store.scan(&REQUESTS, b"", after, limit)?;
         let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| key.clone())).flatten();
         let wanted = rows.iter().filter(|(_, row)| row.stand != Stand::Removed);
-        let views = wanted.map(|(_, row)| self.view(row)).collect::<Result<_, _>>()?;
+        let views = wanted.map(|(_, row)| self.views.view(row)).collect::<Result<_, _>>()?;
         Ok((views, next))
     }
+
+    /// Changes the state or the options of a request, and publishes the change in the group.
+    ///
+    /// # Errors
+    /// If the request is unknown, this node may not write in its group, or the disk fails.
+    pub async fn change(
+        &self,
+        id: &Cid,
+        stand: Option<Stand>,
+        options: Option<Options>,
+    ) -> Result<(), RequestError> {
+        let _one = self.submitting.lock().await;
+        let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        let change = RequestChange {
+            v: 1,
+            request: row.id,
+            stand: stand.unwrap_or(row.stand),
+            options: options.unwrap_or_else(|| options_of(&row)),
+        };
+        if !change.options.is_bounded() {
+            return Err(RequestError::TooLong);
+        }
+        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let mut written = Ok(());
+        let body = Body::RequestChange(change.clone());
+        // Imports of local files concern only this node, so nothing is published.
+        let announced = if is_local(&row.url) { Vec::new() } else { vec![group] };
+        self.feeds
+            .publish(&announced, body, |entry, tx| {
+                written = (|| {
+                    // Read again, because listings of other members may have arrived meanwhile.
+                    let mut row: RequestRow = self.store.get(&REQUESTS, &key)?.unwrap_or_else(|| row.clone());
+                    let now = entry.map_or_else(clock::now, |entry| entry.at);
+                    row.changed = entry.map(|entry| (now, entry.node));
+                    change_request(&self.store, self.approvals(), &key, &mut row, &change, tx)
+                })();
+            })
+            .await?;
+        written?;
+        self.jobs.wake();
+        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        Ok(())
+    }
+
+    /// Retries everything in a request that ended without success. If no videos were found, the source is listed again.
+    ///
+    /// # Errors
+    /// If the request is unknown, or the database fails.
+    pub async fn retry(&self, id: &Cid) -> Result<(), RequestError> {
+        let _one = self.submitting.lock().await;
+        let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        Ok(self.retry_or_relist(&key, row)?)
+    }
+
+    /// Imports a folder of videos, or a single file, into a group's archive. Returns the id of the request. The same
+    /// folder keeps its request: new files are added, and failed ones are retried.
+    ///
+    /// # Errors
+    /// If the path cannot be read, this node may not write in the group, or the disk fails.
+    pub async fn import(&self, dir: &Path, group: Option<GroupId>) -> Result<Cid, RequestError> {
+        let (dir, placement) = self.folder(dir, group).await?;
+        let group = placement.group;
+        let url = if dir.is_dir() { Url::from_directory_path(&dir) } else { Url::from_file_path(&dir) };
+        let url = url.map_err(|()| unreadable_path(&dir))?.to_string();
+        let id = Cid::of(Codec::DagCbor, &codec::encode(&("import", &url, group)));
+        let mut choice = Batch::default();
+        Audience::remember(&id, placement, &mut choice);
+        self.store.write(choice)?;
+        // The request was paused or removed, and is wanted again.
+        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != Stand::Active) {
+            self.change(&id, Some(Stand::Active), None).await?;
+        }
+        let _one = self.submitting.lock().await;
+        if let Some((key, row)) = find(&self.store, &id)? {
+            let listing: Option<JobRow> = self.jobs.get(&list_job(&row).key)?;
+            if listing.is_none_or(|job| job.state.ended()) {
+                list_again(&self.store, &self.jobs, &key, false)?;
+            } else {
+                self.retry_or_relist(&key, row)?;
+            }
+            return Ok(id);
+        }
+        let (at, me) = (clock::now(), self.feeds.me());
+        let mut row = RequestRow::new(id, &url, at, group, me, Options::default());
+        let name = dir.file_name().map_or_else(|| url.clone(), |name| read_text::path(Path::new(name)));
+        (row.title, row.list) = (Some(name), true);
+        let key = aged_key(at, &id.to_bytes());
+        let mut batch = Batch::default();
+        put(&mut batch, &key, &row);
+        batch.put(&REQUEST_KEYS, &id.to_bytes(), &Block(key.clone()));
+        list_job(&row).put(&mut batch);
+        self.store.write(batch)?;
+        self.store.durable().await?;
+        debug_assert!(self.store.get(&REQUESTS, &key).is_ok_and(|row| row.is_some()), "it was just written");
+        self.jobs.wake();
+        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        Ok(id)
+    }
+
+    /// Returns what [`Requests::import`] would do, without changing anything.
+    ///
+    /// # Errors
+    /// If the folder cannot be read, this node may not write in the group, or the database fails.
+    pub async fn preview_import(&self, dir: &Path, group: Option<GroupId>) -> Result<Preview, RequestError> {
+        let (dir, placement) = self.folder(dir, group).await?;
+        let preview = self.jobs.preview_import(&dir, &placement.group).await;
+        preview.map_err(|failure| match failure.code {
+            Code::Gone => unreadable_path(&dir),
+            _ => failure.into(),
+        })
+    }
+
+    /// Resolves the path of a local folder or file, and the group to import it into.
+    async fn folder(&self, dir: &Path, group: Option<GroupId>) -> Result<(PathBuf, Placement), RequestError> {
+        let placement = self.jobs.audience().place("", group).await?;
+        Ok((dir.canonicalize().map_err(|_| unreadable_path(dir))?, placement))
+    }
+
+    /// Returns the request for one of these sources in these groups. One that archives new videos comes first.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn for_any(&self, sources: &[String], groups: &[GroupId]) -> Result<Option<RequestView>, StoreError> {
+        let found = creators::request_for_any(&self.store, sources, groups)?;
+        found.map(|row| self.views.view(&row)).transpose()
+    }
+
+    /// The approval rules and verdicts of the groups.
+    #[must_use]
+    pub fn approvals(&self) -> &Approvals {
+        self.approver.approvals()
+    }
+
+    /// Publishes a verdict about videos, creators or tags in a group, and applies it.
+    ///
+    /// # Errors
+    /// If the verdict is too long, this node may not write in the group, or the disk fails.
+    pub async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
+        self.approver.judge(group, verdict).await
+    }
+
+    /// Returns the videos of a group that wait for approval.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn waiting(
+        &self,
+        group: &GroupId,
+        step: Step,
+        filter: &Filter,
+        limit: usize,
+    ) -> Result<Queue, StoreError> {
+        self.approver.waiting(group, step, filter, limit)
+    }
+
+    /// Returns the followed sources that have stopped working.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
+        self.checks.failing_sources()
+    }
+
+    /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn video_progress(&self, video: &VideoRow) -> Result<f64, StoreError> {
+        self.views.video_progress(video)
+    }
+
+    /// Starts the tasks that check followed sources for new videos and apply approvals.
+    pub fn start(&self, tasks: &Tasks) {
+        self.approver.follow_approvals(tasks);
+        tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), self.checks.clone()));
+    }
+}
+
+fn unreadable_path(dir: &Path) -> RequestError {
+    RequestError::Folder(dir.display().to_string())
+}
+
+/// Whether the list of a request was read once and is followed since.
+fn is_followed(row: &RequestRow) -> bool {
+    row.next_at.0 > 0 && row.is_list() && archives_new(row)
 }

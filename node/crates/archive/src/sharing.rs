@@ -3,7 +3,7 @@
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of},
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::Stand};
@@ -119,16 +119,15 @@ impl Sharing {
             return Err(FeedsError::NotAMember.into());
         }
         {
-            let _changing = self.store.changing();
-            let mut batch = Batch::default();
+            let mut tx = Transaction::begin(&self.store);
             for id in videos {
                 let Some(mut video) = self.catalogue.video(id)? else { continue };
-                self.jobs.audience().allow(id, &group, &mut batch);
+                self.jobs.audience().allow(id, &group, &mut tx);
                 video.groups.retain(|known| *known != group);
                 video.groups.push(group);
-                batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+                tx.put_video(&video);
             }
-            self.store.write(batch)?;
+            tx.commit()?;
         }
         self.jobs.publish_in_new_groups(videos).await?;
         self.store.durable().await?;

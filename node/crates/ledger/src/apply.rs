@@ -11,7 +11,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
-        PROFILES, State, TOLD, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, told_key,
+        PROFILES, State, TOLD, VIDEOS, VideoRow, told_key,
     },
 };
 use horahora_system::clock;
@@ -19,7 +19,7 @@ use serde_json::json;
 
 use super::{
     catalogue::{
-        Catalogue,
+        Catalogue, Transaction,
         creators::{describe, introduce},
     },
     groups::View,
@@ -33,7 +33,7 @@ pub mod requests;
 pub mod withdrawal;
 
 impl Catalogue {
-    /// Adds the effects of another node's entry to the batch.
+    /// Adds the effects of another node's entry to the transaction.
     ///
     /// # Errors
     /// When the database fails.
@@ -42,64 +42,64 @@ impl Catalogue {
         view: &View,
         entry: &Verified<Entry>,
         body: &Body,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         // All members work on requests of a member; claims distribute the jobs.
         let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
         // An entry from a clock that runs ahead must not override later ones.
         let at = entry.at.min(clock::now());
         match body {
-            Body::Profile(profile) => batch.put(&PROFILES, entry.node.public_key(), &profile.name),
+            Body::Profile(profile) => tx.put(&PROFILES, entry.node.public_key(), &profile.name),
             Body::Request(request) if shares => {
-                requests::apply_request(&self.store, entry, request, batch)?;
-                for (early, body) in requests::take_early(&self.store, &entry.block().0, batch)? {
-                    self.apply(view, &early, &body, batch)?;
+                requests::apply_request(&self.store, entry, request, tx)?;
+                for (early, body) in requests::take_early(&self.store, &entry.block().0, tx)? {
+                    self.apply(view, &early, &body, tx)?;
                 }
             }
             Body::RequestChange(change) if shares => {
                 let said = (at, entry.node, entry.group);
-                let known = requests::apply_change(&self.store, &self.approvals, said, change, batch)?;
+                let known = requests::apply_change(&self.store, &self.approvals, said, change, tx)?;
                 if !known {
-                    requests::keep_early(entry, &change.request, batch);
+                    requests::keep_early(entry, &change.request, tx);
                 }
                 self.live.tell("request", json!({ "id": change.request.to_string() }));
             }
             Body::Listing(listing) if shares => {
-                if !self.apply_listing(entry, listing, batch)? {
-                    requests::keep_early(entry, &listing.request, batch);
+                if !self.apply_listing(entry, listing, tx)? {
+                    requests::keep_early(entry, &listing.request, tx);
                 }
             }
             Body::Verdict(verdict) if view.group.counts(&entry.node) => {
                 let said = (at, entry.node);
-                admission::apply_verdict(&self.store, &self.approvals, &entry.group, said, verdict, batch)?;
+                admission::apply_verdict(&self.store, &self.approvals, &entry.group, said, verdict, tx)?;
                 self.live.tell("approval", json!({}));
             }
             Body::Rendition(said) if view.group.counts(&entry.node) => {
-                self.apply_rendition(entry, said, batch)?;
+                self.apply_rendition(entry, said, tx)?;
             }
             Body::Origin(said) if view.group.counts(&entry.node) => {
-                self.apply_origin((at, entry.node), said, batch)?;
+                self.apply_origin((at, entry.node), said, tx)?;
             }
             Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
                 let admin = view.group.role(&entry.node) == Some(Role::Admin);
                 let source = comments::Source { group: entry.group, node: entry.node, admin };
-                for video in comments::apply_said(&self.store, source, body, batch)? {
+                for video in comments::apply_said(&self.store, source, body, tx)? {
                     self.live.tell("said", json!({ "id": video }));
                 }
             }
             Body::Measure(measure) if view.group.counts(&entry.node) => {
-                measures::record(&self.store, entry.node, measure, batch)?;
+                measures::record(&self.store, entry.node, measure, tx)?;
             }
             Body::Tags(said) if view.group.counts(&entry.node) => {
-                self.apply_tags((at, entry.node), Some(entry.group), said, batch)?;
+                self.apply_tags((at, entry.node), Some(entry.group), said, tx)?;
             }
             Body::Handover(handover)
                 if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
             {
-                handovers::apply(&entry.group, (at, entry.node), handover, batch);
+                handovers::apply(&entry.group, (at, entry.node), handover, tx);
             }
-            Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, batch)?,
-            Body::MissingParts(body) => missing_parts::apply(&entry.node, body, batch),
+            Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, tx)?,
+            Body::MissingParts(body) => missing_parts::apply(&entry.node, body, tx),
             Body::Handover(_)
             | Body::Request(_)
             | Body::Tags(_)
@@ -117,8 +117,8 @@ impl Catalogue {
             // Captures of followers do not count for the group.
             Body::Capture(_) if view.group.role(&entry.node) == Some(Role::Follower) => {}
             Body::Capture(capture) => {
-                self.apply_missing(entry, capture, shares, batch)?;
-                self.apply_capture(entry, capture.clone(), batch)?;
+                self.apply_missing(entry, capture, shares, tx)?;
+                self.apply_capture(entry, capture.clone(), tx)?;
             }
             // `groups` handles these entries.
             Body::Group(_) => {}
@@ -134,14 +134,14 @@ impl Catalogue {
         &self,
         (at, by): (Timestamp, NodeId),
         said: &Origin,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let row: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, said.video.as_str().as_bytes())?;
+        let row: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, said.video.as_str().as_bytes())?;
         let Some(mut video) = row.filter(|row| row.origin_said < Some((at, by))) else { return Ok(()) };
         let since = at.min(clock::now());
         video.gone = said.gone.then(|| video.gone.unwrap_or(since));
         video.origin_said = Some((at, by));
-        self.put_video(batch, &video, false);
+        self.put_video(tx, &video, false);
         Ok(())
     }
 
@@ -151,10 +151,10 @@ impl Catalogue {
         &self,
         entry: &Verified<Entry>,
         listing: &Listing,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<bool, StoreError> {
         let group = &entry.group;
-        let Some((key, mut row)) = requests::find_after(&self.store, batch, &listing.request)? else {
+        let Some((key, mut row)) = requests::find_after(&self.store, tx, &listing.request)? else {
             return Ok(false);
         };
         if row.group.is_some_and(|of| of != *group) {
@@ -169,7 +169,7 @@ impl Catalogue {
         // Files on this node's disk are not available to other nodes.
         for item in listing.items.iter().filter(|item| !requests::is_local(&item.url)) {
             let id = item.video.as_str().as_bytes();
-            let video: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, id)?;
+            let video: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, id)?;
             let fresh = video.is_none();
             let title = item.title.clone().unwrap_or_else(|| item.video.to_string());
             let mut video = video.unwrap_or_else(|| {
@@ -178,15 +178,15 @@ impl Catalogue {
             if !video.groups.contains(group) {
                 video.groups.push(*group);
             }
-            requests::add_video(&mut row, &mut video, batch);
-            introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), batch)?;
-            self.put_video(batch, &video, fresh);
+            requests::add_video(&mut row, &mut video, tx);
+            introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), tx)?;
+            self.put_video(tx, &video, fresh);
             let job = JobKey::Capture { video: item.video.clone() };
-            let job_known: Option<JobRow> = self.store.get_after(batch, &JOBS, job.text().as_bytes())?;
-            if job_known.is_none() && !self.has_in(&video, group, batch)? {
-                JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(batch);
+            let job_known: Option<JobRow> = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
+            if job_known.is_none() && !self.has_in(&video, group, tx)? {
+                JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
             }
-            admission::update_video(&self.store, &self.approvals, batch, Some(&row), &item.video)?;
+            admission::update_video(&self.store, &self.approvals, tx, Some(&row), &item.video)?;
         }
         row.news |= row.count > before;
         if listing.last {
@@ -194,9 +194,9 @@ impl Catalogue {
             let news = std::mem::take(&mut row.news);
             requests::schedule_next_listing(&mut row, entry.at.min(clock::now()), news);
         }
-        requests::put(batch, &key, &row);
+        requests::put(tx, &key, &row);
         if listing.last {
-            self.close(batch, &JobKey::List { request: listing.request, n: listing.n })?;
+            self.close(tx, &JobKey::List { request: listing.request, n: listing.n })?;
         }
         self.live.tell("request", json!({ "id": listing.request.to_string() }));
         Ok(true)
@@ -216,10 +216,10 @@ impl Catalogue {
         &self,
         entry: &Verified<Entry>,
         body: Capture,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         let key = body.capture.to_bytes();
-        let mut row = self.store.get_after(batch, &CAPTURES, &key)?.unwrap_or_else(|| CaptureRow {
+        let mut row = self.store.get_after(tx, &CAPTURES, &key)?.unwrap_or_else(|| CaptureRow {
             video: body.video.clone(),
             started: body.fetched_at,
             draft: None,
@@ -243,31 +243,31 @@ impl Catalogue {
             row.groups.push(entry.group);
         }
         row.disputed = false;
-        batch.put(&CAPTURES, &key, &row);
+        tx.put(&CAPTURES, &key, &row);
         self.copies().note_published(&entry.group, &entry.node, &body.capture, entry.at);
-        Withdrawn::of(&self.store, &entry.group, &entry.node).set_video(&body.video, false, batch);
-        batch.remove(&ELSEWHERE, &key);
+        Withdrawn::of(&self.store, &entry.group, &entry.node).set_video(&body.video, false, tx);
+        tx.remove(&ELSEWHERE, &key);
         let made = ManifestRow { capture: body.capture, video: body.video.clone(), by: entry.node };
-        batch.put(&MANIFESTS, &body.manifest.to_bytes(), &made);
-        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, body.video.as_str().as_bytes())?;
+        tx.put(&MANIFESTS, &body.manifest.to_bytes(), &made);
+        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, body.video.as_str().as_bytes())?;
         let fresh = || new_video(&body.video, &body.source_url, entry.at.min(clock::now()));
         let mut video = known.clone().unwrap_or_else(fresh);
         // The link of a video that was archived from a file can become known later.
         if requests::is_local(&video.url) && !requests::is_local(&body.source_url) {
             video.url.clone_from(&body.source_url);
         }
-        Self::note(&mut video, body.capture, &body.manifest, &told, batch);
+        Self::note(&mut video, body.capture, &body.manifest, &told, tx);
         let before = video.manifest;
-        self.show(&mut video, batch)?;
+        self.show(&mut video, tx)?;
         let changed = video.manifest.filter(|shown| before != Some(*shown));
         if changed.is_some() && !self.is_worked_on(&video.id)? {
             (video.state, video.code, video.reason) = (State::Done, None, None);
         }
-        self.put_video(batch, &video, known.is_none());
+        self.put_video(tx, &video, known.is_none());
         // A capture in another group does not satisfy the groups that want the video; they mirror it.
         let wanted = known.as_ref().map(|video| video.groups.as_slice()).unwrap_or_default();
         if wanted.is_empty() || wanted.contains(&entry.group) {
-            self.close(batch, &JobKey::Capture { video: body.video.clone() })?;
+            self.close(tx, &JobKey::Capture { video: body.video.clone() })?;
         }
         // An error only means that there are no receivers.
         let _ = self.new_manifests.send(body.manifest);
@@ -282,7 +282,7 @@ impl Catalogue {
     /// # Errors
     /// When the database fails.
     pub fn show_in_progress(&self, record: &Growing) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
+        let mut tx = Transaction::begin(&self.store);
         let known: Option<VideoRow> = self.store.get(&VIDEOS, record.video.as_str().as_bytes())?;
         if known.as_ref().is_some_and(|video| video.manifest.is_some())
             || self.is_worked_on(&record.video)?
@@ -292,16 +292,15 @@ impl Catalogue {
         }
         let fresh = || new_video(&record.video, &record.source_url, record.run.min(clock::now()));
         let mut video = known.clone().unwrap_or_else(fresh);
-        let mut batch = Batch::default();
-        describe(&self.store, &mut video, &record.summary, &mut batch)?;
+        describe(&self.store, &mut video, &record.summary, &mut tx)?;
         video.capture = Some(record.capture);
         if !video.groups.contains(&record.group) {
             video.groups.push(record.group);
         }
         (video.state, video.code, video.reason) = (State::Running, None, None);
-        batch.put(&ELSEWHERE, &record.capture.to_bytes(), &video.id);
-        self.put_video(&mut batch, &video, known.is_none());
-        self.store.write(batch)
+        tx.put(&ELSEWHERE, &record.capture.to_bytes(), &video.id);
+        self.put_video(&mut tx, &video, known.is_none());
+        tx.commit()
     }
 
     /// Marks a capture of another node as abandoned, after no update arrived for a while.
@@ -309,9 +308,8 @@ impl Catalogue {
     /// # Errors
     /// When the database fails.
     pub fn mark_abandoned(&self, capture: &Cid, video: &VideoId, who: &str) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
-        let mut batch = Batch::default();
-        batch.remove(&ELSEWHERE, &capture.to_bytes());
+        let mut tx = Transaction::begin(&self.store);
+        tx.remove(&ELSEWHERE, &capture.to_bytes());
         if let Some(mut video) = self.store.get(&VIDEOS, video.as_str().as_bytes())?
             && video.capture == Some(*capture)
             && video.manifest.is_none()
@@ -322,12 +320,12 @@ impl Catalogue {
                 "{who} is offline or has stopped. The download continues when that node does; to download it here, \
                  paste the video's link on the Archive page."
             ));
-            self.put_video(&mut batch, &video, false);
+            self.put_video(&mut tx, &video, false);
         }
-        self.store.write(batch)
+        tx.commit()
     }
 
-    /// Adds the changes to the batch that undo an entry which no longer counts for its group.
+    /// Adds the changes to the transaction that undo an entry which no longer counts for its group.
     ///
     /// # Errors
     /// When the database fails.
@@ -336,35 +334,35 @@ impl Catalogue {
         group: &GroupId,
         body: &Capture,
         disputed: bool,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         let key = body.capture.to_bytes();
-        let Some(mut row): Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &key)? else {
+        let Some(mut row): Option<CaptureRow> = self.store.get_after(tx, &CAPTURES, &key)? else {
             return Ok(());
         };
         if disputed {
             row.disputed = true;
-            batch.put(&CAPTURES, &key, &row);
-            return self.update_shown(&row.video, batch);
+            tx.put(&CAPTURES, &key, &row);
+            return self.update_shown(&row.video, tx);
         }
-        batch.remove(&TOLD, &told_key(&body.capture, &body.manifest));
+        tx.remove(&TOLD, &told_key(&body.capture, &body.manifest));
         row.revisions.retain(|revision| *revision != body.manifest);
         if row.revisions.is_empty() {
             row.groups.retain(|known| known != group);
         }
         if row.revisions.is_empty() && row.groups.is_empty() && row.by.is_some() {
-            return self.drop_capture(&key, &row, &[body.manifest], batch);
+            return self.drop_capture(&key, &row, &[body.manifest], tx);
         }
-        batch.put(&CAPTURES, &key, &row);
-        self.update_shown(&row.video, batch)
+        tx.put(&CAPTURES, &key, &row);
+        self.update_shown(&row.video, tx)
     }
 
     /// Chooses the shown capture of a video again after its captures changed.
-    pub(super) fn update_shown(&self, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
-        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, video.as_str().as_bytes())?;
+    pub(super) fn update_shown(&self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, video.as_str().as_bytes())?;
         if let Some(mut video) = known {
-            self.show(&mut video, batch)?;
-            self.put_video(batch, &video, false);
+            self.show(&mut video, tx)?;
+            self.put_video(tx, &video, false);
         }
         Ok(())
     }
@@ -374,25 +372,23 @@ impl Catalogue {
         key: &[u8],
         row: &CaptureRow,
         revisions: &[Cid],
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        batch.remove(&CAPTURES, key);
-        missing_parts::forget(key, &row.by.unwrap_or(self.me), batch);
-        self.close_missing(key, row, batch)?;
+        tx.remove(&CAPTURES, key);
+        missing_parts::forget(key, &row.by.unwrap_or(self.me), tx);
+        self.close_missing(key, row, tx)?;
         for revision in revisions {
-            batch.remove(&MANIFESTS, &revision.to_bytes());
-            batch.remove(&TOLD, &[key, &revision.to_bytes()].concat());
+            tx.remove(&MANIFESTS, &revision.to_bytes());
+            tx.remove(&TOLD, &[key, &revision.to_bytes()].concat());
         }
-        let known: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, row.video.as_str().as_bytes())?;
+        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, row.video.as_str().as_bytes())?;
         let Some(mut video) = known else { return Ok(()) };
         let was_shown = video.capture.is_some_and(|capture| capture.to_bytes() == key);
         video.captures.retain(|capture| capture.to_bytes() != key);
-        if self.show(&mut video, batch)? || !was_shown || self.is_worked_on(&video.id)? {
-            self.put_video(batch, &video, false);
+        if self.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
+            self.put_video(tx, &video, false);
         } else {
-            let id = video.id.as_str().as_bytes();
-            batch.remove(&VIDEOS, id);
-            batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, id));
+            tx.remove_video(&video);
             self.live.tell("video", json!({ "id": video.id, "state": "gone", "manifest": null }));
         }
         Ok(())
@@ -403,26 +399,25 @@ impl Catalogue {
     /// # Errors
     /// When the database fails.
     pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
-        let mut batch = Batch::default();
+        let mut tx = Transaction::begin(&self.store);
         for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
             let held = row.revisions.last().map(|last| self.holding(last)).transpose()?;
             if !row.groups.contains(group) || row.by.is_none() {
                 continue;
             }
             if row.groups.len() == 1 {
-                self.close_missing(&key, &row, &mut batch)?;
+                self.close_missing(&key, &row, &mut tx)?;
             }
             if row.groups.len() > 1 {
                 row.groups.retain(|known| known != group);
-                batch.put(&CAPTURES, &key, &row);
-                self.update_shown(&row.video, &mut batch)?;
+                tx.put(&CAPTURES, &key, &row);
+                self.update_shown(&row.video, &mut tx)?;
             } else if held.is_none_or(|held| held.blobs == 0) {
                 let revisions = row.revisions.clone();
-                self.drop_capture(&key, &row, &revisions, &mut batch)?;
+                self.drop_capture(&key, &row, &revisions, &mut tx)?;
             }
         }
-        self.store.write(batch)
+        tx.commit()
     }
 }
 

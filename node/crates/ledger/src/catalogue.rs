@@ -36,6 +36,7 @@ mod keepers;
 mod manifests;
 mod missing;
 mod tags;
+mod transaction;
 mod versions;
 
 pub use canonical::is_excerpt;
@@ -45,6 +46,7 @@ pub use creators::{NameRow, describe, introduce};
 pub use manifests::ManifestCache;
 pub use missing::note_rendered;
 pub use tags::TagsRow;
+pub use transaction::Transaction;
 pub use versions::{StoredCapture, Version, is_same_length};
 
 /// Names of creators, under `site ‖ 0 ‖ id ‖ 0 ‖ name`.
@@ -300,11 +302,16 @@ impl Catalogue {
         self.groups.any(|view| view.group.counts(node))
     }
 
-    pub(super) fn put_video(&self, batch: &mut Batch, video: &VideoRow, new: bool) {
-        batch.put(&VIDEOS, video.id.as_str().as_bytes(), video);
+    pub(super) fn put_video(&self, tx: &mut Transaction, video: &VideoRow, new: bool) {
+        tx.put_video(video);
         if new {
-            batch.put(&VIDEOS_BY_AGE, &aged_key(video.added, video.id.as_str().as_bytes()), &video.id);
+            tx.put(&VIDEOS_BY_AGE, &aged_key(video.added, video.id.as_str().as_bytes()), &video.id);
         }
+        self.notify_pages(video);
+    }
+
+    /// Sends the state of a video to open pages.
+    pub fn notify_pages(&self, video: &VideoRow) {
         let manifest = video.manifest.map(|cid| cid.to_string());
         self.live.tell("video", json!({ "id": video.id, "state": video.state, "manifest": manifest }));
     }

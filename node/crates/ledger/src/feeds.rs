@@ -37,7 +37,10 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use crate::{catalogue::Catalogue, groups::Groups};
+use crate::{
+    catalogue::{Catalogue, Transaction},
+    groups::Groups,
+};
 
 /// Number of last entries in each own feed whose blobs may be missing after a crash.
 const RESTORED_ENTRIES: usize = 64;
@@ -227,7 +230,7 @@ impl Feeds {
         self.applied.subscribe()
     }
 
-    /// Writes an entry to each of these groups, together with the changes that `with` adds to the batch. Everything is
+    /// Writes an entry to each of these groups, together with the changes that `with` adds to the transaction. Everything is
     /// synced to disk when this returns. `with` gets the first entry, or `None` if there are no groups.
     ///
     /// Not cancel-safe: call it from a task that runs to its end.
@@ -238,7 +241,7 @@ impl Feeds {
         &self,
         groups: &[GroupId],
         body: Body,
-        with: impl FnOnce(Option<&Verified<Entry>>, &mut Batch),
+        with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
     ) -> Result<Option<Verified<Entry>>, FeedsError> {
         for group in groups {
             self.wait_until_vouched(group).await?;
@@ -267,9 +270,9 @@ impl Feeds {
             nexts.push(next);
         }
         {
-            let _changing = self.store.changing();
-            with(entries.first(), &mut batch);
-            self.store.write(batch)?;
+            let mut tx = Transaction::begin_with(&self.store, batch);
+            with(entries.first(), &mut tx);
+            tx.commit()?;
         }
         for next in nexts {
             own.insert(next.group, next);

@@ -4,6 +4,7 @@
 
 use std::{
     collections::BTreeMap,
+    fmt::Display,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
@@ -75,13 +76,14 @@ impl Events {
     }
 
     /// Sets the progress of a job. Pages are notified if the change is visible.
-    pub fn progress(&self, job: &str, fraction: f64, doing: &str) {
+    pub fn progress(&self, job: &str, fraction: f64, step: impl Display) {
+        let doing = step.to_string();
         let mut running = self.running();
         let now = running.entry(job.to_owned()).or_default();
         if (now.fraction - fraction).abs() < STEP && now.doing == doing {
             return;
         }
-        *now = Progress { fraction, doing: doing.to_owned() };
+        *now = Progress { fraction, doing: doing.clone() };
         drop(running);
         self.tell("job", serde_json::json!({ "id": job, "progress": fraction, "doing": doing }));
     }

@@ -1,7 +1,7 @@
 //! Blocks and takedowns: those of this node's moderators, which are sent to other nodes, and those received from trusted nodes.
 
 use horahora_ledger::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{
@@ -283,15 +283,14 @@ impl Measures {
     }
 
     fn rewrite_videos(&self, ids: impl Iterator<Item = VideoId>) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
-        let mut batch = Batch::default();
+        let mut tx = Transaction::begin(&self.store);
         for id in ids {
             let key = id.as_str().as_bytes();
             if let Some(row) = self.store.get(&VIDEOS, key)? {
                 let row: VideoRow = row;
-                batch.put(&VIDEOS, key, &row);
+                tx.put_video(&row);
             }
         }
-        self.store.write(batch)
+        tx.commit()
     }
 }

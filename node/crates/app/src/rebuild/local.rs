@@ -1,9 +1,9 @@
 //! Unfinished imports of local files: no feed has them, so they are copied from the old database.
 
-use horahora_ledger::apply::requests::is_local;
+use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::VideoId;
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::{
         Block, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, State, VIDEOS, VIDEOS_BY_AGE,
         VideoRow, aged_key,
@@ -12,46 +12,46 @@ use horahora_storage::{
 
 /// Copies the requests for local folders and files, and continues the unfinished imports.
 pub(super) fn copy_imports(old: &Store, new: &Store) -> Result<(), StoreError> {
-    let mut batch = Batch::default();
+    let mut tx = Transaction::begin(new);
     for (_, job) in old.readable(&JOBS)?.into_iter().filter(|(_, job)| is_local(&job.url)) {
         match &job.key {
             JobKey::Capture { video } if job.state != State::Done => {
-                if !restore_video(old, new, video, &mut batch)? {
+                if !restore_video(old, new, video, &mut tx)? {
                     continue;
                 }
             }
             JobKey::List { .. } => {}
             _ => continue,
         }
-        requeue(job).put(&mut batch);
+        requeue(job).put(&mut tx);
     }
     for (key, request) in old.readable(&REQUESTS)?.into_iter().filter(|(_, row)| is_local(&row.url)) {
         let id = request.id.to_bytes();
         for (place, video) in old.scan(&REQUEST_VIDEOS, &id, None, usize::MAX)? {
-            batch.put(&REQUEST_VIDEOS, &place, &video);
+            tx.put(&REQUEST_VIDEOS, &place, &video);
             let name = video.as_str().as_bytes();
-            let row: Option<VideoRow> = new.get_after(&batch, &VIDEOS, name)?;
+            let row: Option<VideoRow> = new.get_after(&tx, &VIDEOS, name)?;
             if let Some(mut row) = row.filter(|row| !row.requests.contains(&request.id)) {
                 row.requests.push(request.id);
-                batch.put(&VIDEOS, name, &row);
+                tx.put_video(&row);
             }
         }
-        batch.put(&REQUEST_KEYS, &id, &Block(key.clone()));
-        batch.put(&REQUESTS, &key, &request);
+        tx.put(&REQUEST_KEYS, &id, &Block(key.clone()));
+        tx.put(&REQUESTS, &key, &request);
     }
-    new.write(batch)
+    tx.commit()
 }
 
-/// Adds a video that is not archived yet to the batch, with its old state. Returns false if it is archived.
-fn restore_video(old: &Store, new: &Store, id: &VideoId, batch: &mut Batch) -> Result<bool, StoreError> {
+/// Adds a video that is not archived yet to the transaction, with its old state. Returns false if it is archived.
+fn restore_video(old: &Store, new: &Store, id: &VideoId, tx: &mut Transaction) -> Result<bool, StoreError> {
     let name = id.as_str().as_bytes();
     let Some(before) = old.get(&VIDEOS, name)? else { return Ok(false) };
-    let known: Option<VideoRow> = new.get_after(batch, &VIDEOS, name)?;
+    let known: Option<VideoRow> = new.get_after(tx, &VIDEOS, name)?;
     if known.as_ref().is_some_and(|row| row.manifest.is_some()) {
         return Ok(false);
     }
     if known.is_none() {
-        batch.put(&VIDEOS_BY_AGE, &aged_key(before.added, name), id);
+        tx.put(&VIDEOS_BY_AGE, &aged_key(before.added, name), id);
     }
     let (state, code, reason) = match before.state {
         state if state.ended() => (state, before.code, before.reason.clone()),
@@ -60,7 +60,7 @@ fn restore_video(old: &Store, new: &Store, id: &VideoId, batch: &mut Batch) -> R
     // Unfinished data is gone, and captures of other nodes come back with their feeds.
     let unmade = || VideoRow { capture: None, manifest: None, captures: Vec::new(), poster: false, ..before };
     let row = VideoRow { state, code, reason, ..known.unwrap_or_else(unmade) };
-    batch.put(&VIDEOS, name, &row);
+    tx.put_video(&row);
     Ok(true)
 }
 
@@ -71,6 +71,7 @@ fn requeue(job: JobRow) -> JobRow {
 #[cfg(test)]
 mod tests {
     use horahora_protocol::{Cid, Codec, NodeKey, Timestamp, request::Options};
+    use horahora_storage::db::Batch;
     use horahora_storage::tables::{RequestRow, request_video_key};
 
     use super::*;

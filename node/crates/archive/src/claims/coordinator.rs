@@ -1,16 +1,15 @@
 //! The task that owns the claims of all groups and handles everything that concerns them.
 //!
-//! The state machine of each group makes the decisions ([`GroupClaims`]). Every input to it must be followed by a call of
-//! [`Coordinator::perform_outputs`], so that its decisions are carried out in order.
+//! The state machine of each group makes the decisions (`GroupClaims`). Every input to it must be followed by a call of
+//! [`Machines::perform_outputs`], so that its decisions are carried out in order.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use horahora_net::claims::{Claims, Command};
 use horahora_protocol::{
-    NodeId, Timestamp,
+    Timestamp,
     claim::{Input, Kind},
     group::{GroupId, Role},
-    message::Vote,
     rank,
 };
 use horahora_storage::{
@@ -18,12 +17,9 @@ use horahora_storage::{
     tables::JobRow,
 };
 use horahora_system::clock;
-use tokio::{
-    sync::{mpsc, oneshot},
-    time::sleep,
-};
+use tokio::{sync::mpsc, time::sleep};
 
-use super::{Deps, check::Checks, group_claims::GroupClaims, on_steady_clock};
+use super::{Deps, facts, on_steady_clock, outputs::Machines};
 use crate::jobs::{FETCHERS, LISTERS};
 
 /// Minimum and maximum time between two reads of the database.
@@ -41,14 +37,8 @@ const ASK_FIRST_MS: u64 = 20_000;
 const TICK_MIN: Duration = Duration::from_millis(5);
 /// The claims of all groups, and the state of the task.
 pub(super) struct Coordinator {
-    pub(super) deps: Deps,
-    pub(super) me: NodeId,
-    /// Handle to this task, for answers that arrive later.
-    pub(super) handle: Claims,
-    pub(super) groups: BTreeMap<GroupId, GroupClaims>,
-    /// The member that waits for this node's vote, while the outputs of its request are carried out.
-    pub(super) waiting_for_vote: Option<oneshot::Sender<Vote>>,
-    pub(super) checks: Checks,
+    deps: Deps,
+    machines: Machines,
     /// Until this time, no job starts in a group whose members have not yet reported what was done.
     asks_first_until: Timestamp,
     /// The group that started the last job of each kind.
@@ -80,12 +70,8 @@ impl NextRefresh {
 impl Coordinator {
     pub(super) fn new(deps: Deps, handle: Claims) -> Self {
         Self {
-            me: deps.key.node_id(),
+            machines: Machines::new(deps.clone(), handle),
             deps,
-            handle,
-            groups: BTreeMap::new(),
-            waiting_for_vote: None,
-            checks: Checks::default(),
             asks_first_until: clock::steady().plus_ms(ASK_FIRST_MS),
             last_served: BTreeMap::new(),
         }
@@ -94,7 +80,7 @@ impl Coordinator {
     /// Runs until all handles are dropped.
     pub(super) async fn run(mut self, mut inbox: mpsc::Receiver<Command>) {
         let mut entries = self.deps.feeds.applied();
-        let mut jobs_changed = self.deps.jobs.woken();
+        let mut jobs_changed = self.deps.jobs.group_jobs().woken();
         let mut feeds_changed = self.deps.feeds.moved();
         let mut compared = self.deps.sync.compared();
         let mut next_refresh = self.refresh().await;
@@ -104,7 +90,10 @@ impl Coordinator {
                     Some(command) => self.handle_command(command).await,
                     None => return,
                 },
-                entry = entries.recv() => self.apply_entry(entry).await,
+                entry = entries.recv() => match facts::apply_entry(&self.deps, &mut self.machines, entry).await {
+                    Ok(true) => self.assign_workers().await,
+                    unchanged => unchanged.map(|_| ()),
+                },
                 Ok(()) = compared.changed() => self.assign_workers().await,
                 () = sleep(self.next_tick()) => self.tick().await,
                 () = sleep(next_refresh.wait()) => {
@@ -138,13 +127,15 @@ impl Coordinator {
 
     async fn read_database(&mut self) -> Result<(), StoreError> {
         self.read_groups().await?;
-        for job in self.deps.jobs.shared(JOBS_AHEAD)? {
+        for job in self.deps.jobs.group_jobs().open(JOBS_AHEAD)? {
             // An unreadable row must not stop the other jobs.
             if_readable(self.add_job(&job).map(Some))?;
         }
-        for group in self.group_ids() {
-            self.resume_own(group)?;
-            self.perform_outputs(group).await?;
+        for group in self.machines.group_ids() {
+            if let Some(claims) = self.machines.groups.get_mut(&group) {
+                self.machines.saved.resume_own(group, claims)?;
+            }
+            self.machines.perform_outputs(group).await?;
         }
         self.assign_workers().await
     }
@@ -152,17 +143,17 @@ impl Coordinator {
     /// Updates the groups that this node is a member of, and their members.
     async fn read_groups(&mut self) -> Result<(), StoreError> {
         let groups = self.deps.feeds.writable().await;
-        self.groups.retain(|group, _| groups.contains(group));
+        self.machines.groups.retain(|group, _| groups.contains(group));
         for group in groups {
             let Some(view) = self.deps.groups.get(&group) else { continue };
-            if !self.groups.contains_key(&group) {
+            if !self.machines.groups.contains_key(&group) {
                 self.deps.feeds.reapply(&group).await?;
-                let claims = self.open_group(group)?;
-                self.groups.insert(group, claims);
+                let claims = self.machines.saved.open_group(group)?;
+                self.machines.groups.insert(group, claims);
             }
             let members = view.group.members.iter().filter(|(_, member)| member.role >= Role::Member);
             let members = members.map(|(node, _)| (*node, rank::ORDINARY)).collect();
-            if let Some(claims) = self.groups.get_mut(&group) {
+            if let Some(claims) = self.machines.groups.get_mut(&group) {
                 claims.set_members(clock::steady(), members);
             }
         }
@@ -171,15 +162,15 @@ impl Coordinator {
 
     /// Adds an open job to each group that wants it, unless the result exists already.
     fn add_job(&mut self, job: &JobRow) -> Result<(), StoreError> {
-        if self.deps.jobs.check_reported_result(job)? {
+        if self.deps.jobs.group_jobs().check_reported_result(job)? {
             return Ok(());
         }
         let now = clock::steady();
-        let (groups, class) = self.deps.jobs.groups_of(job)?;
-        let begin = on_steady_clock(now, self.deps.jobs.earliest_start(job));
+        let (groups, class) = self.deps.jobs.group_jobs().groups_of(job)?;
+        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(job));
         let begin = if begin > now { begin } else { Timestamp::default() };
         for group in groups {
-            if let Some(claims) = self.groups.get_mut(&group) {
+            if let Some(claims) = self.machines.groups.get_mut(&group) {
                 claims.add_job(now, &job.key, class, begin);
             }
         }
@@ -187,30 +178,30 @@ impl Coordinator {
     }
 
     /// Distributes this node's workers over its groups. All groups together start no more jobs than there are workers.
-    pub(super) async fn assign_workers(&mut self) -> Result<(), StoreError> {
+    async fn assign_workers(&mut self) -> Result<(), StoreError> {
         let encoders = self.deps.jobs.encoders();
         for (kind, workers) in [(Kind::Capture, FETCHERS), (Kind::List, LISTERS), (Kind::Rendition, encoders)]
         {
             // Start with the group after the one that was served last. Otherwise a long list in one group would take all
             // workers.
-            let mut order = self.group_ids();
+            let mut order = self.machines.group_ids();
             let last = self.last_served.get(&kind);
             let last = last.and_then(|last| order.iter().position(|group| group == last));
             order.rotate_left(last.map_or(0, |last| last + 1));
             // First one worker per group. The remaining ones go to groups that can use several.
-            for most in [1, usize::MAX] {
-                while self.offer_workers(kind, workers, most, &order).await? {}
+            for limit in [1, usize::MAX] {
+                while self.offer_workers(kind, workers, limit, &order).await? {}
             }
         }
         Ok(())
     }
 
-    /// Offers free workers to the groups in this order, at most `most` to each. Returns whether a job started.
+    /// Offers free workers to the groups in this order, at most `limit` to each. Returns whether a job started.
     async fn offer_workers(
         &mut self,
         kind: Kind,
         workers: usize,
-        most: usize,
+        limit: usize,
         order: &[GroupId],
     ) -> Result<bool, StoreError> {
         let mut any_began = false;
@@ -218,12 +209,12 @@ impl Coordinator {
             if !self.may_begin(&group) {
                 continue;
             }
-            let busy: usize = self.groups.values().map(|claims| claims.own_jobs(kind)).sum();
-            let Some(claims) = self.groups.get(&group) else { continue };
+            let busy: usize = self.machines.groups.values().map(|claims| claims.own_jobs(kind)).sum();
+            let Some(claims) = self.machines.groups.get(&group) else { continue };
             let before = claims.own_jobs(kind);
-            let count = before + workers.saturating_sub(busy).min(most);
-            self.handle_input(&group, clock::steady(), Input::Workers { kind, count }).await?;
-            if self.groups.get(&group).is_some_and(|claims| claims.own_jobs(kind) > before) {
+            let count = before + workers.saturating_sub(busy).min(limit);
+            self.machines.handle_input(&group, clock::steady(), Input::Workers { kind, count }).await?;
+            if self.machines.groups.get(&group).is_some_and(|claims| claims.own_jobs(kind) > before) {
                 self.last_served.insert(kind, group);
                 any_began = true;
             }
@@ -235,25 +226,15 @@ impl Coordinator {
     /// it.
     fn may_begin(&self, group: &GroupId) -> bool {
         clock::steady() >= self.asks_first_until
-            || self.groups.get(group).is_some_and(|claims| claims.members.len() <= 1)
+            || self.machines.groups.get(group).is_some_and(|claims| claims.members.len() <= 1)
             || self.deps.sync.compared().borrow().contains(group)
-    }
-
-    /// Takes all free workers from the state machines. Call this when a job is about to end on this node. Its group would
-    /// otherwise take the next job at once, before [`Coordinator::assign_workers`] can choose the next group.
-    pub(super) fn withhold_workers(&mut self, now: Timestamp) {
-        for claims in self.groups.values_mut() {
-            for kind in [Kind::Capture, Kind::List, Kind::Rendition] {
-                claims.machine.handle(now, Input::Workers { kind, count: 0 });
-            }
-        }
     }
 
     /// Time until a state machine has to act without an input.
     fn next_tick(&self) -> Duration {
         let now = clock::steady();
         let asks_first = Some(self.asks_first_until).filter(|until| *until > now);
-        let machines = self.groups.values().filter_map(|claims| claims.machine.poll_timeout());
+        let machines = self.machines.groups.values().filter_map(|claims| claims.machine.poll_timeout());
         let next = machines.chain(asks_first).min();
         let wait = next.map_or(REFRESH_MAX_MS, |next| next.ms_since(now));
         Duration::from_millis(wait).max(TICK_MIN)
@@ -262,74 +243,60 @@ impl Coordinator {
     /// Passes the progress of this node's jobs to the state machines, then lets them do what is due.
     async fn tick(&mut self) -> Result<(), StoreError> {
         let now = clock::steady();
-        for claims in self.groups.values_mut() {
+        for claims in self.machines.groups.values_mut() {
             for job in claims.machine.claimed().collect::<Vec<_>>() {
-                if let Some(at) = self.deps.live.of(claims.name(job)) {
+                if let Some(at) = self.deps.events.of(claims.name(job)) {
                     let progress = (at.fraction * 1000.0) as u16;
                     claims.machine.handle(now, Input::Progress { job, progress });
                 }
             }
         }
-        for group in self.group_ids() {
-            self.handle_input(&group, now, Input::Tick).await?;
+        for group in self.machines.group_ids() {
+            self.machines.handle_input(&group, now, Input::Tick).await?;
         }
         self.assign_workers().await
-    }
-
-    /// Passes an input to the state machine of a group and carries out its decisions.
-    async fn handle_input(
-        &mut self,
-        group: &GroupId,
-        now: Timestamp,
-        input: Input,
-    ) -> Result<(), StoreError> {
-        if let Some(claims) = self.groups.get_mut(group) {
-            claims.machine.handle(now, input);
-        }
-        self.perform_outputs(*group).await
     }
 
     async fn handle_command(&mut self, command: Command) -> Result<(), StoreError> {
         let now = clock::steady();
         match command {
             Command::Heard(claim, held_ms) => {
-                let Some(claims) = self.groups.get_mut(&claim.group) else { return Ok(()) };
-                if let Some(said) = claims.remember(now, &claim, held_ms) {
-                    self.update_pages(&claim.group, said.job);
-                    self.handle_input(&claim.group, now, Input::Heard(said)).await?;
+                let Some(claims) = self.machines.groups.get_mut(&claim.group) else { return Ok(()) };
+                if let Some(state) = claims.remember(now, &claim, held_ms) {
+                    self.machines.update_pages(&claim.group, state.job);
+                    self.machines.handle_input(&claim.group, now, Input::Heard(state)).await?;
                 }
             }
             Command::Asked(claim, reply) => {
-                let Some(claims) = self.groups.get_mut(&claim.group) else { return Ok(()) };
-                let Some(said) = claims.remember(now, &claim, 0) else { return Ok(()) };
-                self.waiting_for_vote = Some(reply);
-                self.handle_input(&claim.group, now, Input::Asked(said)).await?;
+                let Some(claims) = self.machines.groups.get_mut(&claim.group) else { return Ok(()) };
+                let Some(state) = claims.remember(now, &claim, 0) else { return Ok(()) };
+                self.machines.witness.waiting_for_vote = Some(reply);
+                self.machines.handle_input(&claim.group, now, Input::Asked(state)).await?;
                 // A claim that is given back gets no answer.
-                self.waiting_for_vote = None;
+                self.machines.witness.waiting_for_vote = None;
             }
             Command::Voted { group, by, job, epoch, vote } => {
-                let vote = vote.and_then(|vote| self.check_vote(now, &group, &by, job, epoch, vote));
+                let Machines { groups, witness, .. } = &mut self.machines;
+                let vote = vote.zip(groups.get_mut(&group)).and_then(|(vote, claims)| {
+                    witness.check_vote(now, (&group, claims), &by, job, epoch, vote)
+                });
                 if let Some(vote) = vote {
-                    self.handle_input(&group, now, Input::Voted { by, job, epoch, vote }).await?;
+                    self.machines.handle_input(&group, now, Input::Voted { by, job, epoch, vote }).await?;
                 }
             }
             Command::Known(group, reply) => {
-                let valid = self.groups.get(&group).map(|claims| claims.valid_claims(now));
+                let valid = self.machines.groups.get(&group).map(|claims| claims.valid_claims(now));
                 let _ = reply.send(valid.unwrap_or_default());
                 return Ok(());
             }
-            Command::Ended(ended) => self.end_own_job(now, ended).await?,
+            Command::Ended(ended) => facts::end_own_job(&self.deps, &mut self.machines, now, ended).await?,
             Command::Views(names, reply) => {
-                let me = self.me;
-                let views = self.groups.values().flat_map(|claims| claims.views(now, me, &names));
+                let me = self.deps.key.node_id();
+                let views = self.machines.groups.values().flat_map(|claims| claims.views(now, me, &names));
                 let _ = reply.send(views.collect());
                 return Ok(());
             }
         }
         self.assign_workers().await
-    }
-
-    pub(super) fn group_ids(&self) -> Vec<GroupId> {
-        self.groups.keys().copied().collect()
     }
 }

@@ -16,130 +16,138 @@ use horahora_storage::{
 use horahora_system::clock;
 use tokio::sync::broadcast;
 
-use super::{coordinator::Coordinator, on_steady_clock};
+use super::{Deps, on_steady_clock, outputs::Machines};
 
-impl Coordinator {
-    /// Handles a job of this node that ended without a result, and reports the reason to the group.
-    pub(super) async fn end_own_job(&mut self, now: Timestamp, ended: Ended) -> Result<(), StoreError> {
-        self.withhold_workers(now);
-        for group in self.group_ids() {
-            let Some(claims) = self.groups.get_mut(&group) else { continue };
-            let Some(job) = claims.number(&ended.job) else { continue };
-            self.forget_own(&group, job)?;
-            let Some(claims) = self.groups.get_mut(&group) else { continue };
-            if ended.state == State::Done {
-                // The entry with the result was published before.
-                claims.apply_fact(now, Fact::Delivered { job, by: self.me });
-                self.perform_outputs(group).await?;
-                continue;
+/// Handles a job of this node that ended without a result, and reports the reason to the group.
+pub(super) async fn end_own_job(
+    deps: &Deps,
+    machines: &mut Machines,
+    now: Timestamp,
+    ended: Ended,
+) -> Result<(), StoreError> {
+    let me = deps.key.node_id();
+    machines.withhold_workers(now);
+    for group in machines.group_ids() {
+        let Some(claims) = machines.groups.get_mut(&group) else { continue };
+        let Some(job) = claims.number(&ended.job) else { continue };
+        machines.saved.forget_own(&group, claims, job)?;
+        if ended.state == State::Done {
+            // The entry with the result was published before.
+            claims.apply_fact(now, Fact::Delivered { job, by: me });
+            machines.perform_outputs(group).await?;
+            continue;
+        }
+        let until = on_steady_clock(now, ended.not_before);
+        let (outcome, verdict) = match ended.state {
+            State::Gone | State::Refused => (Outcome::Gone, Verdict::Gone),
+            State::NeedsOperator | State::Failed => (Outcome::NotHere, Verdict::NotHere),
+            State::Queued | State::Running | State::Waiting | State::Done => {
+                (Outcome::Later, Verdict::Until(until))
             }
-            let until = on_steady_clock(now, ended.not_before);
-            let (outcome, verdict) = match ended.state {
-                State::Gone | State::Refused => (Outcome::Gone, Verdict::Gone),
-                State::NeedsOperator | State::Failed => (Outcome::NotHere, Verdict::NotHere),
-                State::Queued | State::Running | State::Waiting | State::Done => {
-                    (Outcome::Later, Verdict::Until(until))
-                }
+        };
+        claims.apply_fact(now, Fact::Failed { job, by: me, verdict });
+        let alone = claims.members.len() <= 1;
+        if let Some((code, mut reason)) = ended.failure.clone().filter(|_| !alone) {
+            reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES));
+            let news = claims.note_failure(job, me, code.clone(), reason.clone());
+            // Entries are permanent, so not every retry gets one.
+            if news || outcome != Outcome::Later {
+                let body =
+                    Body::Failure(entry::Failure { v: 1, job: ended.job.clone(), code, reason, outcome });
+                publish_entry(deps, group, body);
+            }
+        }
+        machines.perform_outputs(group).await?;
+    }
+    Ok(())
+}
+
+/// Publishes an entry in a separate task, because the feed may have to wait until another member vouches for it.
+fn publish_entry(deps: &Deps, group: GroupId, body: Body) {
+    let feeds = deps.feeds.clone();
+    deps.tasks.spawn("claims-entry", async move {
+        if let Err(error) = feeds.publish(&[group], body, |_, _| ()).await {
+            tracing::warn!(%group, "could not publish an entry about a job: {error}");
+        }
+    });
+}
+
+/// Records that a member finished a job. Other members then check the result.
+fn apply_delivery(
+    machines: &mut Machines,
+    me: NodeId,
+    now: Timestamp,
+    group: &GroupId,
+    job: JobNo,
+    by: NodeId,
+) -> Result<(), StoreError> {
+    if by == me {
+        machines.withhold_workers(now);
+    }
+    let Some(claims) = machines.groups.get_mut(group) else { return Ok(()) };
+    claims.apply_fact(now, Fact::Delivered { job, by });
+    if by == me {
+        machines.saved.forget_own(group, claims, job)
+    } else {
+        machines.saved.forget_if_over(group, claims, job)
+    }
+}
+
+/// Passes the facts in a feed entry to the state machine of its group. Returns whether there were any.
+pub(super) async fn apply_entry(
+    deps: &Deps,
+    machines: &mut Machines,
+    said: Result<AppliedEntry, broadcast::error::RecvError>,
+) -> Result<bool, StoreError> {
+    // If this task is too slow, it misses some entries. That is harmless: they are in the database, and the witnesses
+    // know them.
+    let Ok(AppliedEntry { group, node, body }) = said else { return Ok(false) };
+    let (me, now) = (deps.key.node_id(), clock::steady());
+    let Some(claims) = machines.groups.get_mut(&group) else { return Ok(false) };
+    match &*body {
+        Body::Capture(capture) => {
+            let text = JobKey::Capture { video: capture.video.clone() }.text();
+            let rungs = claims.renditions_of(&capture.capture).into_iter();
+            let made = rungs.filter(|(rung, _)| !capture.missing.contains(rung)).map(|(_, job)| job);
+            for job in claims.number(&text).into_iter().chain(made) {
+                apply_delivery(machines, me, now, &group, job, node)?;
+            }
+        }
+        Body::Rendition(said) => {
+            let key = JobKey::Rendition { capture: said.capture, rung: said.id.clone() };
+            let Some(job) = claims.number(&key.text()) else { return Ok(false) };
+            apply_delivery(machines, me, now, &group, job, node)?;
+        }
+        Body::Listing(listing) if listing.last => {
+            let text = JobKey::List { request: listing.request, n: listing.n }.text();
+            let Some(job) = claims.number(&text) else { return Ok(false) };
+            apply_delivery(machines, me, now, &group, job, node)?;
+        }
+        Body::Confirmation(said) if node != me || said.good => {
+            let text = JobKey::Capture { video: said.video.clone() }.text();
+            let Some(job) = claims.number(&text) else { return Ok(false) };
+            // Members cannot confirm their own results.
+            let made = deps.catalogue.manifest(&said.manifest)?;
+            if said.good && made.is_some_and(|made| made.by == node) {
+                return Ok(false);
+            }
+            let fact = if said.good { Fact::Confirmed { job } } else { Fact::Refuted { job, by: node } };
+            claims.apply_fact(now, fact);
+            machines.saved.forget_if_over(&group, claims, job)?;
+        }
+        Body::Failure(failure) if node != me => {
+            let Some(job) = claims.number(&failure.job) else { return Ok(false) };
+            let verdict = match failure.outcome {
+                Outcome::Later => Verdict::Until(Timestamp::default()),
+                Outcome::NotHere => Verdict::NotHere,
+                Outcome::Gone => Verdict::Gone,
             };
-            claims.apply_fact(now, Fact::Failed { job, by: self.me, verdict });
-            let alone = claims.members.len() <= 1;
-            if let Some((code, mut reason)) = ended.failure.clone().filter(|_| !alone) {
-                reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES));
-                let news = claims.note_failure(job, self.me, code.clone(), reason.clone());
-                // Entries are permanent, so not every retry gets one.
-                if news || outcome != Outcome::Later {
-                    let body =
-                        Body::Failure(entry::Failure { v: 1, job: ended.job.clone(), code, reason, outcome });
-                    self.publish_entry(group, body);
-                }
-            }
-            self.perform_outputs(group).await?;
+            claims.note_failure(job, node, failure.code.clone(), failure.reason.clone());
+            claims.apply_fact(now, Fact::Failed { job, by: node, verdict });
+            machines.saved.forget_if_over(&group, claims, job)?;
         }
-        Ok(())
+        _ => return Ok(false),
     }
-
-    /// Publishes an entry in a separate task, because the feed may have to wait until another member vouches for it.
-    fn publish_entry(&self, group: GroupId, body: Body) {
-        let feeds = self.deps.feeds.clone();
-        self.deps.tasks.spawn("claims-entry", async move {
-            if let Err(error) = feeds.publish(&[group], body, |_, _| ()).await {
-                tracing::warn!(%group, "could not publish an entry about a job: {error}");
-            }
-        });
-    }
-
-    /// Records that a member finished a job. Other members then check the result.
-    fn apply_delivery(
-        &mut self,
-        now: Timestamp,
-        group: &GroupId,
-        job: JobNo,
-        by: NodeId,
-    ) -> Result<(), StoreError> {
-        if by == self.me {
-            self.withhold_workers(now);
-        }
-        if let Some(claims) = self.groups.get_mut(group) {
-            claims.apply_fact(now, Fact::Delivered { job, by });
-        }
-        if by == self.me { self.forget_own(group, job) } else { self.forget_if_over(group, job) }
-    }
-
-    /// Passes the facts in a feed entry to the state machine of its group.
-    pub(super) async fn apply_entry(
-        &mut self,
-        said: Result<AppliedEntry, broadcast::error::RecvError>,
-    ) -> Result<(), StoreError> {
-        // If this task is too slow, it misses some entries. That is harmless: they are in the database, and the witnesses
-        // know them.
-        let Ok(AppliedEntry { group, node, body }) = said else { return Ok(()) };
-        let now = clock::steady();
-        let Some(claims) = self.groups.get_mut(&group) else { return Ok(()) };
-        match &*body {
-            Body::Capture(capture) => {
-                let text = JobKey::Capture { video: capture.video.clone() }.text();
-                let rungs = claims.renditions_of(&capture.capture).into_iter();
-                let made = rungs.filter(|(rung, _)| !capture.missing.contains(rung)).map(|(_, job)| job);
-                for job in claims.number(&text).into_iter().chain(made) {
-                    self.apply_delivery(now, &group, job, node)?;
-                }
-            }
-            Body::Rendition(said) => {
-                let key = JobKey::Rendition { capture: said.capture, rung: said.id.clone() };
-                let Some(job) = claims.number(&key.text()) else { return Ok(()) };
-                self.apply_delivery(now, &group, job, node)?;
-            }
-            Body::Listing(listing) if listing.last => {
-                let text = JobKey::List { request: listing.request, n: listing.n }.text();
-                let Some(job) = claims.number(&text) else { return Ok(()) };
-                self.apply_delivery(now, &group, job, node)?;
-            }
-            Body::Confirmation(said) if node != self.me || said.good => {
-                let text = JobKey::Capture { video: said.video.clone() }.text();
-                let Some(job) = claims.number(&text) else { return Ok(()) };
-                // Members cannot confirm their own results.
-                let made = self.deps.catalogue.manifest(&said.manifest)?;
-                if said.good && made.is_some_and(|made| made.by == node) {
-                    return Ok(());
-                }
-                let fact = if said.good { Fact::Confirmed { job } } else { Fact::Refuted { job, by: node } };
-                claims.apply_fact(now, fact);
-                self.forget_if_over(&group, job)?;
-            }
-            Body::Failure(failure) if node != self.me => {
-                let Some(job) = claims.number(&failure.job) else { return Ok(()) };
-                let verdict = match failure.outcome {
-                    Outcome::Later => Verdict::Until(Timestamp::default()),
-                    Outcome::NotHere => Verdict::NotHere,
-                    Outcome::Gone => Verdict::Gone,
-                };
-                claims.note_failure(job, node, failure.code.clone(), failure.reason.clone());
-                claims.apply_fact(now, Fact::Failed { job, by: node, verdict });
-                self.forget_if_over(&group, job)?;
-            }
-            _ => return Ok(()),
-        }
-        self.perform_outputs(group).await?;
-        self.assign_workers().await
-    }
+    machines.perform_outputs(group).await?;
+    Ok(true)
 }

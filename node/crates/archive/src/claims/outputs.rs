@@ -1,24 +1,76 @@
 //! Carries out the decisions of a group's state machine, in order.
 
+use std::collections::BTreeMap;
+
 use horahora_ledger::apply;
+use horahora_net::claims::Claims;
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Fact, Input, JobNo, Output, Said},
+    claim::{Fact, Input, JobNo, Kind, Output, Said},
     entry::Body,
     group::GroupId,
     limits,
     message::{Gossip, Message},
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::{JobKey, JobRow, State},
+    db::StoreError,
+    tables::{JobKey, State},
 };
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
 
-use super::{check, coordinator::Coordinator, on_steady_clock};
+use super::{
+    Deps,
+    check::{self, Checks},
+    group_claims::GroupClaims,
+    on_steady_clock,
+    saved::SavedClaims,
+    witness::Witness,
+};
 
-impl Coordinator {
+/// The state machines of all groups, and the means to carry out their decisions.
+pub(super) struct Machines {
+    deps: Deps,
+    me: NodeId,
+    checks: Checks,
+    pub(super) groups: BTreeMap<GroupId, GroupClaims>,
+    pub(super) witness: Witness,
+    pub(super) saved: SavedClaims,
+}
+
+impl Machines {
+    pub(super) fn new(deps: Deps, handle: Claims) -> Self {
+        let (me, witness, saved) = (deps.key.node_id(), Witness::new(&deps, handle), SavedClaims::new(&deps));
+        Self { deps, me, checks: Checks::default(), groups: BTreeMap::new(), witness, saved }
+    }
+
+    pub(super) fn group_ids(&self) -> Vec<GroupId> {
+        self.groups.keys().copied().collect()
+    }
+
+    /// Takes all free workers from the state machines. Call this when a job is about to end on this node. Its group would
+    /// otherwise take the next job at once, before the coordinator can choose the next group.
+    pub(super) fn withhold_workers(&mut self, now: Timestamp) {
+        for claims in self.groups.values_mut() {
+            for kind in [Kind::Capture, Kind::List, Kind::Rendition] {
+                claims.machine.handle(now, Input::Workers { kind, count: 0 });
+            }
+        }
+    }
+
+    /// Passes an input to the state machine of a group and carries out its decisions.
+    pub(super) async fn handle_input(
+        &mut self,
+        group: &GroupId,
+        now: Timestamp,
+        input: Input,
+    ) -> Result<(), StoreError> {
+        if let Some(claims) = self.groups.get_mut(group) {
+            claims.machine.handle(now, input);
+        }
+        self.perform_outputs(*group).await
+    }
+
     /// Carries out all pending decisions of a group's state machine.
     pub(super) async fn perform_outputs(&mut self, group: GroupId) -> Result<(), StoreError> {
         while let Some(output) = self.groups.get_mut(&group).and_then(|claims| claims.machine.poll_output()) {
@@ -30,8 +82,10 @@ impl Coordinator {
     async fn perform(&mut self, group: GroupId, output: Output) -> Result<(), StoreError> {
         match output {
             Output::Persist { grant } => self.save_grant(group, &grant.said).await?,
-            Output::Ask { to, said } => self.ask_witness(group, to, &said),
-            Output::Vote { to, job, epoch, vote } => self.answer_claimant(group, to, job, epoch, vote),
+            Output::Ask { to, said } => self.witness.ask_witness(group, &self.groups[&group], to, &said),
+            Output::Vote { to, job, epoch, vote } => {
+                self.witness.answer_claimant(group, &self.groups[&group], to, job, epoch, vote)
+            }
             Output::Publish { said } => self.publish_claim(group, &said)?,
             Output::Start { job, epoch, look } => self.start_job(group, job, epoch, look)?,
             Output::Stop { job, to } => self.stop_job(group, job, to)?,
@@ -40,15 +94,24 @@ impl Coordinator {
         Ok(())
     }
 
+    /// Stores a vote of this node with the signed claim that it is for.
+    async fn save_grant(&self, group: GroupId, said: &Said) -> Result<(), StoreError> {
+        let claims = &self.groups[&group];
+        let known = claims.signed_word(clock::steady(), said.job, &said.claimant).map(|(block, _)| block);
+        let own = || (said.claimant == self.me).then(|| self.witness.sign(&group, claims, said).block().1);
+        let Some(block) = known.or_else(own) else { return Ok(()) };
+        self.saved.save_grant(group, claims.name(said.job), block).await
+    }
+
     /// Sends a claim of this node to the group.
     fn publish_claim(&mut self, group: GroupId, said: &Said) -> Result<(), StoreError> {
-        let Some(claim) = self.sign(&group, said) else { return Ok(()) };
+        let claim = self.witness.sign(&group, &self.groups[&group], said);
         let block = claim.block().1;
         if let Some(claims) = self.groups.get_mut(&group) {
             claims.remember_own(clock::steady(), said, &claim);
         }
         if self.groups[&group].machine.claimed().any(|job| job == said.job) {
-            self.save_own(group, said.job, Some(block.clone()))?;
+            self.saved.save_own(group, self.groups[&group].name(said.job), Some(block.clone()))?;
         }
         let claims = vec![ByteBuf::from(block)];
         let gossip = Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims };
@@ -68,9 +131,9 @@ impl Coordinator {
             *of != group && claims.machine.claimed().any(|mine| Some(mine) == same)
         });
         if !elsewhere {
-            self.deps.jobs.revoke(&name);
+            self.deps.jobs.group_jobs().revoke(&name);
         }
-        self.forget_own(&group, job)
+        self.saved.forget_own(&group, &self.groups[&group], job)
     }
 
     /// Starts a job that the state machine assigned to this node, unless the database shows a reason against it. If
@@ -92,17 +155,17 @@ impl Coordinator {
         };
         if let Some(by) = look {
             self.check_delivery(group, job, by);
-        } else if self.is_done(&group, &row)? {
+        } else if self.saved.is_done(&group, &row)? {
             // Other members finished it while this node was offline or busy, and the message about it was missed.
             self.give_back(&group, job, Timestamp(u64::MAX));
             if let Some(claims) = self.groups.get_mut(&group) {
                 claims.apply_fact(clock::steady(), Fact::Confirmed { job });
             }
-            return self.forget_own(&group, job);
+            return self.saved.forget_own(&group, &self.groups[&group], job);
         }
         // If the site is paused or the job waits for its next attempt, other members may do it.
         let now = clock::steady();
-        let begin = on_steady_clock(now, self.deps.jobs.earliest_start(&row));
+        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(&row));
         if begin > now {
             self.give_back(&group, job, begin);
             return Ok(());
@@ -112,8 +175,8 @@ impl Coordinator {
             tracing::info!(job = name, epoch, from = %before, "job taken over; the previous lease expired or was released");
         }
         let block = self.groups[&group].signed_word(clock::steady(), job, &self.me).map(|(block, _)| block);
-        self.save_own(group, job, block)?;
-        self.deps.jobs.assign(&row)
+        self.saved.save_own(group, &name, block)?;
+        self.deps.jobs.group_jobs().assign(&row)
     }
 
     /// Leaves a job to other members until this time.
@@ -121,18 +184,6 @@ impl Coordinator {
         if let Some(claims) = self.groups.get_mut(group) {
             claims.machine.handle(clock::steady(), Input::GiveBack { job, until });
         }
-    }
-
-    /// Whether the database shows that this group has the result of a job.
-    pub(super) fn is_done(&self, group: &GroupId, job: &JobRow) -> Result<bool, StoreError> {
-        if job.state != State::Done {
-            return Ok(false);
-        }
-        let JobKey::Capture { video } = &job.key else { return Ok(true) };
-        let catalogue = &self.deps.catalogue;
-        let video = catalogue.video(video)?;
-        // Another group may have the video while this one does not yet.
-        Ok(video.map(|video| catalogue.has_in(&video, group, &Batch::default())).transpose()? == Some(true))
     }
 
     /// Checks what a member delivered, and publishes the verdict.
@@ -155,6 +206,6 @@ impl Coordinator {
     /// Makes open pages show which member does a job now.
     pub(super) fn update_pages(&self, group: &GroupId, job: JobNo) {
         let name = self.groups.get(group).map(|claims| claims.name(job).to_owned());
-        self.deps.live.tell("job", serde_json::json!({ "id": name, "state": "claimed" }));
+        self.deps.events.tell("job", serde_json::json!({ "id": name, "state": "claimed" }));
     }
 }

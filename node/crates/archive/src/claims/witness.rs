@@ -1,24 +1,45 @@
 //! Messages between a claimant and its witnesses: signs claims, asks for votes, answers and checks them.
 
+use std::sync::Arc;
+
+use horahora_net::{FeedSync, claims::Claims};
 use horahora_protocol::{
-    NodeId, Timestamp, Verified,
+    NodeId, NodeKey, Timestamp, Verified,
     claim::{self, Claim, Granted, JobNo, Said},
     group::GroupId,
     limits,
     message::Vote,
 };
-use horahora_system::clock;
+use horahora_system::{clock, tasks::Tasks};
 use serde_bytes::ByteBuf;
+use tokio::sync::oneshot;
 
-use super::coordinator::Coordinator;
+use super::{Deps, group_claims::GroupClaims};
 
-impl Coordinator {
+/// Signs this node's claims and votes, and exchanges them with other members.
+pub(super) struct Witness {
+    key: Arc<NodeKey>,
+    me: NodeId,
+    sync: FeedSync,
+    tasks: Tasks,
+    /// Handle to the claims task, for answers that arrive later.
+    handle: Claims,
+    /// The member that waits for this node's vote, while the outputs of its request are carried out.
+    pub(super) waiting_for_vote: Option<oneshot::Sender<Vote>>,
+}
+
+impl Witness {
+    pub(super) fn new(deps: &Deps, handle: Claims) -> Self {
+        let (key, sync, tasks) = (deps.key.clone(), deps.sync.clone(), deps.tasks.clone());
+        Self { me: key.node_id(), key, sync, tasks, handle, waiting_for_vote: None }
+    }
+
     /// Asks a member to witness a claim of this node. The answer arrives as [`horahora_net::claims::Command::Voted`].
-    pub(super) fn ask_witness(&self, group: GroupId, to: NodeId, said: &Said) {
-        let Some(claim) = self.sign(&group, said) else { return };
-        let (sync, handle) = (self.deps.sync.clone(), self.handle.clone());
+    pub(super) fn ask_witness(&self, group: GroupId, claims: &GroupClaims, to: NodeId, said: &Said) {
+        let claim = self.sign(&group, claims, said);
+        let (sync, handle) = (self.sync.clone(), self.handle.clone());
         let (job, epoch, block) = (said.job, said.epoch, claim.block().1);
-        self.deps.tasks.spawn("claims-ask", async move {
+        self.tasks.spawn("claims-ask", async move {
             let vote = sync.ask_witness(&to, block).await;
             handle.voted(group, to, job, epoch, vote).await;
         });
@@ -26,15 +47,14 @@ impl Coordinator {
 
     /// Checks the vote of a witness. Returns `None` if it does not match the claim.
     pub(super) fn check_vote(
-        &mut self,
+        &self,
         now: Timestamp,
-        group: &GroupId,
+        (group, claims): (&GroupId, &mut GroupClaims),
         by: &NodeId,
         job: JobNo,
         epoch: u32,
         vote: Vote,
     ) -> Option<claim::Vote> {
-        let claims = self.groups.get_mut(group)?;
         Some(match vote {
             Vote::Granted { grant } => {
                 let granted = Granted::decode(&grant).ok()?;
@@ -58,7 +78,7 @@ impl Coordinator {
             }
             Vote::Over => {
                 // The feeds of that member contain the result.
-                self.deps.sync.compare_soon(*by);
+                self.sync.compare_soon(*by);
                 claim::Vote::Over
             }
             Vote::Behind { epoch } => claim::Vote::Behind(epoch),
@@ -71,19 +91,19 @@ impl Coordinator {
     pub(super) fn answer_claimant(
         &mut self,
         group: GroupId,
+        claims: &GroupClaims,
         to: NodeId,
         job: JobNo,
         epoch: u32,
         vote: claim::Vote,
     ) {
-        let claims = &self.groups[&group];
         let vote = match vote {
             claim::Vote::Granted => {
                 Vote::Granted { grant: ByteBuf::from(self.grant(&group, claims.name(job), &to, epoch)) }
             }
             claim::Vote::Held(said) => {
                 let known = claims.signed_word(clock::steady(), job, &said.claimant);
-                let own = || self.sign(&group, &said).filter(|_| said.claimant == self.me);
+                let own = || (said.claimant == self.me).then(|| self.sign(&group, claims, &said));
                 match known.or_else(|| own().map(|claim| (claim.block().1, 0))) {
                     Some((claim, held_ms)) => Vote::Held { claim: ByteBuf::from(claim), held_ms },
                     None => Vote::Abstain,
@@ -100,8 +120,7 @@ impl Coordinator {
     }
 
     /// Signs a claim of this node, together with the votes it has received.
-    pub(super) fn sign(&self, group: &GroupId, said: &Said) -> Option<Verified<Claim>> {
-        let claims = self.groups.get(group)?;
+    pub(super) fn sign(&self, group: &GroupId, claims: &GroupClaims, said: &Said) -> Verified<Claim> {
         let grants = claims.grants.get(&(said.job, said.epoch)).into_iter().flatten();
         let mut grants: Vec<_> = grants.map(|(_, grant)| ByteBuf::from(grant.clone())).collect();
         if claims.machine.granted(said.job).contains(&self.me) {
@@ -109,11 +128,11 @@ impl Coordinator {
             grants.push(ByteBuf::from(self.grant(group, claims.name(said.job), &self.me, said.epoch)));
         }
         grants.truncate(limits::PANEL);
-        Some(self.deps.key.sign(Claim::of(said, *group, claims.name(said.job).to_owned(), grants)))
+        self.key.sign(Claim::of(said, *group, claims.name(said.job).to_owned(), grants))
     }
 
     fn grant(&self, group: &GroupId, job: &str, claimant: &NodeId, epoch: u32) -> Vec<u8> {
         let (group, job, claimant) = (*group, job.to_owned(), *claimant);
-        self.deps.key.sign(Granted { v: 1, group, job, claimant, epoch, witness: self.me }).block().1
+        self.key.sign(Granted { v: 1, group, job, claimant, epoch, witness: self.me }).block().1
     }
 }

@@ -18,40 +18,37 @@ use super::{GarbageCollector, GarbageError};
 /// File extension of a journal whose job is over.
 const ENDED: &str = "left";
 
-impl GarbageCollector {
-    /// Marks the job in a folder as over. The next collection checks the blobs in its journal.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn end_journal(&self, folder: &Path) -> io::Result<()> {
-        let name = folder.file_name().and_then(OsStr::to_str).unwrap_or_default();
-        let ended = self.work.join(format!("{name}-{}.{ENDED}", clock::now().0));
-        // Renamed instead of copied, because the disk may be full.
-        match file_system::move_file(&folder.join(journal::NAME), &ended) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(()),
-        }
+/// Marks the job in a folder as over. The next collection checks the blobs in its journal.
+///
+/// # Errors
+/// If the disk fails.
+pub fn end_journal(collector: &GarbageCollector, folder: &Path) -> io::Result<()> {
+    let name = folder.file_name().and_then(OsStr::to_str).unwrap_or_default();
+    let ended = collector.work.join(format!("{name}-{}.{ENDED}", clock::now().0));
+    // Renamed instead of copied, because the disk may be full.
+    match file_system::move_file(&folder.join(journal::NAME), &ended) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
     }
+}
 
-    /// Deletes the blobs that are listed in journals of ended jobs and that nothing needs.
-    ///
-    /// # Errors
-    /// If the database fails, or if something cannot be read, because that might link any blob. Nothing is deleted then.
-    pub async fn collect_ended_work(&self) -> Result<(), GarbageError> {
-        let entries = fs::read_dir(&self.work).into_iter().flatten().flatten().map(|entry| entry.path());
-        let journals: Vec<PathBuf> =
-            entries.filter(|path| path.extension() == Some(OsStr::new(ENDED))).collect();
-        let mut candidates: BTreeSet<Cid> = journals.iter().flat_map(|file| journal::read(file)).collect();
-        candidates.retain(|cid| self.blobs.is_on_disk(cid));
-        if !candidates.is_empty() {
-            let bytes = self.collect(candidates).await?;
-            tracing::info!(bytes, "leftover data of ended jobs deleted");
-        }
-        for file in journals {
-            if let Err(error) = fs::remove_file(&file) {
-                tracing::warn!("could not delete {}: {error}", file.display());
-            }
-        }
-        Ok(())
+/// Deletes the blobs that are listed in journals of ended jobs and that nothing needs.
+///
+/// # Errors
+/// If the database fails, or if something cannot be read, because that might link any blob. Nothing is deleted then.
+pub async fn collect_ended_work(collector: &GarbageCollector) -> Result<(), GarbageError> {
+    let entries = fs::read_dir(&collector.work).into_iter().flatten().flatten().map(|entry| entry.path());
+    let journals: Vec<PathBuf> = entries.filter(|path| path.extension() == Some(OsStr::new(ENDED))).collect();
+    let mut candidates: BTreeSet<Cid> = journals.iter().flat_map(|file| journal::read(file)).collect();
+    candidates.retain(|cid| collector.blobs.is_on_disk(cid));
+    if !candidates.is_empty() {
+        let bytes = collector.collect(candidates).await?;
+        tracing::info!(bytes, "leftover data of ended jobs deleted");
     }
+    for file in journals {
+        if let Err(error) = fs::remove_file(&file) {
+            tracing::warn!("could not delete {}: {error}", file.display());
+        }
+    }
+    Ok(())
 }

@@ -21,55 +21,51 @@ const BITS: usize = 16;
 /// Minimum size of the filter. A smaller one would save nothing.
 const FEWEST_BITS: usize = 1 << 23;
 
-impl GarbageCollector {
-    /// Deletes media blobs that earlier runs of the node left behind and that nothing links. Returns the number of bytes
-    /// freed.
-    ///
-    /// # Errors
-    /// If the database fails, or if a block cannot be read, because it might link any blob. Nothing is deleted then.
-    pub async fn collect_strays(&self) -> Result<u64, GarbageError> {
-        self.check_manifests_exist()?;
-        let here = self.blobs.clone();
-        let listed = tokio::task::spawn_blocking(move || {
-            let mut count = 0_usize;
-            let blocks = here.list().inspect(|_| count += 1).filter(|cid| cid.codec() == Codec::DagCbor);
-            let blocks: Vec<Cid> = blocks.collect();
-            (blocks, count)
-        });
-        let (blocks, count) = listed.await.map_err(|_| GarbageError::Stopped)?;
-        let mut linked_blobs = Linked::new(count);
-        for block in blocks {
-            match self.blobs.read_verified(block).await {
-                Ok(block) => {
-                    codec::links(&block).iter().flatten().for_each(|linked| linked_blobs.insert(linked))
-                }
-                // Deleted while this function was running.
-                Err(BlobError::Missing(_)) if !self.blobs.has(&block) => {}
-                Err(error) => return Err(unreadable(error)),
-            }
+/// Deletes media blobs that earlier runs of the node left behind and that nothing links. Returns the number of bytes
+/// freed.
+///
+/// # Errors
+/// If the database fails, or if a block cannot be read, because it might link any blob. Nothing is deleted then.
+pub async fn collect_strays(collector: &GarbageCollector) -> Result<u64, GarbageError> {
+    check_manifests_exist(collector)?;
+    let here = collector.blobs.clone();
+    let listed = tokio::task::spawn_blocking(move || {
+        let mut count = 0_usize;
+        let blocks = here.list().inspect(|_| count += 1).filter(|cid| cid.codec() == Codec::DagCbor);
+        let blocks: Vec<Cid> = blocks.collect();
+        (blocks, count)
+    });
+    let (blocks, count) = listed.await.map_err(|_| GarbageError::Stopped)?;
+    let mut linked_blobs = Linked::new(count);
+    for block in blocks {
+        match collector.blobs.read_verified(block).await {
+            Ok(block) => codec::links(&block).iter().flatten().for_each(|linked| linked_blobs.insert(linked)),
+            // Deleted while this function was running.
+            Err(BlobError::Missing(_)) if !collector.blobs.has(&block) => {}
+            Err(error) => return Err(unreadable(error)),
         }
-        let here = self.blobs.clone();
-        let strays = tokio::task::spawn_blocking(move || -> BTreeSet<Cid> {
-            let media = here.list().filter(|cid| cid.codec() == Codec::Raw);
-            media.filter(|cid| !linked_blobs.has(cid) && here.is_left_over(cid)).collect()
-        });
-        let strays = strays.await.map_err(|_| GarbageError::Stopped)?;
-        self.collect(strays).await
     }
+    let here = collector.blobs.clone();
+    let strays = tokio::task::spawn_blocking(move || -> BTreeSet<Cid> {
+        let media = here.list().filter(|cid| cid.codec() == Codec::Raw);
+        media.filter(|cid| !linked_blobs.has(cid) && here.is_left_over(cid)).collect()
+    });
+    let strays = strays.await.map_err(|_| GarbageError::Stopped)?;
+    collector.collect(strays).await
+}
 
-    /// Fails if the disk has lost the manifest of a capture that is stored here. Its media would look like strays.
-    fn check_manifests_exist(&self) -> Result<(), GarbageError> {
-        for (key, _) in self.store.readable(&HOLDINGS)?.into_iter().filter(|(_, held)| held.blobs > 0) {
-            let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !self.blobs.is_on_disk(cid)) else {
-                continue;
-            };
-            let Some(made) = self.catalogue.manifest(&manifest)? else { continue };
-            if self.store.get(&DROPPED, made.video.as_str().as_bytes())?.is_none() {
-                return Err(unreadable(format!("the manifest of {} is missing", made.video)));
-            }
+/// Fails if the disk has lost the manifest of a capture that is stored here. Its media would look like strays.
+fn check_manifests_exist(collector: &GarbageCollector) -> Result<(), GarbageError> {
+    for (key, _) in collector.store.readable(&HOLDINGS)?.into_iter().filter(|(_, held)| held.blobs > 0) {
+        let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !collector.blobs.is_on_disk(cid)) else {
+            continue;
+        };
+        let Some(made) = collector.catalogue.manifest(&manifest)? else { continue };
+        if collector.store.get(&DROPPED, made.video.as_str().as_bytes())?.is_none() {
+            return Err(unreadable(format!("the manifest of {} is missing", made.video)));
         }
-        Ok(())
     }
+    Ok(())
 }
 
 /// The set of linked blobs as a Bloom filter (Bloom 1970), with 2 bytes per blob.

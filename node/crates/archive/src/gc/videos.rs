@@ -20,69 +20,73 @@ pub struct VideoGarbage<'a> {
     _revisions: MutexGuard<'a, ()>,
 }
 
-impl GarbageCollector {
-    /// Finds the blobs that nothing needs once these videos are deleted.
-    ///
-    /// # Errors
-    /// If something cannot be read, because it might link any blob.
-    pub async fn find_garbage_of(&self, videos: &[VideoRow]) -> Result<VideoGarbage<'_>, GarbageError> {
-        loop {
-            let (manifests, candidates) = self.parts_of(videos).await?;
-            let mut read: BTreeSet<Cid> = manifests.keys().copied().collect();
-            let blobs = self.without_needed(candidates, &mut read).await?;
-            let revisions = self.lock_revisions().await;
-            // Reading the archive takes a while. If one of the videos got a new revision meanwhile, its blobs have to be
-            // deleted as well.
-            if self.parts_of(videos).await?.0.len() != manifests.len() {
-                continue;
+/// Finds the blobs that nothing needs once these videos are deleted.
+///
+/// # Errors
+/// If something cannot be read, because it might link any blob.
+pub async fn find_garbage_of<'a>(
+    collector: &'a GarbageCollector,
+    videos: &[VideoRow],
+) -> Result<VideoGarbage<'a>, GarbageError> {
+    loop {
+        let (manifests, candidates) = parts_of(collector, videos).await?;
+        let mut read: BTreeSet<Cid> = manifests.keys().copied().collect();
+        let blobs = collector.without_needed(candidates, &mut read).await?;
+        let revisions = collector.lock_revisions().await;
+        // Reading the archive takes a while. If one of the videos got a new revision meanwhile, its blobs have to be
+        // deleted as well.
+        if parts_of(collector, videos).await?.0.len() != manifests.len() {
+            continue;
+        }
+        let mut counted = Vec::new();
+        for (revision, manifest) in manifests {
+            if collector.catalogue.holding(&revision)?.of_blobs > 0 {
+                counted.push((revision, manifest));
             }
-            let mut counted = Vec::new();
-            for (revision, manifest) in manifests {
-                if self.catalogue.holding(&revision)?.of_blobs > 0 {
-                    counted.push((revision, manifest));
-                }
+        }
+        return Ok(VideoGarbage { collector, counted, blobs, read, _revisions: revisions });
+    }
+}
+
+/// Moves damaged manifests of a video out of the way. An unreadable manifest might link any blob, so it blocks all
+/// deletion, even that of its own video.
+///
+/// # Errors
+/// If the disk or the database fails.
+pub async fn set_aside_damaged_manifests(
+    collector: &GarbageCollector,
+    video: &VideoRow,
+) -> Result<(), GarbageError> {
+    for (capture, row) in collector.catalogue.captures(video)? {
+        for revision in row.revisions {
+            if let Err(BlobError::Damaged(_)) = collector.blobs.read_verified(revision).await {
+                collector.blobs.set_aside(&revision).map_err(unreadable)?;
+                collector.catalogue.uncount([(revision, capture)])?;
             }
-            return Ok(VideoGarbage { collector: self, counted, blobs, read, _revisions: revisions });
         }
     }
+    Ok(())
+}
 
-    /// Moves damaged manifests of a video out of the way. An unreadable manifest might link any blob, so it blocks all
-    /// deletion, even that of its own video.
-    ///
-    /// # Errors
-    /// If the disk or the database fails.
-    pub async fn set_aside_damaged_manifests(&self, video: &VideoRow) -> Result<(), GarbageError> {
-        for (capture, row) in self.catalogue.captures(video)? {
+/// The manifests of these videos, and those of their blobs that are on this node.
+async fn parts_of(
+    collector: &GarbageCollector,
+    videos: &[VideoRow],
+) -> Result<(BTreeMap<Cid, Manifest>, BTreeSet<Cid>), GarbageError> {
+    let (mut manifests, mut blobs) = (BTreeMap::new(), BTreeSet::new());
+    for video in videos {
+        for (_, row) in collector.catalogue.captures(video)? {
             for revision in row.revisions {
-                if let Err(BlobError::Damaged(_)) = self.blobs.read_verified(revision).await {
-                    self.blobs.set_aside(&revision).map_err(unreadable)?;
-                    self.catalogue.uncount([(revision, capture)])?;
-                }
+                let Some(manifest) = collector.read_manifest(&revision, row.by.is_some()).await? else {
+                    continue;
+                };
+                blobs.extend(manifest.blobs().into_iter().map(|blob| blob.cid));
+                manifests.insert(revision, manifest);
             }
         }
-        Ok(())
     }
-
-    /// The manifests of these videos, and those of their blobs that are on this node.
-    async fn parts_of(
-        &self,
-        videos: &[VideoRow],
-    ) -> Result<(BTreeMap<Cid, Manifest>, BTreeSet<Cid>), GarbageError> {
-        let (mut manifests, mut blobs) = (BTreeMap::new(), BTreeSet::new());
-        for video in videos {
-            for (_, row) in self.catalogue.captures(video)? {
-                for revision in row.revisions {
-                    let Some(manifest) = self.read_manifest(&revision, row.by.is_some()).await? else {
-                        continue;
-                    };
-                    blobs.extend(manifest.blobs().into_iter().map(|blob| blob.cid));
-                    manifests.insert(revision, manifest);
-                }
-            }
-        }
-        blobs.retain(|cid| self.blobs.has_bytes(cid));
-        Ok((manifests, blobs))
-    }
+    blobs.retain(|cid| collector.blobs.has_bytes(cid));
+    Ok((manifests, blobs))
 }
 
 impl VideoGarbage<'_> {

@@ -5,11 +5,15 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::PathBuf,
+    sync::Arc,
 };
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use horahora_ledger::feeds::FeedsError;
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    feeds::FeedsError,
+};
 use horahora_protocol::{
     Cid, Codec, VideoId,
     car::{CarError, Part, Reader},
@@ -19,21 +23,32 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::{
-        BlobError,
+        BlobError, Blobs,
         journal::{self, Journal},
     },
-    db::{Batch, StoreError},
+    db::{Store, StoreError},
     tables::{Failure, VideoRow},
 };
-use horahora_system::{clock, disk::DiskFull};
+use horahora_system::{
+    clock,
+    disk::{Disk, DiskFull},
+};
 use thiserror::Error;
 
 use super::{
-    Jobs,
-    import::{Local, note_local},
+    Deps,
+    availability::Availability,
+    local::{
+        Local,
+        car_copies::{add_car_copy, has_other_car_copy},
+        note_local,
+    },
+    parts::Shared,
+    pins::Pins,
     publish::first_blobs,
+    queue::Queue,
 };
-use crate::audience::Placement;
+use crate::audience::{Audience, Placement};
 
 /// Maximum number of missing blobs to look for at the same time. This is enough for the largest manifest whose blobs are
 /// elsewhere in the file.
@@ -86,27 +101,44 @@ impl From<Failure> for TakeError {
     }
 }
 
-impl Jobs {
+/// Imports CAR files.
+#[derive(Debug)]
+pub(super) struct CarImporter {
+    store: Store,
+    blobs: Blobs,
+    disk: Disk,
+    dir: PathBuf,
+    catalogue: Catalogue,
+    audience: Audience,
+    queue: Arc<Queue>,
+    availability: Arc<Availability>,
+    pins: Arc<Pins>,
+}
+
+impl CarImporter {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, disk, dir, catalogue, audience, .. } = deps.clone();
+        let Shared { queue, availability, pins, .. } = shared.clone();
+        Self { store, blobs, disk, dir, catalogue, audience, queue, availability, pins }
+    }
+
     /// Imports the videos of a CAR file into a group's archive, by default this node's own. For videos that a feed
     /// already lists, the missing blobs are stored. New videos become captures of this node.
-    ///
-    /// # Errors
-    /// See [`TakeError`].
-    pub async fn take_car(
+    pub(super) async fn import(
         &self,
         file: impl Stream<Item = io::Result<Bytes>>,
         group: Option<GroupId>,
     ) -> Result<Imported, TakeError> {
-        let placement = self.0.deps.audience.place("", group).await.map_err(|error| match error {
+        let placement = self.audience.place("", group).await.map_err(|error| match error {
             FeedsError::NotAMember => TakeError::Group,
             error => TakeError::Disk(error.to_string()),
         })?;
         // If the import is interrupted, the garbage collector deletes the leftovers after the next start.
-        let dir = self.0.deps.dir.join(format!("car-{}", clock::now().0));
+        let dir = self.dir.join(format!("car-{}", clock::now().0));
         fs::create_dir_all(&dir).map_err(BlobError::from)?;
         let journal = Journal::open(&dir.join(journal::NAME)).map_err(BlobError::from)?;
         let mut import = CarImport {
-            jobs: self,
+            importer: self,
             placement,
             dir,
             journal,
@@ -130,7 +162,7 @@ impl Jobs {
 
 /// An import that is in progress.
 struct CarImport<'a> {
-    jobs: &'a Jobs,
+    importer: &'a CarImporter,
     placement: Placement,
     dir: PathBuf,
     journal: Journal,
@@ -168,15 +200,14 @@ impl CarImport<'_> {
 
     async fn keep_blob(&mut self, codec: Codec, bytes: Vec<u8>) -> Result<(), TakeError> {
         self.imported.bytes += bytes.len() as u64;
-        self.jobs.0.deps.blobs.put(codec, bytes.into(), Some(&self.journal)).await?;
+        self.importer.blobs.put(codec, bytes.into(), Some(&self.journal)).await?;
         Ok(())
     }
 
     /// Starts to collect the missing blobs of a video, unless the video is skipped.
     async fn begin_video(&mut self, cid: Cid, block: Vec<u8>, manifest: &Manifest) -> Result<(), TakeError> {
-        let inner = &self.jobs.0;
-        if inner.deps.catalogue.manifest(&cid)?.is_none() {
-            let video: Option<VideoRow> = inner.deps.catalogue.video(&manifest.video)?;
+        if self.importer.catalogue.manifest(&cid)?.is_none() {
+            let video: Option<VideoRow> = self.importer.catalogue.video(&manifest.video)?;
             let has = |video: &VideoRow| self.has_copy(video, manifest);
             if manifest.original.is_empty() || video.as_ref().map(has).transpose()? == Some(true) {
                 self.imported.others += 1;
@@ -189,9 +220,10 @@ impl CarImport<'_> {
         for blob in &blobs {
             self.journal.note(&blob.cid).map_err(BlobError::from)?;
         }
-        let missing = blobs.iter().filter(|blob| inner.deps.blobs.size(&blob.cid).ok() != Some(blob.bytes));
+        let missing =
+            blobs.iter().filter(|blob| self.importer.blobs.size(&blob.cid).ok() != Some(blob.bytes));
         let missing: BTreeMap<_, _> = missing.map(|blob| (blob.cid, blob.bytes)).collect();
-        inner.deps.space.check(missing.values().sum()).map_err(TakeError::Room)?;
+        self.importer.disk.check(missing.values().sum()).map_err(TakeError::Room)?;
         if self.awaited.len() + missing.len() > AWAITED {
             self.awaited.clear();
         }
@@ -219,30 +251,29 @@ impl CarImport<'_> {
         if self.imported.incomplete.is_empty() {
             let _ = fs::remove_dir_all(&self.dir);
         }
-        self.jobs.0.deps.store.durable().await?;
-        self.jobs.wake();
+        self.importer.store.durable().await?;
+        self.importer.queue.wake();
         Ok(self.imported)
     }
 
     async fn manifest(&self, cid: &Cid) -> Result<Manifest, TakeError> {
-        let block = self.jobs.0.deps.blobs.read_verified(*cid).await?;
+        let block = self.importer.blobs.read_verified(*cid).await?;
         Manifest::decode(&block).map_err(|error| TakeError::Disk(error.to_string()))
     }
 
     /// Completes a video if all its blobs are here. Returns whether they are.
     async fn finish_video(&mut self, cid: &Cid) -> Result<bool, TakeError> {
-        let inner = &self.jobs.0;
         let manifest = self.manifest(cid).await?;
-        let known = inner.deps.catalogue.manifest(cid)?;
-        let whole = manifest.blobs().iter().all(|blob| inner.deps.blobs.has(&blob.cid));
+        let known = self.importer.catalogue.manifest(cid)?;
+        let whole = manifest.blobs().iter().all(|blob| self.importer.blobs.has(&blob.cid));
         if !whole && known.is_none() {
             return Ok(false);
         }
-        inner.deps.blobs.sync().await?;
-        match known.and(inner.deps.catalogue.video(&manifest.video)?) {
+        self.importer.blobs.sync().await?;
+        match known.and(self.importer.catalogue.video(&manifest.video)?) {
             // The job finds the blobs that are here, and fetches the others from other nodes.
-            Some(video) if video.manifest == Some(*cid) => self.jobs.keep(&video).await?,
-            Some(_) => _ = inner.deps.catalogue.count(*cid, &manifest)?,
+            Some(video) if video.manifest == Some(*cid) => self.importer.pins.pin(&video).await?,
+            Some(_) => _ = self.importer.catalogue.count(*cid, &manifest)?,
             None => self.adopt(*cid, &manifest)?,
         }
         if whole && self.complete.insert(manifest.video) {
@@ -253,15 +284,16 @@ impl CarImport<'_> {
 
     /// Whether the group has a copy of a video with the same original files, or as many copies as a video can have.
     fn has_copy(&self, video: &VideoRow, manifest: &Manifest) -> Result<bool, StoreError> {
-        let inner = &self.jobs.0;
         let original = first_blobs(manifest);
-        let captures = inner.deps.catalogue.captures(video)?;
+        let captures = self.importer.catalogue.captures(video)?;
         let is_full = captures.len() >= limits::CAPTURES_SHOWN;
         for (capture, row) in captures {
             let is_here = row.groups.is_empty() || row.groups.contains(&self.placement.group);
             let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
-            let known = inner.deps.catalogue.original_of(&capture, latest)?;
-            if (known.is_empty() || known == original) && inner.is_kept(video, &capture)? {
+            let known = self.importer.catalogue.original_of(&capture, latest)?;
+            if (known.is_empty() || known == original)
+                && self.importer.availability.has_copy_of(video, &capture)?
+            {
                 return Ok(true);
             }
         }
@@ -270,20 +302,26 @@ impl CarImport<'_> {
 
     /// Makes a video that no feed lists a capture of this node.
     fn adopt(&self, cid: Cid, manifest: &Manifest) -> Result<(), TakeError> {
-        let inner = &self.jobs.0;
-        let video = inner.deps.catalogue.video(&manifest.video)?;
-        let _changing = inner.deps.store.changing();
-        let mut batch = Batch::default();
+        let video = self.importer.catalogue.video(&manifest.video)?;
+        let mut tx = Transaction::begin(&self.importer.store);
         let local = Local {
             is_further: video.is_some_and(|video| video.manifest.is_some()),
             title: manifest.meta.title.clone(),
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
+            group: self.placement.group_for(&self.importer.audience, &manifest.video, &manifest.source_url),
         };
-        let group = self.placement.group_for(&inner.deps.audience, &manifest.video, &manifest.source_url);
-        let waits = inner.is_other_brought(&manifest.video, cid)?
-            || !note_local(inner, &manifest.video, local, &group, &mut batch)?;
-        inner.note_brought(&manifest.video, cid, waits, &mut batch);
-        Ok(inner.deps.store.write(batch)?)
+        let waits = has_other_car_copy(&self.importer.store, &manifest.video, cid)?
+            || !note_local(
+                &self.importer.store,
+                &self.importer.catalogue,
+                &self.importer.audience,
+                &self.importer.availability,
+                &manifest.video,
+                local,
+                &mut tx,
+            )?;
+        add_car_copy(&manifest.video, cid, waits, &mut tx);
+        Ok(tx.commit()?)
     }
 }

@@ -1,26 +1,46 @@
 //! Delta compression of archived videos. A site's file and the segments that were copied from it contain nearly the same
 //! bytes. Once a video is complete on this node, its file is therefore stored as a patch against the segments.
 
+use std::sync::Arc;
+
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     Cid, VideoId, limits,
     manifest::{File, Manifest, Rendition},
 };
 use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_system::tasks::Tasks;
+use tokio::sync::Mutex;
 
-use super::Jobs;
+use super::Deps;
 
-impl Jobs {
+/// Compresses the original files of complete videos.
+#[derive(Debug)]
+pub(super) struct DeltaCompressor {
+    blobs: Blobs,
+    catalogue: Catalogue,
+    tasks: Tasks,
+    /// Held while a video is compressed, so that only one is at a time.
+    compressing: Mutex<()>,
+}
+
+impl DeltaCompressor {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { blobs, catalogue, tasks, .. } = deps.clone();
+        Self { blobs, catalogue, tasks, compressing: Mutex::default() }
+    }
+
     /// Compresses the files of a video in the background, one video at a time.
-    pub(super) fn delta_compress_soon(&self, video: &VideoId) {
-        let (inner, video) = (self.0.clone(), video.clone());
-        self.0.deps.tasks.spawn("weave", async move {
-            let _one = inner.compressing.lock().await;
-            let manifest = inner.deps.catalogue.video(&video).ok().flatten().and_then(|row| row.manifest);
+    pub(super) fn compress_soon(self: &Arc<Self>, video: &VideoId) {
+        let (compressor, video) = (Arc::clone(self), video.clone());
+        self.tasks.spawn("weave", async move {
+            let _one = compressor.compressing.lock().await;
+            let manifest = compressor.catalogue.video(&video).ok().flatten().and_then(|row| row.manifest);
             let Some(manifest) = manifest else { return };
             // The video was deleted, or its capture is still in progress.
-            let Ok(block) = inner.deps.blobs.read_verified(manifest).await else { return };
+            let Ok(block) = compressor.blobs.read_verified(manifest).await else { return };
             let Ok(manifest) = Manifest::decode(&block) else { return };
-            match delta_compress(&inner.deps.blobs, &manifest).await {
+            match delta_compress(&compressor.blobs, &manifest).await {
                 Ok(saved) => {
                     tracing::debug!(%video, saved, "original files compressed as patches against the segments")
                 }

@@ -1,74 +1,88 @@
 //! Title, description, tags and thumbnail of videos that come from files instead of a site.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
+use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{pictures, probe};
 use horahora_protocol::{
     Cid, VideoId,
     manifest::{Manifest, Meta},
 };
 use horahora_sources::read_info;
-use horahora_storage::tables::{Failure, JobKey, JobRow, VideoRow, Words};
-use horahora_system::clock;
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Failure, JobKey, JobRow, VideoRow, Words},
+};
+use horahora_system::{clock, tools::Tools};
 use serde_json::json;
 
-use super::{Inner, Jobs, disk};
+use super::{
+    Deps,
+    files::{store_bytes, store_file},
+    kind::DETAILS,
+    parts::Shared,
+    publish::Publisher,
+    rows::video_row,
+    work_folder::WorkFolders,
+};
 
-/// Name of the job that publishes changed details. It is stored as one of the rendition jobs of a capture.
-pub(super) const DETAILS: &str = "details";
+/// Publishes changed details of this node's captures.
+#[derive(Debug)]
+pub(super) struct DetailsEditor {
+    store: Store,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    tools: Tools,
+    folders: Arc<WorkFolders>,
+    publisher: Arc<Publisher>,
+}
 
-impl Jobs {
-    /// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not
-    /// installed yet.
-    pub async fn embedded_details(&self, file: &Path) -> (String, String) {
-        let Some(tools) = self.0.deps.tools.now() else { return Default::default() };
-        let tags = probe::tags(&tools, file).await;
-        let description = probe::description(&tags).unwrap_or_default().to_owned();
-        (tags.get("title").cloned().unwrap_or_default(), description)
+impl DetailsEditor {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, catalogue, tools, .. } = deps.clone();
+        let Shared { folders, publisher, .. } = shared.clone();
+        Self { store, blobs, catalogue, tools, folders, publisher }
     }
 
     /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.
-    ///
-    /// # Errors
-    /// If the disk or the database fails.
-    pub async fn describe(
+    pub(super) async fn describe(
         &self,
         video: &VideoId,
-        words: &Words,
+        details: &Words,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
-        let video = self.0.video(video)?;
-        for (capture, row) in self.0.deps.catalogue.own_captures(&video).map_err(disk)? {
+        let video = video_row(&self.store, video)?;
+        for (capture, row) in self.catalogue.own_captures(&video)? {
             if !row.revisions.is_empty() {
-                self.0.describe(&video, capture, words, thumbnail).await?;
+                self.describe_capture(&video, capture, details, thumbnail).await?;
             }
         }
         Ok(())
     }
-}
 
-impl Inner {
-    async fn describe(
+    async fn describe_capture(
         &self,
         video: &VideoRow,
         capture: Cid,
-        words: &Words,
+        details: &Words,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
-        let (_, journal) = self.open_folder(&capture)?;
-        let tools = self.deps.tools.ready().await;
+        let (_, journal) = self.folders.open(&capture)?;
+        let tools = self.tools.ready().await;
         let mut images = None;
         if let Some(file) = thumbnail
             && let Some(jpeg) = pictures::poster(&tools, Some(file), None).await
         {
-            let poster = self.keep_bytes("poster.jpg", "image/jpeg", jpeg, &journal).await?;
-            images = Some((self.keep_file(file, &journal).await?, poster));
+            let poster = store_bytes(&self.blobs, "poster.jpg", "image/jpeg", jpeg, &journal).await?;
+            images = Some((store_file(&self.blobs, file, &journal).await?, poster));
         }
         let key = JobKey::Rendition { capture, rung: DETAILS.to_owned() };
         let id = Some(video.id.clone());
-        let job = JobRow::queued(key, id, video.url.clone(), words.title.clone(), clock::now());
+        let job = JobRow::queued(key, id, video.url.clone(), details.title.clone(), clock::now());
         // This shortens texts to the limits of a manifest.
-        let info = json!({ "title": words.title, "description": words.description, "tags": words.tags });
+        let info =
+            json!({ "title": details.title, "description": details.description, "tags": details.tags });
         let (meta, _) = read_info(info.to_string().as_bytes());
         let change = |manifest: &mut Manifest| {
             let Meta { title, description, tags, .. } = meta;
@@ -77,6 +91,15 @@ impl Inner {
                 (manifest.thumbnail, manifest.poster) = (Some(thumbnail), Some(poster));
             }
         };
-        self.publish_changed(&capture, &journal, &job, change).await
+        self.publisher.publish_changed(&capture, &journal, &job, change).await
     }
+}
+
+/// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not
+/// installed yet.
+pub(super) async fn embedded_details(tools: &Tools, file: &Path) -> (String, String) {
+    let Some(tools) = tools.now() else { return Default::default() };
+    let tags = probe::tags(&tools, file).await;
+    let description = probe::description(&tags).unwrap_or_default().to_owned();
+    (tags.get("title").cloned().unwrap_or_default(), description)
 }

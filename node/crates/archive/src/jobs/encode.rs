@@ -1,21 +1,35 @@
 //! Encodes one rendition of a capture. Each segment gets a database row as soon as it is stored, so it can be watched at
 //! once.
 
+use horahora_ledger::in_progress::CapturesInProgress;
 use horahora_media::{
     encode::{Step, encode},
     ladder::Rung,
 };
 use horahora_protocol::{Cid, manifest::Rendition};
 use horahora_storage::{
-    blobs::journal::Journal,
-    db::{Batch, StoreError},
+    blobs::{Blobs, journal::Journal},
+    db::{Batch, Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, Failure, SEGMENTS, SegmentRow, rung_prefix, segment_key},
 };
 use horahora_system::tools::Toolset;
 
-use super::{Inner, Jobs, disk, source_media::SourceMedia};
+use super::{Deps, local_io, source_media::SourceMedia};
 
-impl Inner {
+/// Encodes renditions and stores their segments.
+#[derive(Debug)]
+pub(super) struct Encoder {
+    store: Store,
+    blobs: Blobs,
+    in_progress: CapturesInProgress,
+}
+
+impl Encoder {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { store, blobs, in_progress, .. } = deps.clone();
+        Self { store, blobs, in_progress }
+    }
+
     /// Makes one rendition of a capture, unless an earlier run completed it. `report` receives the progress, from 0 to 1.
     pub(super) async fn make_rendition(
         &self,
@@ -26,10 +40,10 @@ impl Inner {
         rung: &Rung,
         report: impl Fn(f64) + Send + Sync,
     ) -> Result<Rendition, Failure> {
-        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes()).map_err(disk)?;
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         let draft = row.as_ref().and_then(|row| row.draft.as_ref());
         if let Some(made) = draft.and_then(|draft| draft.renditions.iter().find(|r| r.id == rung.id))
-            && self.is_whole(made).await
+            && self.is_complete(made).await
         {
             return Ok(made.clone());
         }
@@ -53,16 +67,16 @@ impl Inner {
         };
         // A capture without a manifest keeps its complete renditions in its draft, for the next start.
         if draft.is_some() {
-            self.note_made(&capture, &made).map_err(disk)?;
+            self.note_made(&capture, &made)?;
         }
-        self.forget_segments(&capture, &rung.id).map_err(disk)?;
+        self.forget_segments(&capture, &rung.id)?;
         Ok(made)
     }
 
     /// Whether all blobs of a rendition are on the disk. A power cut may have damaged some.
-    async fn is_whole(&self, made: &Rendition) -> bool {
+    async fn is_complete(&self, made: &Rendition) -> bool {
         for cid in std::iter::once(made.init.cid).chain(made.segments.iter().map(|segment| segment.cid)) {
-            if self.deps.blobs.read_verified(cid).await.is_err() {
+            if self.blobs.read_verified(cid).await.is_err() {
                 return false;
             }
         }
@@ -70,9 +84,9 @@ impl Inner {
     }
 
     fn note_made(&self, capture: &Cid, made: &Rendition) -> Result<(), StoreError> {
-        let _changing = self.deps.store.changing();
+        let _changing = self.store.changing();
         let mut batch = Batch::default();
-        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         if let Some(mut row) = row
             && let Some(draft) = &mut row.draft
         {
@@ -80,7 +94,7 @@ impl Inner {
             draft.renditions.push(made.clone());
             batch.put(&CAPTURES, &capture.to_bytes(), &row);
         }
-        self.deps.store.write(batch)
+        self.store.write(batch)
     }
 
     /// Runs the encoder, and stores a database row for each segment.
@@ -93,23 +107,23 @@ impl Inner {
         rung: &Rung,
         report: &(impl Fn(f64) + Send + Sync),
     ) -> Result<Rendition, Failure> {
-        self.forget_segments(&capture, &rung.id).map_err(disk)?;
+        self.forget_segments(&capture, &rung.id)?;
         let job = sources.encode_job(rung)?;
         let mut seconds = 0.0;
         let mut timescale = 1.0;
         let total = if job.duration > 0.0 { job.duration } else { sources.duration.max(0.001) };
-        let told = |step: Step<'_>| {
+        let on_step = |step: Step<'_>| {
             let mut batch = Batch::default();
             match step {
                 Step::Begun(head) => {
                     timescale = f64::from(head.timescale);
-                    self.deps.growing.head(&capture, head);
+                    self.in_progress.head(&capture, head);
                     let key = segment_key(&capture, &rung.id, None);
                     batch.put(&SEGMENTS, &key, &SegmentRow::Head(Box::new(head.clone())));
                 }
                 Step::Grown(n, segment) => {
                     seconds += segment.duration as f64 / timescale;
-                    self.deps.growing.grown(&capture, &rung.id, segment);
+                    self.in_progress.grown(&capture, &rung.id, segment);
                     batch.put(
                         &SEGMENTS,
                         &segment_key(&capture, &rung.id, Some(n)),
@@ -122,41 +136,36 @@ impl Inner {
                     return Ok(());
                 }
             }
-            self.deps.store.write(batch).map_err(disk)
+            self.store.write(batch).map_err(local_io)
         };
-        encode(tools, &self.deps.blobs, journal, &job, told).await
+        encode(tools, &self.blobs, journal, &job, on_step).await
     }
 
     /// Deletes the segment rows of a rendition that is complete or about to be encoded again.
-    pub(super) fn forget_segments(&self, capture: &Cid, rung: &str) -> Result<(), StoreError> {
+    fn forget_segments(&self, capture: &Cid, rung: &str) -> Result<(), StoreError> {
         let mut batch = Batch::default();
-        for (key, _) in self.deps.store.scan(&SEGMENTS, &rung_prefix(capture, rung), None, usize::MAX)? {
+        for (key, _) in self.store.scan(&SEGMENTS, &rung_prefix(capture, rung), None, usize::MAX)? {
             batch.remove(&SEGMENTS, &key);
         }
-        self.deps.store.write(batch)
+        self.store.write(batch)
     }
 }
 
-impl Jobs {
-    /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
-    /// encoded.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn growing(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
-        let row = self.0.deps.store.get(&CAPTURES, &capture.to_bytes())?;
-        let mut renditions = row.and_then(|row| row.draft).map_or_else(Vec::new, |draft| draft.renditions);
-        for (_, growing) in self.0.deps.store.scan(&SEGMENTS, &capture.to_bytes(), None, usize::MAX)? {
-            match growing {
-                SegmentRow::Head(head) if renditions.iter().any(|known| known.id == head.id) => {}
-                SegmentRow::Head(head) => renditions.push(*head),
-                SegmentRow::Segment(segment) => {
-                    if let Some(last) = renditions.last_mut() {
-                        last.segments.push(segment);
-                    }
+/// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
+/// encoded.
+pub(super) fn playable_renditions(store: &Store, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
+    let row = store.get(&CAPTURES, &capture.to_bytes())?;
+    let mut renditions = row.and_then(|row| row.draft).map_or_else(Vec::new, |draft| draft.renditions);
+    for (_, segment_row) in store.scan(&SEGMENTS, &capture.to_bytes(), None, usize::MAX)? {
+        match segment_row {
+            SegmentRow::Head(head) if renditions.iter().any(|known| known.id == head.id) => {}
+            SegmentRow::Head(head) => renditions.push(*head),
+            SegmentRow::Segment(segment) => {
+                if let Some(last) = renditions.last_mut() {
+                    last.segments.push(segment);
                 }
             }
         }
-        Ok(renditions)
     }
+    Ok(renditions)
 }

@@ -7,9 +7,16 @@ use horahora_protocol::{
     Cid, Codec, limits,
     manifest::{File, Manifest, TextTrack},
 };
-use horahora_storage::{blobs::journal::Journal, tables::Failure};
+use horahora_storage::{
+    blobs::{Blobs, journal::Journal},
+    tables::Failure,
+};
+use horahora_system::tools::Tools;
 
-use super::{Inner, capture::DANMAKU, extras::Texts};
+use super::{
+    files::{DANMAKU, store_bytes, store_file, store_text_track},
+    text_tracks::{Texts, convert_subtitles},
+};
 
 /// Stored files for the next revision of a manifest.
 #[derive(Default)]
@@ -22,36 +29,6 @@ pub(super) struct LaterFiles {
 }
 
 impl LaterFiles {
-    /// Stores the files as blobs, and converts them for browsers. `last` is the latest revision.
-    pub(super) async fn store(
-        jobs: &Inner,
-        last: &Manifest,
-        thumbnail: Option<&Path>,
-        texts: &[(String, String, PathBuf)],
-        journal: &Journal,
-    ) -> Result<Self, Failure> {
-        let mut files = Self::default();
-        if let Some(path) = thumbnail {
-            let poster = match pictures::poster(&*jobs.deps.tools.ready().await, Some(path), None).await {
-                Some(jpeg) => Some(jobs.keep_bytes("poster.jpg", "image/jpeg", jpeg, journal).await?),
-                None => None,
-            };
-            // An error page must not replace an image.
-            if poster.is_some() || last.thumbnail.is_none() {
-                files.pictures = Some((jobs.keep_file(path, journal).await?, poster));
-            }
-        }
-        for (lang, format, path) in texts {
-            let track = jobs.keep_text(lang, format, path, journal).await?;
-            if DANMAKU.contains(&lang.as_str()) { &mut files.danmaku } else { &mut files.subtitles }
-                .push(track);
-        }
-        rename(&mut files.subtitles, &last.subtitles);
-        let all = [last.subtitles.as_slice(), &files.subtitles].concat();
-        jobs.convert(&all, last, &mut files.converted, journal).await?;
-        Ok(files)
-    }
-
     pub(super) fn is_empty(&self) -> bool {
         self.pictures.is_none() && self.subtitles.is_empty() && self.danmaku.is_empty()
     }
@@ -66,6 +43,36 @@ impl LaterFiles {
         manifest.subtitles.extend(self.subtitles);
         self.converted.add_to(manifest);
     }
+}
+
+/// Stores the files as blobs, and converts them for browsers. `last` is the latest revision.
+pub(super) async fn store_later_files(
+    blobs: &Blobs,
+    tools: &Tools,
+    last: &Manifest,
+    thumbnail: Option<&Path>,
+    texts: &[(String, String, PathBuf)],
+    journal: &Journal,
+) -> Result<LaterFiles, Failure> {
+    let mut files = LaterFiles::default();
+    if let Some(path) = thumbnail {
+        let poster = match pictures::poster(&*tools.ready().await, Some(path), None).await {
+            Some(jpeg) => Some(store_bytes(blobs, "poster.jpg", "image/jpeg", jpeg, journal).await?),
+            None => None,
+        };
+        // An error page must not replace an image.
+        if poster.is_some() || last.thumbnail.is_none() {
+            files.pictures = Some((store_file(blobs, path, journal).await?, poster));
+        }
+    }
+    for (lang, format, path) in texts {
+        let track = store_text_track(blobs, lang, format, path, journal).await?;
+        if DANMAKU.contains(&lang.as_str()) { &mut files.danmaku } else { &mut files.subtitles }.push(track);
+    }
+    rename(&mut files.subtitles, &last.subtitles);
+    let all = [last.subtitles.as_slice(), &files.subtitles].concat();
+    convert_subtitles(blobs, &all, last, &mut files.converted, journal).await?;
+    Ok(files)
 }
 
 /// Whether one of the stored files has the same bytes as the file at `path`.

@@ -2,20 +2,20 @@
 //!
 //! An attempt is a `look` job that leaves out the parts which the capture has.
 
-use horahora_ledger::missing_parts;
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds, missing_parts};
 use horahora_protocol::{
-    Cid, Timestamp, VideoId,
+    Cid, NodeId, Timestamp, VideoId,
     entry::Body,
     group::GroupId,
     missing::{MAX_PARTS, MissingPart, MissingParts},
 };
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{Failure, JOBS, JobKey, JobRow, OPEN_JOBS, State, VideoRow, open_job_key},
 };
 use horahora_system::clock;
 
-use super::{Deps, disk};
+use super::{Deps, local_io};
 
 /// The creation time of a video's `look` job, if that job is such an attempt.
 const PART_RETRIES: Table<Timestamp> = Table::named("part_retries");
@@ -27,9 +27,21 @@ const RETRY_PERIOD_MS: u64 = 7 * MAX_DELAY_MS;
 const LASTING: [&str; 3] = ["login", "gone", "geo"];
 
 /// The missing parts of this node's captures.
-pub(super) struct PartRetries<'a>(pub(super) &'a Deps);
+#[derive(Debug)]
+pub(super) struct PartRetries {
+    store: Store,
+    me: NodeId,
+    feeds: Feeds,
+    catalogue: Catalogue,
+}
 
-impl PartRetries<'_> {
+impl PartRetries {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { store, feeds, catalogue, .. } = deps.clone();
+        let me = deps.key.node_id();
+        Self { store, me, feeds, catalogue }
+    }
+
     pub(super) fn missing(&self, capture: &Cid) -> Result<Vec<MissingPart>, Failure> {
         Ok(self.entry(capture)?.map_or_else(Vec::new, |entry| entry.parts))
     }
@@ -51,18 +63,18 @@ impl PartRetries<'_> {
             return Ok(());
         }
         let since = if parts.iter().all(|part| earlier(part).is_some()) { since } else { clock::now() };
-        let (entry, me) = (MissingParts { v: 1, capture, since, parts }, self.0.key.node_id());
-        let groups = self.0.feeds.places(self.0.catalogue.groups_of(&capture).map_err(disk)?, false).await;
-        let publish = self.0.feeds.publish(&groups, Body::MissingParts(entry.clone()), |_, batch| {
+        let (entry, me) = (MissingParts { v: 1, capture, since, parts }, self.me);
+        let groups = self.feeds.places(self.catalogue.groups_of(&capture)?, false).await;
+        let publish = self.feeds.publish(&groups, Body::MissingParts(entry.clone()), |_, batch| {
             missing_parts::apply(&me, &entry, batch);
         });
-        publish.await.map(|_| ()).map_err(disk)
+        publish.await.map(|_| ()).map_err(local_io)
     }
 
     /// Repeats the latest entry about a capture in groups that get the capture now.
     pub(super) async fn share(&self, capture: &Cid, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(entry) = self.entry(capture)? else { return Ok(()) };
-        self.0.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(disk)
+        self.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(local_io)
     }
 
     /// Creates the job for the next attempt, if one is due. `current` is the job that made the last one.
@@ -71,9 +83,9 @@ impl PartRetries<'_> {
         let Some(at) = self.entry(capture)?.and_then(|entry| next_attempt(&entry, now)) else {
             return Ok(());
         };
-        let _changing = self.0.store.changing();
+        let _changing = self.store.changing();
         let key = JobKey::Look { video: video.id.clone() };
-        let known: Option<JobRow> = self.0.store.get(&JOBS, key.text().as_bytes()).map_err(disk)?;
+        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
         if known.as_ref().is_some_and(|known| !known.state.ended() && known.created != current.created) {
             return Ok(());
         }
@@ -92,22 +104,22 @@ impl PartRetries<'_> {
         }
         batch.put(&PART_RETRIES, video.id.as_str().as_bytes(), &job.created);
         job.put(&mut batch);
-        self.0.store.write(batch).map_err(disk)
+        self.store.write(batch).map_err(local_io)
     }
 
     /// Whether a `look` job is only for the missing parts.
     pub(super) fn is_retry(&self, video: &VideoId, job: &JobRow) -> Result<bool, StoreError> {
-        Ok(self.0.store.get(&PART_RETRIES, video.as_str().as_bytes())? == Some(job.created))
-    }
-
-    /// Makes the `look` job of a video a full check.
-    pub(super) fn unmark(video: &VideoId, batch: &mut Batch) {
-        batch.remove(&PART_RETRIES, video.as_str().as_bytes());
+        Ok(self.store.get(&PART_RETRIES, video.as_str().as_bytes())? == Some(job.created))
     }
 
     fn entry(&self, capture: &Cid) -> Result<Option<MissingParts>, Failure> {
-        missing_parts::of_capture(&self.0.store, capture, &self.0.key.node_id()).map_err(disk)
+        missing_parts::of_capture(&self.store, capture, &self.me).map_err(local_io)
     }
+}
+
+/// Makes the `look` job of a video a full check.
+pub(super) fn unmark_retry(video: &VideoId, batch: &mut Batch) {
+    batch.remove(&PART_RETRIES, video.as_str().as_bytes());
 }
 
 /// The time of the next attempt. The delay is the time for which the parts have been missing, so it doubles.

@@ -1,13 +1,11 @@
 //! Priorities: how often a job is selected, compared to others, when the members of a group divide the work.
 
 use horahora_ledger::apply;
-use horahora_protocol::{Cid, group::GroupId};
+use horahora_protocol::Cid;
 use horahora_storage::{
-    db::StoreError,
-    tables::{JobKey, JobRow, RequestRow, VIDEOS, VideoRow, picture},
+    db::{Store, StoreError},
+    tables::{RequestRow, VideoRow, picture},
 };
-
-use super::Jobs;
 
 /// Minimum time between a request and a video found for it, so that the video counts as fresh. The first listing of the largest
 /// sources takes about an hour.
@@ -26,48 +24,22 @@ pub struct PriorityClass {
 
 impl PriorityClass {
     /// The default class.
-    pub const USUAL: Self = Self { number: 0, weight: 4 };
+    pub const DEFAULT: Self = Self { number: 0, weight: 4 };
 }
 
-impl Jobs {
-    /// Returns the groups that a job is for, and its priority class.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
-        let home = self.0.deps.feeds.home();
-        let (groups, class) = match &job.key {
-            JobKey::List { request, .. } => {
-                let row = apply::requests::find(&self.0.deps.store, request)?;
-                (vec![row.and_then(|(_, row)| row.group).unwrap_or(home)], PriorityClass::USUAL)
-            }
-            JobKey::Capture { video } => {
-                let row: Option<VideoRow> = self.0.deps.store.get(&VIDEOS, video.as_str().as_bytes())?;
-                let class = row.as_ref().map(|row| self.class_of(row)).transpose()?;
-                (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::USUAL))
-            }
-            JobKey::Rendition { capture, rung } => {
-                (self.0.deps.catalogue.groups_of(capture)?, class_of_rung(rung))
-            }
-            JobKey::Keep { .. } | JobKey::Look { .. } => (Vec::new(), PriorityClass::USUAL),
-        };
-        Ok((if groups.is_empty() { vec![home] } else { groups }, class))
-    }
-
-    /// Returns the class of the video's request with the highest priority.
-    fn class_of(&self, video: &VideoRow) -> Result<PriorityClass, StoreError> {
-        let mut best = PriorityClass::USUAL;
-        for id in &video.requests {
-            let Some((_, row)) = apply::requests::find(&self.0.deps.store, id)? else { continue };
-            let weight = apply::requests::options_of(&row).priority.weight(row.wanted_by());
-            let fresh = row.is_list() && is_fresh(video, &row);
-            let weight = if fresh { weight.saturating_mul(FRESH_WEIGHT) } else { weight };
-            if best.weight < weight || best == PriorityClass::USUAL {
-                best = PriorityClass { number: class_number(&row.id, fresh), weight };
-            }
+/// Returns the class of the video's request with the highest priority.
+pub(super) fn class_of(store: &Store, video: &VideoRow) -> Result<PriorityClass, StoreError> {
+    let mut best = PriorityClass::DEFAULT;
+    for id in &video.requests {
+        let Some((_, row)) = apply::requests::find(store, id)? else { continue };
+        let weight = apply::requests::options_of(&row).priority.weight(row.wanted_by());
+        let fresh = row.is_list() && is_fresh(video, &row);
+        let weight = if fresh { weight.saturating_mul(FRESH_WEIGHT) } else { weight };
+        if best.weight < weight || best == PriorityClass::DEFAULT {
+            best = PriorityClass { number: class_number(&row.id, fresh), weight };
         }
-        Ok(best)
     }
+    Ok(best)
 }
 
 /// Whether a video is new on the site, because it was published after the request or found when the source was checked
@@ -85,7 +57,7 @@ fn is_fresh(video: &VideoRow, row: &RequestRow) -> bool {
 
 /// Returns the class of a rendition. Low resolutions come first, for all requests alike, and AV1 comes last. Each step of
 /// 60 lines halves the weight. The numbers never collide with those of [`class_number`].
-fn class_of_rung(rung: &str) -> PriorityClass {
+pub(super) fn class_of_rung(rung: &str) -> PriorityClass {
     let (lines, av1) = picture(rung).unwrap_or_default();
     let steps = lines / 60 + if av1 { 20 } else { 0 };
     PriorityClass { number: lines << 2 | u32::from(av1), weight: 1 << 24_u32.saturating_sub(steps) }

@@ -1,10 +1,17 @@
 //! Publishes captures: stores the manifest as a blob, announces it in the feed, and applies all consequences in one
 //! transaction.
 
-use horahora_ledger::{apply, catalogue::Catalogue};
+use std::sync::Arc;
+
+use horahora_ledger::{
+    apply,
+    catalogue::{Catalogue, Transaction, describe},
+    feeds::Feeds,
+    in_progress::CapturesInProgress,
+};
 use horahora_media::ladder::Plan;
 use horahora_protocol::{
-    Cid, Codec, VideoId, codec,
+    Cid, Codec, NodeId, VideoId, codec,
     entry::{Body, Capture},
     group::GroupId,
     limits,
@@ -12,8 +19,8 @@ use horahora_protocol::{
     summary::Summary,
 };
 use horahora_storage::{
-    blobs::journal::Journal,
-    db::{Batch, StoreError},
+    blobs::{Blobs, journal::Journal},
+    db::{Batch, Store, StoreError},
     tables::{
         CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
         RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
@@ -21,9 +28,114 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::{EXTRAS, Inner, disk, look::plan_look, part_retries::PartRetries};
+use super::{
+    Deps,
+    files::last_manifest,
+    kind::EXTRAS,
+    local::copies::WaitingCopies,
+    local_io,
+    part_retries::PartRetries,
+    queue::Queue,
+    recheck_times::plan_recheck,
+    rows::{capture_row, video_row},
+};
+use crate::{audience::Audience, gc::GarbageCollector};
 
-impl Inner {
+/// Stores drafts and publishes the revisions of this node's captures.
+#[derive(Debug)]
+pub(super) struct Publisher {
+    store: Store,
+    blobs: Blobs,
+    me: NodeId,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    in_progress: CapturesInProgress,
+    audience: Audience,
+    garbage: Arc<GarbageCollector>,
+    queue: Arc<Queue>,
+    part_retries: Arc<PartRetries>,
+    copies: Arc<WaitingCopies>,
+}
+
+impl Publisher {
+    pub(super) fn new(
+        deps: &Deps,
+        garbage: &Arc<GarbageCollector>,
+        queue: &Arc<Queue>,
+        part_retries: &Arc<PartRetries>,
+        copies: &Arc<WaitingCopies>,
+    ) -> Self {
+        let Deps { store, blobs, feeds, catalogue, in_progress, audience, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let (garbage, queue, part_retries) = (garbage.clone(), queue.clone(), part_retries.clone());
+        let copies = copies.clone();
+        Self {
+            store,
+            blobs,
+            me,
+            feeds,
+            catalogue,
+            in_progress,
+            audience,
+            garbage,
+            queue,
+            part_retries,
+            copies,
+        }
+    }
+
+    /// Stores that this capture is in progress, with the metadata from the site. Renditions of an earlier run are kept.
+    pub(super) fn begin(&self, mut draft: Manifest) -> Result<Manifest, Failure> {
+        let capture = draft.capture;
+        let mut tx = Transaction::begin(&self.store);
+        let known: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let mut row = known.unwrap_or(CaptureRow {
+            video: draft.video.clone(),
+            started: clock::now(),
+            draft: None,
+            rungs: Vec::new(),
+            revisions: Vec::new(),
+            by: None,
+            groups: Vec::new(),
+            disputed: false,
+        });
+        if let Some(earlier) = row.draft.take() {
+            draft.renditions = earlier.renditions;
+        }
+        row.draft = Some(draft.clone());
+        let mut video = video_row(&self.store, &draft.video)?;
+        row.groups = self.audience.groups_for(&video, &[], true)?;
+        // A complete capture stays visible until this one is complete and better.
+        if video.manifest.is_none() {
+            describe(&self.store, &mut video, &Summary::of(&draft), &mut tx)?;
+            video.capture = Some(capture);
+        }
+        tx.put(&CAPTURES, &capture.to_bytes(), &row);
+        tx.put_video(&video);
+        tx.commit()?;
+        self.catalogue.notify_pages(&video);
+        Ok(draft)
+    }
+
+    /// Publishes the poster of a capture that is in progress.
+    pub(super) fn note_poster(&self, capture: &Cid, poster: &File) -> Result<(), Failure> {
+        let mut tx = Transaction::begin(&self.store);
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let Some(mut row) = row else { return Ok(()) };
+        let Some(draft) = &mut row.draft else { return Ok(()) };
+        draft.poster = Some(poster.clone());
+        self.in_progress.poster(draft);
+        let mut video = video_row(&self.store, &row.video)?;
+        if video.manifest.is_none() {
+            describe(&self.store, &mut video, &Summary::of(draft), &mut tx)?;
+            tx.put_video(&video);
+        }
+        tx.put(&CAPTURES, &capture.to_bytes(), &row);
+        tx.commit()?;
+        self.catalogue.notify_pages(&video);
+        Ok(())
+    }
+
     /// Publishes the first revision, which makes the video playable. The remaining renditions become jobs.
     pub(super) async fn publish_first(
         &self,
@@ -32,19 +144,19 @@ impl Inner {
         journal: &Journal,
         job: &JobRow,
     ) -> Result<(), Failure> {
-        let mut row = self.capture_row(&manifest.capture)?;
+        let mut row = capture_row(&self.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
         row.rungs = later_jobs(plan);
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
-            && !self.deps.audience.secret_links(&self.video(&manifest.video)?).map_err(disk)?.is_empty();
+            && !self.audience.secret_links(&video_row(&self.store, &manifest.video)?)?.is_empty();
         let is_checked = (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some();
         if is_checked {
             let mut batch = Batch::default();
-            plan_look(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
-            self.deps.store.write(batch).map_err(disk)?;
+            plan_recheck(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
+            self.store.write(batch)?;
         }
-        let video = self.video(&manifest.video)?;
+        let video = video_row(&self.store, &manifest.video)?;
         let later: Vec<_> =
             row.rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
         let (id, missing_ms) =
@@ -52,12 +164,12 @@ impl Inner {
         let is_file = apply::requests::is_local(&job.url) && manifest.adopted.is_none();
         if is_file && missing_ms > Some(0) {
             // Publishing starts the next copy of the video, whose files replace these.
-            self.report_missing_end(&id)?;
+            self.copies.report_missing_end(&id)?;
         }
         let capture = manifest.capture;
         self.publish(manifest, row, video, journal, job, &later).await?;
         if is_checked {
-            PartRetries(&self.deps).schedule(&self.video(&id)?, &capture, job)?;
+            self.part_retries.schedule(&video_row(&self.store, &id)?, &capture, job)?;
         }
         Ok(())
     }
@@ -86,11 +198,11 @@ impl Inner {
         change: impl FnOnce(&mut Manifest),
     ) -> Result<(), Failure> {
         let _revisions = self.garbage.lock_revisions().await;
-        let row = self.capture_row(capture)?;
-        let mut manifest = self.last_manifest(&row).await?;
+        let row = capture_row(&self.store, capture)?;
+        let mut manifest = last_manifest(&self.blobs, &row).await?;
         manifest.previous = row.revisions.last().copied();
         change(&mut manifest);
-        let video = self.video(&row.video)?;
+        let video = video_row(&self.store, &row.video)?;
         self.publish(manifest, row, video, journal, job, &[]).await
     }
 
@@ -113,49 +225,45 @@ impl Inner {
             );
             return Err(Failure::new(Code::Damaged, reason));
         }
-        let cid = self.deps.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await.map_err(disk)?;
-        self.deps.blobs.sync().await.map_err(disk)?;
+        let cid = self.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
+        self.blobs.sync().await?;
         row.revisions.push(cid);
         let done = job.clone().done(clock::now());
         let body = capture_entry(&manifest, cid, &row.rungs);
-        let told = ManifestSummary::of(&body);
-        let (_groups, is_first) = (self.deps.audience.lock_groups().await, row.revisions.len() == 1);
+        let summary = ManifestSummary::of(&body);
+        let (_groups, is_first) = (self.audience.lock_groups().await, row.revisions.len() == 1);
         let groups = self.groups_for(&mut row, is_first).await?;
         let mut written = Ok(());
-        let write = |_: Option<&_>, batch: &mut Batch| {
-            batch.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
-            let made = ManifestRow {
-                capture: manifest.capture,
-                video: video.id.clone(),
-                by: self.deps.key.node_id(),
-            };
-            batch.put(&MANIFESTS, &cid.to_bytes(), &made);
-            done.put(batch);
+        let write = |_: Option<&_>, tx: &mut Transaction| {
+            tx.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
+            let made = ManifestRow { capture: manifest.capture, video: video.id.clone(), by: self.me };
+            tx.put(&MANIFESTS, &cid.to_bytes(), &made);
+            done.put(tx);
             if let JobKey::Rendition { capture, rung } = &done.key {
-                batch.remove(&RENDERED, &rung_prefix(capture, rung));
+                tx.remove(&RENDERED, &rung_prefix(capture, rung));
             }
-            later.iter().for_each(|job| job.put(batch));
-            written = self.show(&mut video, (manifest.capture, cid), &told, batch).and_then(|()| {
-                self.update_state(&mut video, &done)?;
+            later.iter().for_each(|job| job.put(tx));
+            written = self.show(&mut video, (manifest.capture, cid), &summary, tx).and_then(|()| {
+                self.queue.update_state(&mut video, &done)?;
                 if !later.is_empty() {
                     // The rows of these jobs are written in this batch, so `update_state` could not see them yet.
                     (video.state, video.code, video.reason) = (State::Running, None, None);
                 }
                 if matches!(done.key, JobKey::Capture { .. }) {
-                    self.next_copy(&mut video, &done, batch)?;
+                    self.copies.start_next(&mut video, &done, tx)?;
                 }
-                batch.put(&VIDEOS, video.id.as_str().as_bytes(), &video);
+                tx.put_video(&video);
                 Ok(())
             });
         };
         // Counted before publishing, so that the video is never visible without its stored blobs, and again afterwards,
         // for the manifests that it replaces.
-        self.deps.catalogue.count(cid, &manifest).map_err(disk)?;
-        self.deps.feeds.publish(&groups, Body::Capture(body), write).await.map_err(disk)?;
-        written.map_err(disk)?;
-        self.deps.catalogue.count(cid, &manifest).map_err(disk)?;
+        self.catalogue.count(cid, &manifest)?;
+        self.feeds.publish(&groups, Body::Capture(body), write).await.map_err(local_io)?;
+        written.map_err(local_io)?;
+        self.catalogue.count(cid, &manifest)?;
         self.recount_earlier_captures(&video).await?;
-        self.notify_pages(&video);
+        self.catalogue.notify_pages(&video);
         Ok(())
     }
 
@@ -165,25 +273,24 @@ impl Inner {
         &self,
         video: &mut VideoRow,
         (capture, manifest): (Cid, Cid),
-        told: &ManifestSummary,
+        summary: &ManifestSummary,
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
         // Read again, because captures of other nodes may have arrived meanwhile.
-        if let Some(known) = self.deps.store.get(&VIDEOS, video.id.as_str().as_bytes())? {
+        if let Some(known) = self.store.get(&VIDEOS, video.id.as_str().as_bytes())? {
             *video = known;
         }
-        Catalogue::note(video, capture, &manifest, told, batch);
-        self.deps.catalogue.show(video, batch).map(|_| ())
+        Catalogue::note(video, capture, &manifest, summary, batch);
+        self.catalogue.show(video, batch).map(|_| ())
     }
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
     async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
-        row.groups =
-            self.deps.audience.groups_for(&self.video(&row.video)?, &row.groups, is_new).map_err(disk)?;
-        if row.groups.contains(&self.deps.audience.local()) {
-            self.deps.feeds.local_group().await.map_err(disk)?;
+        row.groups = self.audience.groups_for(&video_row(&self.store, &row.video)?, &row.groups, is_new)?;
+        if row.groups.contains(&self.audience.local()) {
+            self.feeds.local_group().await.map_err(local_io)?;
         }
-        Ok(self.deps.feeds.places(row.groups.clone(), false).await)
+        Ok(self.feeds.places(row.groups.clone(), false).await)
     }
 
     /// Publishes captures of this node in groups that requested the videos later.
@@ -192,57 +299,53 @@ impl Inner {
         for video in videos {
             shared |= self.share_one(video).await?;
         }
-        if shared { self.deps.catalogue.recount().map_err(disk) } else { Ok(()) }
+        if shared { self.catalogue.recount().map_err(local_io) } else { Ok(()) }
     }
 
     async fn share_one(&self, video: &VideoId) -> Result<bool, Failure> {
         let _revisions = self.garbage.lock_revisions().await;
-        let _groups = self.deps.audience.lock_groups().await;
-        let mut video = self.video(video)?;
+        let _groups = self.audience.lock_groups().await;
+        let mut video = video_row(&self.store, video)?;
         let mut shared = false;
-        for (capture, mut row) in self.deps.catalogue.own_captures(&video).map_err(disk)? {
+        for (capture, mut row) in self.catalogue.own_captures(&video)? {
             let before = row.groups.clone();
             let groups = self.groups_for(&mut row, true).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.
-            if !self.deps.catalogue.holding(&last).map_err(disk)?.is_whole() {
+            if !self.catalogue.holding(&last)?.is_whole() {
                 continue;
             }
-            let manifest = self.last_manifest(&row).await?;
+            let manifest = last_manifest(&self.blobs, &row).await?;
             let body = capture_entry(&manifest, last, &row.rungs);
-            let told = ManifestSummary::of(&body);
+            let summary = ManifestSummary::of(&body);
             let mut written = Ok(());
-            let write = |_: Option<&_>, batch: &mut Batch| {
-                batch.put(&CAPTURES, &capture.to_bytes(), &row);
-                written = self.show(&mut video, (capture, last), &told, batch);
-                batch.put(&VIDEOS, video.id.as_str().as_bytes(), &video);
+            let write = |_: Option<&_>, tx: &mut Transaction| {
+                tx.put(&CAPTURES, &capture.to_bytes(), &row);
+                written = self.show(&mut video, (capture, last), &summary, tx);
+                tx.put_video(&video);
             };
-            PartRetries(&self.deps).share(&capture, &new).await?;
-            self.deps.feeds.publish(&new, Body::Capture(body), write).await.map_err(disk)?;
-            written.map_err(disk)?;
+            self.part_retries.share(&capture, &new).await?;
+            self.feeds.publish(&new, Body::Capture(body), write).await.map_err(local_io)?;
+            written.map_err(local_io)?;
             shared = true;
         }
         Ok(shared)
     }
 
-    pub(super) fn capture_row(&self, capture: &Cid) -> Result<CaptureRow, Failure> {
-        let row = self.deps.store.get(&CAPTURES, &capture.to_bytes()).map_err(disk)?;
-        row.ok_or_else(|| disk("the database has no row for this capture"))
-    }
-
-    pub(super) async fn last_manifest(&self, row: &CaptureRow) -> Result<Manifest, Failure> {
-        let cid = *row.revisions.last().ok_or_else(|| disk("the capture has no manifest"))?;
-        let block = self.deps.blobs.read_verified(cid).await.map_err(disk)?;
-        Manifest::decode(&block).map_err(disk)
-    }
-
-    /// Returns the keys of all rendition jobs for this node's captures of a video, in any state.
-    pub(super) fn rendition_jobs(&self, video: &VideoRow) -> Result<Vec<JobKey>, StoreError> {
-        let jobs_of = |(capture, row): (Cid, CaptureRow)| {
-            row.rungs.into_iter().map(move |rung| JobKey::Rendition { capture, rung })
-        };
-        Ok(self.deps.catalogue.own_captures(video)?.into_iter().flat_map(jobs_of).collect())
+    /// Counts the blobs of earlier captures again. A new capture may have restored missing ones, because sites usually
+    /// send the same data.
+    async fn recount_earlier_captures(&self, video: &VideoRow) -> Result<(), Failure> {
+        for (_, row) in self.catalogue.own_captures(video)? {
+            let Some(last) = row.revisions.last() else { continue };
+            let held = self.catalogue.holding(last)?;
+            if held.of_blobs > 0 && !held.is_whole() {
+                // Unreadable manifests are handled by the next scrub.
+                let Ok(manifest) = last_manifest(&self.blobs, &row).await else { continue };
+                self.catalogue.count(*last, &manifest)?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -1,70 +1,101 @@
 //! Encodes archived videos again if they were made with outdated settings.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
+use horahora_ledger::catalogue::{Catalogue, Transaction};
 use horahora_media::{encode::recipe, ladder::Rung, recipe::is_equivalent};
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    blobs::Blobs,
+    db::{Store, StoreError},
     tables::{CAPTURES, Failure, JobKey, JobRow, VideoRow},
 };
 use horahora_subtitles::texts;
-use horahora_system::{clock, tools::Toolset};
+use horahora_system::{
+    clock,
+    events::Events,
+    tools::{Tools, Toolset},
+};
 
-use super::{EXTRAS, Inner, Jobs, disk, publish::later_job, source_media::SourceMedia};
+use super::{
+    Deps,
+    files::{last_manifest, read_json},
+    kind::{EXTRAS, REDO},
+    local_io,
+    parts::Shared,
+    publish::later_job,
+    queue::Queue,
+    rows::capture_row,
+    source_media::SourceMedia,
+    step::Step,
+    work_folder::WorkFolders,
+};
 
-/// Name of the job that finds outdated renditions. It is stored as one of the rendition jobs of a capture.
-pub const REDO: &str = "redo";
+/// Runs the jobs that find outdated renditions.
+#[derive(Debug)]
+pub(super) struct RedoJob {
+    store: Store,
+    blobs: Blobs,
+    tools: Tools,
+    av1: bool,
+    events: Events,
+    queue: Arc<Queue>,
+    folders: Arc<WorkFolders>,
+}
 
-impl Jobs {
-    /// Checks this node's captures of a video and encodes outdated renditions again. Returns the number of captures to
-    /// check.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn redo(&self, video: &VideoRow) -> Result<usize, StoreError> {
-        let mut asked = 0;
-        for (capture, row) in self.0.deps.catalogue.own_captures(video)? {
-            if row.revisions.is_empty() {
-                continue;
-            }
-            let key = JobKey::Rendition { capture, rung: REDO.to_owned() };
-            self.set(JobRow::queued(
-                key,
-                Some(video.id.clone()),
-                video.url.clone(),
-                video.title.clone(),
-                clock::now(),
-            ))?;
-            asked += 1;
+impl RedoJob {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, tools, av1, events, .. } = deps.clone();
+        let Shared { queue, folders, .. } = shared.clone();
+        Self { store, blobs, tools, av1, events, queue, folders }
+    }
+
+    pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
+        let tools = self.tools.ready().await;
+        let (dir, _journal) = self.folders.open(&capture)?;
+        self.events.progress(&job.key.text(), 0.0, Step::ReadOriginal);
+        let manifest = last_manifest(&self.blobs, &capture_row(&self.store, &capture)?).await?;
+        let files = self.folders.restore_originals(&dir, &manifest.original).await?;
+        let info = read_json(&self.blobs, manifest.info.as_ref()).await;
+        let sources = SourceMedia::of_files(&tools, &files, &info, self.av1).await?;
+        let names = stale(&manifest, &sources, &tools);
+        tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
+        let mut tx = Transaction::begin(&self.store);
+        let mut row = capture_row(&self.store, &capture)?;
+        let known: BTreeSet<String> = row.rungs.iter().cloned().collect();
+        row.rungs.extend(names.iter().filter(|name| !known.contains(*name)).cloned());
+        tx.put(&CAPTURES, &capture.to_bytes(), &row);
+        for (index, name) in names.iter().enumerate() {
+            self.queue.put_job(&mut tx, later_job(job, &manifest, name, index))?;
         }
-        self.wake();
-        Ok(asked)
+        tx.commit().map_err(local_io)
     }
 }
 
-impl Inner {
-    pub(super) async fn redo(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.deps.tools.ready().await;
-        let (dir, _journal) = self.open_folder(&capture)?;
-        self.deps.live.progress(&job.key.text(), 0.0, "reads the original");
-        let manifest = self.last_manifest(&self.capture_row(&capture)?).await?;
-        let files = self.restore_originals(&dir, &manifest.original).await?;
-        let info = self.read_json(manifest.info.as_ref()).await;
-        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.av1).await?;
-        let names = stale(&manifest, &sources, &tools);
-        tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
-        let _changing = self.deps.store.changing();
-        let mut row = self.capture_row(&capture)?;
-        let known: BTreeSet<String> = row.rungs.iter().cloned().collect();
-        row.rungs.extend(names.iter().filter(|name| !known.contains(*name)).cloned());
-        let mut batch = Batch::default();
-        batch.put(&CAPTURES, &capture.to_bytes(), &row);
-        for (index, name) in names.iter().enumerate() {
-            self.put_job(&mut batch, later_job(job, &manifest, name, index)).map_err(disk)?;
+/// Checks this node's captures of a video and encodes outdated renditions again. Returns the number of captures to
+/// check.
+pub(super) fn queue_redo(
+    catalogue: &Catalogue,
+    queue: &Queue,
+    video: &VideoRow,
+) -> Result<usize, StoreError> {
+    let mut queued = 0;
+    for (capture, row) in catalogue.own_captures(video)? {
+        if row.revisions.is_empty() {
+            continue;
         }
-        self.deps.store.write(batch).map_err(disk)
+        let key = JobKey::Rendition { capture, rung: REDO.to_owned() };
+        queue.set(JobRow::queued(
+            key,
+            Some(video.id.clone()),
+            video.url.clone(),
+            video.title.clone(),
+            clock::now(),
+        ))?;
+        queued += 1;
     }
+    queue.wake();
+    Ok(queued)
 }
 
 /// Returns the names of renditions and extras that are missing or outdated.
@@ -80,15 +111,15 @@ fn stale(manifest: &Manifest, sources: &SourceMedia, tools: &Toolset) -> Vec<Str
         here && in_hardware(rung).is_none_or(|other| !is_made(&other.id, &other.output_args()))
     });
     let mut names: Vec<_> = rungs.map(|rung| rung.id.clone()).collect();
-    let sounds_change = sources.sounds().any(|rung| names.contains(&rung.id));
+    let audio_changes = sources.audio_rungs().any(|rung| names.contains(&rung.id));
     let lacks_board = sources.video_stream().is_some() && manifest.storyboard.is_none();
     let unmeasured = sources
-        .sounds()
+        .audio_rungs()
         .any(|rung| manifest.renditions.iter().any(|made| made.id == rung.id && made.loudness.is_none()));
     let lacks_texts = sources.texts().is_some()
         && !manifest.subtitles.iter().any(|text| text.format == "vtt")
         || texts::not_shown(&manifest.subtitles).next().is_some();
-    if sounds_change || lacks_board || unmeasured || lacks_texts {
+    if audio_changes || lacks_board || unmeasured || lacks_texts {
         names.push(EXTRAS.to_owned());
     }
     names

@@ -3,37 +3,100 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::catalogue::note_rendered;
+use horahora_ledger::{
+    catalogue::{Transaction, note_rendered},
+    feeds::Feeds,
+};
 use horahora_media::recipe::is_framed;
-use horahora_net::fetch::Source;
+use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::{
-    Cid, Codec, codec,
+    Cid, Codec, NodeId, codec,
     entry::{Body, Rendered},
     manifest::{Manifest, Rendition},
 };
 use horahora_storage::{
-    blobs::journal::Journal,
+    blobs::{Blobs, journal::Journal},
+    db::Store,
     tables::{CaptureRow, Code, Failure, JobRow, picture},
 };
-use horahora_system::clock;
+use horahora_system::{clock, disk::Disk, events::Events, tools::Tools};
 
-use super::{Inner, disk, fetch_blobs::failure, source_media::Probed};
+use super::{
+    Deps,
+    disk_space::check_space,
+    encode::Encoder,
+    fetch_blobs::{BlobFetcher, failure},
+    files::{last_manifest, read_json},
+    local_io,
+    parts::Shared,
+    publish::Publisher,
+    rows::capture_row,
+    source_media::Probed,
+    step::Step,
+    work_folder::WorkFolders,
+};
 
-impl Inner {
-    pub(super) async fn rendition(&self, capture: Cid, rung: &str, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.deps.tools.ready().await;
-        let (dir, journal) = self.open_folder(&capture)?;
+mod check;
+
+use check::RenditionChecker;
+
+/// Runs rendition jobs.
+#[derive(Debug)]
+pub(super) struct RenditionJob {
+    store: Store,
+    blobs: Blobs,
+    disk: Disk,
+    me: NodeId,
+    feeds: Feeds,
+    fetch: Fetch,
+    tools: Tools,
+    av1: bool,
+    events: Events,
+    folders: Arc<WorkFolders>,
+    fetcher: Arc<BlobFetcher>,
+    encoder: Arc<Encoder>,
+    publisher: Arc<Publisher>,
+    checker: RenditionChecker,
+}
+
+impl RenditionJob {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, disk, feeds, fetch, tools, av1, events, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let Shared { folders, fetcher, encoder, publisher, .. } = shared.clone();
+        let checker = RenditionChecker::new(deps, shared);
+        Self {
+            store,
+            blobs,
+            disk,
+            me,
+            feeds,
+            fetch,
+            tools,
+            av1,
+            events,
+            folders,
+            fetcher,
+            encoder,
+            publisher,
+            checker,
+        }
+    }
+
+    pub(super) async fn run(&self, capture: Cid, rung: &str, job: &JobRow) -> Result<(), Failure> {
+        let tools = self.tools.ready().await;
+        let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();
-        self.deps.live.progress(&text, 0.0, "reads the original");
-        let row = self.capture_row(&capture)?;
+        self.events.progress(&text, 0.0, Step::ReadOriginal);
+        let row = capture_row(&self.store, &capture)?;
         let manifest = match row.by {
-            None => self.last_manifest(&row).await?,
-            Some(_) => self.bring_original(&row, &text).await?,
+            None => last_manifest(&self.blobs, &row).await?,
+            Some(_) => self.fetch_original(&row, &text).await?,
         };
-        let files = self.restore_originals(&dir, &manifest.original).await?;
+        let files = self.folders.restore_originals(&dir, &manifest.original).await?;
         // If the requested rendition is AV1, the node that made the capture wants AV1.
-        let av1 = self.deps.av1 || picture(rung).is_some_and(|(_, av1)| av1);
-        let info = self.read_json(manifest.info.as_ref()).await;
+        let av1 = self.av1 || picture(rung).is_some_and(|(_, av1)| av1);
+        let info = read_json(&self.blobs, manifest.info.as_ref()).await;
         let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
         // Nodes of the first release stretch all parts of a video to one aspect ratio. They compare renditions of other
         // nodes with their own result.
@@ -46,33 +109,35 @@ impl Inner {
             return Err(Failure::new(code, format!("The rendition {rung} cannot be made from this video.")));
         };
         if row.by.is_none()
-            && let Some(made) =
-                self.received_rendition(&tools, (&capture, &manifest), &sources, planned, &dir, job).await?
+            && let Some(made) = self
+                .checker
+                .received_rendition(&tools, (&capture, &manifest), &sources, planned, &dir, job)
+                .await?
         {
-            return self.publish_next(made, &capture, &journal, job).await;
+            return self.publisher.publish_next(made, &capture, &journal, job).await;
         }
         let report = |done: f64| {
-            self.deps.live.progress(&text, done * 0.98, &format!("transcodes, {:.0} %", done * 100.0));
+            self.events.progress(&text, done * 0.98, Step::Encode { done });
         };
-        let made = self.make_rendition(&tools, capture, &journal, &sources, planned, report).await?;
-        self.deps.live.progress(&text, 0.99, "publishes");
+        let made = self.encoder.make_rendition(&tools, capture, &journal, &sources, planned, report).await?;
+        self.events.progress(&text, 0.99, Step::Publish);
         match row.by {
-            None => self.publish_next(made, &capture, &journal, job).await,
+            None => self.publisher.publish_next(made, &capture, &journal, job).await,
             Some(_) => self.publish_rendered(made, (&capture, &row), &journal, job).await,
         }
     }
 
     /// Fetches the last manifest of another member's capture, and its original files.
-    #[tracing::instrument(skip_all)]
-    async fn bring_original(&self, row: &CaptureRow, text: &str) -> Result<Manifest, Failure> {
-        let last = *row.revisions.last().ok_or_else(|| disk("the capture has no manifest"))?;
-        let manifest = self.deps.fetch.manifest(last).await.map_err(failure)?;
+    #[tracing::instrument(name = "bring_original", skip_all)]
+    async fn fetch_original(&self, row: &CaptureRow, text: &str) -> Result<Manifest, Failure> {
+        let last = *row.revisions.last().ok_or_else(|| local_io("the capture has no manifest"))?;
+        let manifest = self.fetch.manifest(last).await.map_err(failure)?;
         let bytes = manifest.original.iter().map(|file| file.bytes).sum::<u64>();
         // The data needs space twice: as blobs, and as files for ffmpeg.
-        self.has_room(bytes.saturating_mul(2))?;
+        check_space(&self.disk, bytes.saturating_mul(2))?;
         let chunks = manifest.original.iter().flat_map(|file| file.chunks.iter().copied()).collect();
         let source = Source { manifest: Some(last), capture: None, maker: row.by };
-        self.fetch_blobs(text, source, chunks, || Ok(true)).await?;
+        self.fetcher.fetch_all(text, source, chunks, || Ok(true)).await?;
         Ok(Arc::unwrap_or_clone(manifest))
     }
 
@@ -85,19 +150,18 @@ impl Inner {
         job: &JobRow,
     ) -> Result<(), Failure> {
         let block = codec::encode(&made);
-        let rendition =
-            self.deps.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await.map_err(disk)?;
-        self.deps.blobs.sync().await.map_err(disk)?;
-        let said = Rendered { v: 1, capture: *capture, id: made.id, rendition };
-        let writable = self.deps.feeds.writable().await;
+        let rendition = self.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
+        self.blobs.sync().await?;
+        let rendered = Rendered { v: 1, capture: *capture, id: made.id, rendition };
+        let writable = self.feeds.writable().await;
         let groups: Vec<_> = row.groups.iter().copied().filter(|group| writable.contains(group)).collect();
         let done = job.clone().done(clock::now());
-        let me = self.deps.key.node_id();
-        let body = Body::Rendition(said.clone());
-        let write = |_: Option<&_>, batch: &mut _| {
-            note_rendered(row, &said, me, batch);
-            done.put(batch);
+        let me = self.me;
+        let body = Body::Rendition(rendered.clone());
+        let write = |_: Option<&_>, tx: &mut Transaction| {
+            note_rendered(row, &rendered, me, tx);
+            done.put(tx);
         };
-        self.deps.feeds.publish(&groups, body, write).await.map(|_| ()).map_err(disk)
+        self.feeds.publish(&groups, body, write).await.map(|_| ()).map_err(local_io)
     }
 }

@@ -26,7 +26,7 @@ use horahora_system::{clock, disk::Disk};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::room::{FULL_DISK_MS, Room};
+use super::disk_space::{FULL_DISK_MS, SpaceWaits};
 
 /// Maximum number of open jobs of a kind to search for a free worker. This is enough to look past four complete listings
 /// of a site that is paused.
@@ -48,7 +48,7 @@ pub(super) enum WorkerKind {
     /// Copies of other nodes' videos.
     Keep,
     /// Checks of archived videos for changes on the original site.
-    Look,
+    Recheck,
     /// Imports of local files, which no other node can do.
     Import,
 }
@@ -67,7 +67,7 @@ pub(super) struct Scheduler {
     store: Store,
     ingest: Ingest,
     quiet_hours: QuietHours,
-    room: Room,
+    space: SpaceWaits,
     changed: watch::Sender<()>,
     /// Locked only briefly, and never during database reads or while taking another lock.
     jobs: Mutex<KnownJobs>,
@@ -85,14 +85,14 @@ struct KnownJobs {
 
 impl Scheduler {
     pub(super) fn new(store: Store, ingest: Ingest, quiet_hours: QuietHours, disk: Disk) -> Self {
-        let (room, changed) = (Room::new(disk), watch::Sender::new(()));
-        Self { store, ingest, quiet_hours, room, changed, jobs: Mutex::default() }
+        let (space, changed) = (SpaceWaits::new(disk), watch::Sender::new(()));
+        Self { store, ingest, quiet_hours, space, changed, jobs: Mutex::default() }
     }
 
     /// Returns the next job of a worker, or the time to wait.
     pub(super) fn next(&self, worker: WorkerKind) -> Result<Next, StoreError> {
-        if let Some(rest) = self.quiet_hours.now() {
-            return Ok(Next::Wait(rest.wait(clock::now())));
+        if let Some(period) = self.quiet_hours.now() {
+            return Ok(Next::Wait(period.wait(clock::now())));
         }
         match worker {
             WorkerKind::Fetch => self.next_assigned(worker),
@@ -100,7 +100,7 @@ impl Scheduler {
                 Next::Wait(_) => self.next_own(worker),
                 job @ Next::Run(_) => Ok(job),
             },
-            WorkerKind::Keep | WorkerKind::Look | WorkerKind::Import => self.next_own(worker),
+            WorkerKind::Keep | WorkerKind::Recheck | WorkerKind::Import => self.next_own(worker),
         }
     }
 
@@ -152,9 +152,9 @@ impl Scheduler {
         let opens = match job.key {
             JobKey::Rendition { .. } => {
                 let now = clock::now();
-                let rested = self.quiet_hours.now().map(|rest| rest.opens(now));
-                let room = self.room.check().err().map(|_| now.plus_ms(FULL_DISK_MS));
-                rested.max(room).unwrap_or_default()
+                let quiet_end = self.quiet_hours.now().map(|period| period.opens(now));
+                let space = self.space.check().err().map(|_| now.plus_ms(FULL_DISK_MS));
+                quiet_end.max(space).unwrap_or_default()
             }
             _ => self.site_opens(&job.url),
         };
@@ -162,27 +162,27 @@ impl Scheduler {
     }
 
     /// Makes a job wait for free disk space.
-    pub(super) fn wait_for_room(&self, job: &JobRow, failure: &Failure) {
-        self.room.wait(job.key.text(), failure);
+    pub(super) fn wait_for_space(&self, job: &JobRow, failure: &Failure) {
+        self.space.wait(job.key.text(), failure);
     }
 
     /// Returns the time when a job's own delay is over and there is enough disk space for it.
     fn own_start(&self, job: &JobRow) -> Timestamp {
-        let lacked_room = job.code == Some(Code::DiskFull);
-        let room = lacked_room.then(|| self.room.opens(&job.key.text(), clock::now()));
-        job.not_before.max(room.unwrap_or_default())
+        let lacked_space = job.code == Some(Code::DiskFull);
+        let space = lacked_space.then(|| self.space.opens(&job.key.text(), clock::now()));
+        job.not_before.max(space.unwrap_or_default())
     }
 
     /// Returns until when nothing is fetched from `url`, and why: quiet hours, a paused site or a full disk.
     pub(super) fn closed(&self, url: &str) -> Option<Closed> {
         let now = clock::now();
-        let rests = |rest: QuietPeriod| Closed {
-            until: rest.opens(now),
-            why: Failure::new(Code::Budget, rest.to_string()),
+        let paused = |period: QuietPeriod| Closed {
+            until: period.opens(now),
+            why: Failure::new(Code::Budget, period.to_string()),
         };
         let full = |why| Closed { until: clock::now().plus_ms(FULL_DISK_MS), why };
-        let closed = self.quiet_hours.now().map(rests).or_else(|| self.ingest.closed(url));
-        closed.or_else(|| self.room.check().err().map(full))
+        let closed = self.quiet_hours.now().map(paused).or_else(|| self.ingest.closed(url));
+        closed.or_else(|| self.space.check().err().map(full))
     }
 
     /// Makes idle workers and the claims task check for new jobs.
@@ -226,8 +226,8 @@ impl Scheduler {
             waiting.extend(self.store.ends(&OPEN_JOBS, &[*kind], LOOK_AHEAD)?);
         }
         for (_, key) in waiting {
-            let waits =
-                worker == WorkerKind::Encode && (key.shared().is_some() || self.makes_sound_beside(&key));
+            let waits = worker == WorkerKind::Encode
+                && (key.shared().is_some() || self.makes_audio_of_same_capture(&key));
             if waits || self.jobs().running.contains(&key.text()) {
                 continue;
             }
@@ -236,7 +236,7 @@ impl Scheduler {
                 continue;
             }
             let start = match worker {
-                WorkerKind::Look => self.earliest_look(&job, now)?,
+                WorkerKind::Recheck => self.earliest_recheck(&job, now)?,
                 _ => self.own_start(&job),
             };
             if start > now {
@@ -250,18 +250,18 @@ impl Scheduler {
 
     /// Whether an audio track or the extras of the same capture are being made. The extras measure every audio track, so
     /// they run after all of them.
-    fn makes_sound_beside(&self, key: &JobKey) -> bool {
+    fn makes_audio_of_same_capture(&self, key: &JobKey) -> bool {
         let JobKey::Rendition { capture, .. } = key else { return false };
         let prefix = format!("rendition/{capture}/");
-        let sound = |name: &String| name.strip_prefix(&prefix).is_some_and(|rung| picture(rung).is_none());
-        self.jobs().running.iter().any(sound)
+        let is_audio = |name: &String| name.strip_prefix(&prefix).is_some_and(|rung| picture(rung).is_none());
+        self.jobs().running.iter().any(is_audio)
     }
 
     /// Returns the earliest start of a check of an archived video. New videos of the same site take precedence.
-    fn earliest_look(&self, job: &JobRow, now: Timestamp) -> Result<Timestamp, StoreError> {
+    fn earliest_recheck(&self, job: &JobRow, now: Timestamp) -> Result<Timestamp, StoreError> {
         // Encoding does not use the site.
-        let asks = |name: &&String| !name.starts_with("rendition/");
-        let names: Vec<_> = self.jobs().assigned.keys().filter(asks).cloned().collect();
+        let uses_site = |name: &&String| !name.starts_with("rendition/");
+        let names: Vec<_> = self.jobs().assigned.keys().filter(uses_site).cloned().collect();
         for name in names {
             let other: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
             if other.is_some_and(|other| host(&other.url) == host(&job.url)) {
@@ -276,7 +276,7 @@ impl Scheduler {
     /// time, so the result is cached briefly.
     fn site_opens(&self, url: &str) -> Timestamp {
         let (host, now) = (host(url), clock::steady());
-        let is_known = |(asked, _): &(Timestamp, Timestamp)| now.ms_since(*asked) < SITE_KNOWN_MS;
+        let is_known = |(checked, _): &(Timestamp, Timestamp)| now.ms_since(*checked) < SITE_KNOWN_MS;
         let known = self.jobs().site_openings.get(host).copied();
         if let Some((_, opens)) = known.filter(is_known) {
             return opens;
@@ -302,7 +302,7 @@ impl WorkerKind {
             // Groups leave some kinds of renditions to each node.
             Self::Encode => &[2],
             Self::Keep => &[JobKey::KEEP_LANE],
-            Self::Look => &[JobKey::LOOK_LANE],
+            Self::Recheck => &[JobKey::LOOK_LANE],
             Self::Import => &[0, 1],
         }
     }

@@ -154,7 +154,7 @@ impl SourceMedia {
     }
 
     /// The audio tracks to make.
-    pub(super) fn sounds(&self) -> impl Iterator<Item = &Rung> {
+    pub(super) fn audio_rungs(&self) -> impl Iterator<Item = &Rung> {
         self.plan.all().filter(|rung| rung.kind == MediaKind::Audio)
     }
 

@@ -5,56 +5,83 @@ use std::{
     collections::BTreeSet,
     fs, io,
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
-use horahora_protocol::{Cid, manifest::File};
+use horahora_protocol::{Cid, NodeId, manifest::File};
 use horahora_sources::Fetched;
 use horahora_storage::{
-    blobs::journal::{self, Journal},
-    db::{Batch, StoreError, if_readable},
+    blobs::{
+        Blobs,
+        journal::{self, Journal},
+    },
+    db::{Batch, Store, StoreError, if_readable},
     tables::{CAPTURES, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, SEGMENTS, State},
 };
 use horahora_system::{file_name, tasks::Tasks};
-use tokio::time::sleep;
+use tokio::{sync::Mutex, time::sleep};
 
-use super::{Inner, Jobs, disk};
+use super::{
+    Deps, local_io,
+    rows::{capture_id, is_from_other_node},
+    scheduler::Scheduler,
+};
+use crate::gc::{self, GarbageCollector};
 
 /// File that marks the download as complete. It lists the downloaded files.
 const FETCHED: &str = "fetched.json";
 /// Interval of the clean-up, and the age at which an unused folder is deleted.
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-impl Jobs {
-    /// Deletes the leftovers of ended jobs, at the start and once a day.
-    pub(super) fn collect_garbage(&self, tasks: &Tasks) {
-        let jobs = self.clone();
+/// The folders of all unfinished jobs.
+#[derive(Debug)]
+pub(super) struct WorkFolders {
+    store: Store,
+    blobs: Blobs,
+    dir: PathBuf,
+    me: NodeId,
+    scheduler: Arc<Scheduler>,
+    garbage: Arc<GarbageCollector>,
+    /// Held while original files are restored, because two jobs of one capture need the same files.
+    restoring: Mutex<()>,
+}
+
+impl WorkFolders {
+    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>, garbage: &Arc<GarbageCollector>) -> Self {
+        let Deps { store, blobs, dir, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let (scheduler, garbage) = (scheduler.clone(), garbage.clone());
+        Self { store, blobs, dir, me, scheduler, garbage, restoring: Mutex::default() }
+    }
+
+    /// Deletes the leftovers of ended folders, at the start and once a day.
+    pub(super) fn collect_garbage(self: &Arc<Self>, tasks: &Tasks) {
+        let folders = Arc::clone(self);
         tasks.spawn("sweep", async move {
             loop {
-                if let Err(error) = jobs.0.garbage.collect_ended_work().await {
+                if let Err(error) = gc::collect_ended_work(&folders.garbage).await {
                     tracing::error!("could not delete leftover data of ended jobs: {error}");
                 }
                 sleep(DAY).await;
-                if let Err(error) = jobs.0.clear_old_folders() {
+                if let Err(error) = folders.clear_old() {
                     tracing::error!("could not delete the folders of ended jobs: {error}");
                 }
             }
         });
     }
-}
 
-impl Inner {
     /// Returns the folder of a capture.
-    pub(super) fn folder(&self, capture: &Cid) -> PathBuf {
+    pub(super) fn path(&self, capture: &Cid) -> PathBuf {
         let name: String = capture.hash()[..12].iter().map(|byte| format!("{byte:02x}")).collect();
-        self.deps.dir.join(name)
+        self.dir.join(name)
     }
 
     /// Creates the folder of a capture if necessary, and opens its journal.
-    pub(super) fn open_folder(&self, capture: &Cid) -> Result<(PathBuf, Journal), Failure> {
-        let dir = self.folder(capture);
-        fs::create_dir_all(&dir).map_err(disk)?;
-        let journal = Journal::open(&dir.join(journal::NAME)).map_err(disk)?;
+    pub(super) fn open(&self, capture: &Cid) -> Result<(PathBuf, Journal), Failure> {
+        let dir = self.path(capture);
+        fs::create_dir_all(&dir).map_err(local_io)?;
+        let journal = Journal::open(&dir.join(journal::NAME)).map_err(local_io)?;
         Ok((dir, journal))
     }
 
@@ -72,13 +99,13 @@ impl Inner {
             let whole = |path: &Path| fs::metadata(path).is_ok_and(|found| found.len() == file.bytes);
             if !whole(&path) {
                 let temporary = dir.join(format!("{name}.part-restored"));
-                let mut out = tokio::fs::File::create(&temporary).await.map_err(disk)?;
+                let mut out = tokio::fs::File::create(&temporary).await.map_err(local_io)?;
                 for chunk in &file.chunks {
-                    let bytes = self.deps.blobs.read_verified(chunk.cid).await.map_err(disk)?;
-                    tokio::io::AsyncWriteExt::write_all(&mut out, &bytes).await.map_err(disk)?;
+                    let bytes = self.blobs.read_verified(chunk.cid).await?;
+                    tokio::io::AsyncWriteExt::write_all(&mut out, &bytes).await.map_err(local_io)?;
                 }
-                tokio::io::AsyncWriteExt::flush(&mut out).await.map_err(disk)?;
-                fs::rename(&temporary, &path).map_err(disk)?;
+                tokio::io::AsyncWriteExt::flush(&mut out).await.map_err(local_io)?;
+                fs::rename(&temporary, &path).map_err(local_io)?;
             }
             paths.push(path);
         }
@@ -87,13 +114,13 @@ impl Inner {
 
     /// Deletes the folder of a job's capture when no other job needs it. After a failure, the journal stays. The garbage
     /// collector reads it after the next start.
-    pub(super) fn close_folder(&self, job: &JobRow) {
+    pub(super) fn close(&self, job: &JobRow) {
         let capture = match &job.key {
             JobKey::List { .. } | JobKey::Keep { .. } => return,
-            JobKey::Capture { .. } | JobKey::Look { .. } => self.capture_id(job).0,
+            JobKey::Capture { .. } | JobKey::Look { .. } => capture_id(self.me, job).0,
             JobKey::Rendition { capture, .. } => *capture,
         };
-        let Ok(others) = self.is_from_other_node(&capture) else { return };
+        let Ok(others) = is_from_other_node(&self.store, &capture) else { return };
         // For a capture of another member, this node only makes the renditions that it was assigned.
         let open = if others {
             Ok(self.scheduler.makes_other_rendition(&capture, &job.key.text()))
@@ -101,14 +128,14 @@ impl Inner {
             self.has_open_jobs(&capture, job)
         };
         let Ok(open) = open else { return };
-        let dir = self.folder(&capture);
+        let dir = self.path(&capture);
         if open || !dir.exists() {
             return;
         }
-        let published = self.deps.store.get(&CAPTURES, &capture.to_bytes()).ok().flatten();
+        let published = self.store.get(&CAPTURES, &capture.to_bytes()).ok().flatten();
         // After a finished check for changes, all stored blobs are linked by a manifest.
-        let looked = matches!(job.key, JobKey::Look { .. }) && job.state == State::Done;
-        let removed = if looked
+        let is_checked = matches!(job.key, JobKey::Look { .. }) && job.state == State::Done;
+        let removed = if is_checked
             || published.is_some_and(|row| !row.revisions.is_empty() && (!others || job.state == State::Done))
         {
             fs::remove_dir_all(&dir)
@@ -122,13 +149,13 @@ impl Inner {
 
     /// Whether a capture has open jobs.
     fn has_open_jobs(&self, capture: &Cid, job: &JobRow) -> Result<bool, StoreError> {
-        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
             let is_open = match &key {
                 JobKey::Rendition { capture: of, .. } => of == capture,
                 // The next copy of a video is a separate capture.
                 JobKey::Capture { video } if Some(video) == job.video.as_ref() => {
-                    let open = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))?;
-                    open.is_some_and(|open: JobRow| self.capture_id(&open).0 == *capture)
+                    let open = if_readable(self.store.get(&JOBS, key.text().as_bytes()))?;
+                    open.is_some_and(|open: JobRow| capture_id(self.me, &open).0 == *capture)
                 }
                 JobKey::Capture { .. } | JobKey::List { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {
                     false
@@ -143,16 +170,16 @@ impl Inner {
 
     /// Deletes the folders of ended jobs, ends all journals and discards partially encoded renditions. Must run before
     /// the workers start.
-    pub(super) fn clear_folders(&self) -> anyhow::Result<()> {
+    pub(super) fn clear(&self) -> anyhow::Result<()> {
         let mut batch = Batch::default();
-        for key in self.deps.store.keys(&SEGMENTS, None, usize::MAX)? {
+        for key in self.store.keys(&SEGMENTS, None, usize::MAX)? {
             batch.remove(&SEGMENTS, &key);
         }
-        self.deps.store.write(batch)?;
-        let needed = self.needed_folders()?;
-        for folder in self.folders()? {
+        self.store.write(batch)?;
+        let needed = self.needed()?;
+        for folder in self.all()? {
             // A job that continues starts a new journal.
-            self.garbage.end_journal(&folder)?;
+            gc::end_journal(&self.garbage, &folder)?;
             if !needed.contains(&folder) {
                 fs::remove_dir_all(folder)?;
             }
@@ -162,38 +189,38 @@ impl Inner {
 
     /// Deletes the folders of ended jobs while workers are running. Folders that changed within the last day are kept,
     /// because a job may use them again.
-    fn clear_old_folders(&self) -> anyhow::Result<()> {
-        let folders = self.folders()?;
-        let needed = self.needed_folders()?;
+    fn clear_old(&self) -> anyhow::Result<()> {
+        let folders = self.all()?;
+        let needed = self.needed()?;
         for folder in folders.iter().filter(|folder| !needed.contains(*folder)) {
             // A long job regularly writes to its journal.
             let touched =
                 [folder.clone(), folder.join(journal::NAME)].map(|path| fs::metadata(path)?.modified());
             let touched = touched.into_iter().flatten().max();
             if touched.is_some_and(|at| at.elapsed().is_ok_and(|age| age > DAY)) {
-                self.garbage.end_journal(folder)?;
+                gc::end_journal(&self.garbage, folder)?;
                 fs::remove_dir_all(folder)?;
             }
         }
         Ok(())
     }
 
-    fn folders(&self) -> io::Result<Vec<PathBuf>> {
-        let entries = fs::read_dir(&self.deps.dir)?.flatten().map(|entry| entry.path());
+    fn all(&self) -> io::Result<Vec<PathBuf>> {
+        let entries = fs::read_dir(&self.dir)?.flatten().map(|entry| entry.path());
         Ok(entries.filter(|path| path.is_dir()).collect())
     }
 
     /// Returns the folders of open jobs.
-    fn needed_folders(&self) -> Result<BTreeSet<PathBuf>, StoreError> {
+    fn needed(&self) -> Result<BTreeSet<PathBuf>, StoreError> {
         let mut needed = BTreeSet::new();
-        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            if let Some(job) = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))? {
+        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+            if let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? {
                 match &job.key {
                     JobKey::List { .. } | JobKey::Keep { .. } => {}
                     JobKey::Capture { .. } | JobKey::Look { .. } => {
-                        _ = needed.insert(self.folder(&self.capture_id(&job).0))
+                        _ = needed.insert(self.path(&capture_id(self.me, &job).0))
                     }
-                    JobKey::Rendition { capture, .. } => _ = needed.insert(self.folder(capture)),
+                    JobKey::Rendition { capture, .. } => _ = needed.insert(self.path(capture)),
                 }
             }
         }
@@ -222,6 +249,6 @@ pub(super) fn load_fetched(dir: &Path) -> Option<Fetched> {
 /// Records that the download is complete.
 pub(super) fn save_fetched(dir: &Path, fetched: &Fetched) -> Result<(), Failure> {
     let temporary = dir.join("fetched.new");
-    let json = serde_json::to_vec(fetched).map_err(disk)?;
-    fs::write(&temporary, json).and_then(|()| fs::rename(&temporary, dir.join(FETCHED))).map_err(disk)
+    let json = serde_json::to_vec(fetched).map_err(local_io)?;
+    fs::write(&temporary, json).and_then(|()| fs::rename(&temporary, dir.join(FETCHED))).map_err(local_io)
 }

@@ -1,17 +1,34 @@
 //! Workers: each one repeatedly takes a job from the scheduler, runs it and stores the result.
 
-use std::{iter::repeat_n, panic::AssertUnwindSafe, time::Duration};
+use std::{iter::repeat_n, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
+use horahora_ledger::in_progress::CapturesInProgress;
+use horahora_protocol::NodeId;
 use horahora_storage::{
-    db::StoreError,
+    db::{Store, StoreError},
     tables::{Code, Failure, JobKey, JobRow, State},
 };
-use horahora_system::{clock, tasks::Tasks};
+use horahora_system::{clock, disk::Disk, events::Events, tasks::Tasks};
 
 use super::{
-    EXTRAS, Jobs, REDO,
-    scheduler::{Next, WorkerKind},
+    Deps,
+    capture::CaptureJob,
+    delta::DeltaCompressor,
+    disk_space::check_space,
+    extras::ExtrasJob,
+    group_jobs::GroupJobs,
+    keep::KeepJob,
+    kind::{JobKind, is_quick_check},
+    listing::ListingJob,
+    parts::Shared,
+    queue::Queue,
+    recheck::RecheckJob,
+    redo::RedoJob,
+    rendition::RenditionJob,
+    rows::capture_id,
+    scheduler::{Next, Scheduler, WorkerKind},
+    work_folder::WorkFolders,
 };
 
 /// Number of videos to download at the same time. Two keep a home connection busy without looking like an attack.
@@ -22,41 +39,98 @@ pub const LISTERS: usize = 3;
 /// Number of videos to copy from other nodes at the same time.
 const KEEPERS: usize = 1;
 /// Number of archived videos to check for changes at the same time. New videos are more important.
-const LOOKERS: usize = 1;
+const RECHECKERS: usize = 1;
 /// Number of local files to import at the same time.
 const IMPORTERS: usize = 1;
 /// Delay of a worker after a failed read or write of the database.
 const FAILED_STORE: Duration = Duration::from_secs(10);
 
-impl Jobs {
-    pub(super) fn start_workers(&self, tasks: &Tasks) {
+/// Runs jobs of all kinds and stores their results.
+#[derive(Debug)]
+pub(super) struct Workers {
+    store: Store,
+    disk: Disk,
+    me: NodeId,
+    in_progress: CapturesInProgress,
+    encoders: usize,
+    events: Events,
+    scheduler: Arc<Scheduler>,
+    queue: Arc<Queue>,
+    folders: Arc<WorkFolders>,
+    listing: ListingJob,
+    capture: CaptureJob,
+    rendition: RenditionJob,
+    extras: ExtrasJob,
+    redo: RedoJob,
+    keep: KeepJob,
+    recheck: RecheckJob,
+    group_jobs: Arc<GroupJobs>,
+    compressor: Arc<DeltaCompressor>,
+}
+
+impl Workers {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, disk, in_progress, encoders, events, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let Shared { scheduler, queue, folders, group_jobs, .. } = shared.clone();
+        let listing = ListingJob::new(deps, shared);
+        let capture = CaptureJob::new(deps, shared);
+        let rendition = RenditionJob::new(deps, shared);
+        let extras = ExtrasJob::new(deps, shared);
+        let redo = RedoJob::new(deps, shared);
+        let keep = KeepJob::new(deps, shared);
+        let recheck = RecheckJob::new(deps, shared);
+        let compressor = Arc::new(DeltaCompressor::new(deps));
+        Self {
+            store,
+            disk,
+            me,
+            in_progress,
+            encoders,
+            events,
+            scheduler,
+            queue,
+            folders,
+            listing,
+            capture,
+            rendition,
+            extras,
+            redo,
+            keep,
+            recheck,
+            group_jobs,
+            compressor,
+        }
+    }
+
+    pub(super) fn start(self: &Arc<Self>, tasks: &Tasks) {
         let workers = [
             (WorkerKind::Fetch, FETCHERS + LISTERS),
             // Even with 0 encoders, audio tracks and preview images are made on this node.
-            (WorkerKind::Encode, self.encoders().max(1)),
+            (WorkerKind::Encode, self.encoders.max(1)),
             (WorkerKind::Keep, KEEPERS),
-            (WorkerKind::Look, LOOKERS),
+            (WorkerKind::Recheck, RECHECKERS),
             (WorkerKind::Import, IMPORTERS),
         ];
         for kind in workers.into_iter().flat_map(|(kind, count)| repeat_n(kind, count)) {
-            let jobs = self.clone();
-            tasks.spawn("worker", async move { jobs.work(kind).await });
+            let workers = Arc::clone(self);
+            tasks.spawn("worker", async move { workers.work(kind).await });
         }
     }
 
     async fn work(&self, kind: WorkerKind) {
-        let mut woken = self.0.scheduler.wakeups();
+        let mut woken = self.scheduler.wakeups();
         loop {
             woken.mark_unchanged();
-            match self.0.scheduler.next(kind) {
+            match self.scheduler.next(kind) {
                 Ok(Next::Run(job)) => {
                     let name = job.key.text();
                     if self.run_safely(*job).await.is_err() {
                         // The database cannot be written, so an immediate retry would fail as well.
                         tokio::time::sleep(FAILED_STORE).await;
                     }
-                    self.0.deps.live.end(&name);
-                    self.0.scheduler.finished(&name);
+                    self.events.end(&name);
+                    self.scheduler.finished(&name);
                 }
                 Ok(Next::Wait(pause)) => {
                     let _ = tokio::time::timeout(pause, woken.changed()).await;
@@ -74,10 +148,10 @@ impl Jobs {
         if let Ok(done) = AssertUnwindSafe(self.run(job.clone())).catch_unwind().await {
             return done;
         }
-        let said = "An internal error stopped this job. Please report this bug and include the node's log.";
-        tracing::error!(job = job.key.text(), "{said}");
-        self.0.fail(&mut job, &Failure::new(Code::Postprocess, said))?;
-        self.report_to_claims(&job).await;
+        let reason = "An internal error stopped this job. Please report this bug and include the node's log.";
+        tracing::error!(job = job.key.text(), "{reason}");
+        self.queue.fail(&mut job, &Failure::new(Code::Postprocess, reason))?;
+        self.group_jobs.report_to_claims(&job).await;
         Ok(())
     }
 
@@ -85,7 +159,7 @@ impl Jobs {
     #[tracing::instrument(name = "job", parent = None, skip_all, fields(id = job.key.text()))]
     async fn run(&self, mut job: JobRow) -> Result<(), StoreError> {
         let name = job.key.text();
-        let is_check = self.0.is_check(&job.key)?;
+        let is_check = is_quick_check(&self.store, &job.key)?;
         // Each followed source is checked a hundred times a day.
         if is_check {
             tracing::debug!(job = name, "check started");
@@ -93,15 +167,19 @@ impl Jobs {
             tracing::info!(job = name, "job started");
         }
         (job.state, job.code, job.reason, job.updated) = (State::Running, None, None, clock::now());
-        self.set(job.clone()).inspect_err(|error| {
+        self.queue.set(job.clone()).inspect_err(|error| {
             tracing::error!(job = name, "could not store the state of the job: {error}")
         })?;
-        let cancelled = self.0.scheduler.cancellation(&name);
+        let cancelled = self.scheduler.cancellation(&name);
         let Some(done) = cancelled.run_until_cancelled(self.do_job(&job)).await else {
-            return if is_check { self.end(&job.done(clock::now())) } else { self.leave_to_other(job) };
+            return if is_check {
+                self.queue.end(&job.done(clock::now()))
+            } else {
+                self.group_jobs.leave_to_other(job)
+            };
         };
         if matches!(job.key, JobKey::Capture { .. } | JobKey::Look { .. }) {
-            self.0.deps.growing.end(&self.0.capture_id(&job).0);
+            self.in_progress.end(&capture_id(self.me, &job).0);
         }
         let ended = match done {
             Ok(()) => {
@@ -109,37 +187,37 @@ impl Jobs {
                     tracing::info!(job = name, "job done");
                 }
                 (job.state, job.updated) = (State::Done, clock::now());
-                self.end(&job)
+                self.queue.end(&job)
             }
-            Err(failure) => self.0.fail(&mut job, &failure),
+            Err(failure) => self.queue.fail(&mut job, &failure),
         };
         ended.inspect_err(|error| {
             tracing::error!(job = name, "could not store the result of the job: {error}")
         })?;
-        self.0.close_folder(&job);
+        self.folders.close(&job);
         if let Some(video) = job.video.as_ref().filter(|_| job.state == State::Done) {
-            self.delta_compress_soon(video);
+            self.compressor.compress_soon(video);
         }
         if is_check && job.state == State::Done {
-            self.give_back_check(&job).await;
+            self.group_jobs.give_back_check(&job).await;
         } else {
-            self.report_to_claims(&job).await;
+            self.group_jobs.report_to_claims(&job).await;
         }
         Ok(())
     }
 
     async fn do_job(&self, job: &JobRow) -> Result<(), Failure> {
         if !matches!(job.key, JobKey::List { .. }) {
-            self.0.has_room(0)?;
+            check_space(&self.disk, 0)?;
         }
-        match &job.key {
-            JobKey::List { request, n } => self.0.list(*request, *n, job).await,
-            JobKey::Capture { video } => self.0.obtain(video, job).await,
-            JobKey::Rendition { capture, rung } if rung == REDO => self.0.redo(*capture, job).await,
-            JobKey::Rendition { capture, rung } if rung == EXTRAS => self.0.extras(*capture, job).await,
-            JobKey::Rendition { capture, rung } => self.0.rendition(*capture, rung, job).await,
-            JobKey::Keep { video } => self.0.keep(video, job).await,
-            JobKey::Look { video } => self.0.look(video, job).await,
+        match JobKind::of(&job.key) {
+            JobKind::Listing { request, n } => self.listing.run(request, n, job).await,
+            JobKind::Capture { video } => self.capture.run(video, job).await,
+            JobKind::Rendition { capture, rung } => self.rendition.run(capture, rung, job).await,
+            JobKind::Extras { capture } => self.extras.run(capture, job).await,
+            JobKind::Redo { capture } => self.redo.run(capture, job).await,
+            JobKind::Keep { video } => self.keep.run(video, job).await,
+            JobKind::Recheck { video } => self.recheck.run(video, job).await,
         }
     }
 }

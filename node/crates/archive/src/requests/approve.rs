@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use horahora_ledger::{
     apply::admission::{apply_verdict, update_video, update_visibility},
     approval::Approvals,
-    feeds::AppliedEntry,
+    catalogue::Transaction,
+    feeds::{AppliedEntry, Feeds},
 };
 use horahora_protocol::{
     Timestamp,
@@ -14,13 +15,14 @@ use horahora_protocol::{
     group::GroupId,
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::{Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, JOBS, JobKey, JobRow, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
-use horahora_system::tasks::Tasks;
+use horahora_system::{events::Events, tasks::Tasks};
 use tokio::sync::broadcast::error::RecvError;
 
-use super::{RequestError, Requests};
+use super::RequestError;
+use crate::jobs::Jobs;
 
 /// Maximum number of open jobs or videos to search. A longer queue would not help anyone to decide.
 const MAX_SCANNED: usize = 20_000;
@@ -76,40 +78,42 @@ impl Filter {
     }
 }
 
-impl Requests {
-    /// The approval rules and verdicts of the groups.
-    #[must_use]
-    pub fn approvals(&self) -> &Approvals {
-        &self.approvals
+/// Publishes and applies verdicts.
+#[derive(Debug, Clone)]
+pub(super) struct Approver {
+    store: Store,
+    feeds: Feeds,
+    jobs: Jobs,
+    events: Events,
+    approvals: Approvals,
+}
+
+impl Approver {
+    pub(super) fn new(store: Store, feeds: Feeds, jobs: Jobs, events: Events) -> Self {
+        Self { approvals: jobs.approvals(), store, feeds, jobs, events }
     }
 
     /// Publishes a verdict about videos, creators or tags in a group, and applies it.
-    ///
-    /// # Errors
-    /// If the verdict is too long, this node may not write in the group, or the disk fails.
-    pub async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
+    pub(super) async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
         if !verdict.is_bounded() || verdict.subjects.is_empty() {
             return Err(RequestError::Verdict);
         }
         let mut written = Ok(());
         let (groups, body) = ([group], Body::Verdict(verdict.clone()));
-        let publish = self.feeds.publish(&groups, body, |entry, batch| {
+        let publish = self.feeds.publish(&groups, body, |entry, tx| {
             let Some(entry) = entry else { return };
             written =
-                apply_verdict(&self.store, &self.approvals, &group, (entry.at, entry.node), &verdict, batch);
+                apply_verdict(&self.store, &self.approvals, &group, (entry.at, entry.node), &verdict, tx);
         });
         publish.await?;
         written?;
         self.jobs.wake();
-        self.live.tell("approval", serde_json::json!({}));
+        self.events.tell("approval", serde_json::json!({}));
         Ok(())
     }
 
     /// Returns the videos of a group that wait for approval.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn waiting(
+    pub(super) fn waiting(
         &self,
         group: &GroupId,
         step: Step,
@@ -117,7 +121,7 @@ impl Requests {
         limit: usize,
     ) -> Result<Queue, StoreError> {
         let rules = self.approvals.rules(group);
-        let (mut queue, mut looked, mut after) = (Queue::default(), 0, None::<Vec<u8>>);
+        let (mut queue, mut scanned, mut after) = (Queue::default(), 0, None::<Vec<u8>>);
         let (mut creators, mut tags) = (BTreeMap::new(), BTreeMap::<String, u64>::new());
         loop {
             let page = match step {
@@ -125,7 +129,7 @@ impl Requests {
                 Step::Show => self.to_show(group, after.as_deref())?,
             };
             let Some((last, _)) = page.last() else { break };
-            (after, looked) = (Some(last.clone()), looked + page.len());
+            (after, scanned) = (Some(last.clone()), scanned + page.len());
             for video in page.into_iter().filter_map(|(_, video)| video) {
                 let category = rules.category(&video.tags).map(str::to_owned);
                 queue.waiting += 1;
@@ -146,7 +150,7 @@ impl Requests {
                     queue.videos.push((video, category));
                 }
             }
-            if looked >= MAX_SCANNED {
+            if scanned >= MAX_SCANNED {
                 queue.more = true;
                 break;
             }
@@ -195,16 +199,16 @@ impl Requests {
 
     /// Updates all videos when the rules of a group change, or when a verdict about a creator or a tag arrives.
     pub(super) fn follow_approvals(&self, tasks: &Tasks) {
-        let requests = self.clone();
+        let approver = self.clone();
         tasks.spawn("approvals", async move {
-            let (mut told, mut moved) = (requests.feeds.applied(), requests.feeds.moved());
+            let (mut applied, mut moved) = (approver.feeds.applied(), approver.feeds.moved());
             // Starts empty, so that the first pass also covers verdicts from just before a crash.
             let mut known = Vec::new();
             loop {
-                let numbers = requests.approvals.numbers();
+                let numbers = approver.approvals.numbers();
                 let again = tokio::select! {
-                    heard = told.recv() => match heard {
-                        Ok(told) => requests.affects_other_videos(&told),
+                    received = applied.recv() => match received {
+                        Ok(entry) => approver.affects_other_videos(&entry),
                         Err(RecvError::Lagged(_)) => true,
                         Err(RecvError::Closed) => return,
                     },
@@ -219,7 +223,7 @@ impl Requests {
                 // The rules may have changed at the same time as an entry arrived.
                 let again = again || numbers != known;
                 known = numbers;
-                if again && let Err(error) = requests.update_all_videos() {
+                if again && let Err(error) = approver.update_all_videos() {
                     tracing::error!("could not update the videos that wait for approval: {error}");
                 }
             }
@@ -227,33 +231,36 @@ impl Requests {
     }
 
     /// Whether an entry is a verdict that affects more videos than it names.
-    fn affects_other_videos(&self, told: &AppliedEntry) -> bool {
-        let Body::Verdict(verdict) = &*told.body else { return false };
+    fn affects_other_videos(&self, entry: &AppliedEntry) -> bool {
+        let Body::Verdict(verdict) = &*entry.body else { return false };
         // With this rule, a creator whose video was approved is not new any more, so the creator's other videos change as
         // well.
-        let by_creator = self.approvals.rules(&told.group).at(verdict.step) == Approve::NewCreators;
+        let by_creator = self.approvals.rules(&entry.group).at(verdict.step) == Approve::NewCreators;
         by_creator || verdict.subjects.iter().any(|subject| !matches!(subject, Subject::Video(_)))
     }
 
     fn update_all_videos(&self) -> Result<(), StoreError> {
         let mut after = None::<Vec<u8>>;
         loop {
-            let _changing = self.store.changing();
+            let mut tx = Transaction::begin(&self.store);
             let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
-            let mut batch = Batch::default();
             for (_, video) in page {
                 match video.manifest {
-                    None => update_video(&self.store, &self.approvals, &mut batch, None, &video.id)?,
-                    Some(_) => update_visibility(&self.store, &self.approvals, &mut batch, &video.id)?,
+                    None => update_video(&self.store, &self.approvals, &mut tx, None, &video.id)?,
+                    Some(_) => update_visibility(&self.store, &self.approvals, &mut tx, &video.id)?,
                 }
             }
-            self.store.write(batch)?;
+            tx.commit()?;
         }
         self.jobs.wake();
-        self.live.tell("approval", serde_json::json!({}));
+        self.events.tell("approval", serde_json::json!({}));
         Ok(())
+    }
+
+    pub(super) fn approvals(&self) -> &Approvals {
+        &self.approvals
     }
 }
 

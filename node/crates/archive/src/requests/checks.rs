@@ -9,27 +9,27 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::apply::requests::is_local;
+use horahora_ledger::{apply::requests::is_local, feeds::Feeds};
 use horahora_net::claims::JobView;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     rank::{self, Subject},
 };
-use horahora_sources::is_arranged;
+use horahora_sources::{Ingest, is_arranged};
 use horahora_storage::{
-    db::StoreError,
+    db::{Store, StoreError},
     tables::{Code, JobKey, JobRow, REQUESTS, RequestRow, State},
 };
 use horahora_system::clock::DAY_MS;
 use serde::Serialize;
 use url::Url;
 
-use super::{Requests, control::is_followed, new_videos};
-use crate::jobs::check_key;
+use super::{is_followed, new_videos};
+use crate::jobs::{Jobs, check_key};
 
 /// Usual time between two checks of a source. The turns of other members and the check itself may add up to 3 minutes, so
 /// a new video is found within 15.
-const USUAL_MS: u64 = 12 * 60_000;
+const DEFAULT_MS: u64 = 12 * 60_000;
 /// Environment variable with another interval in seconds.
 const VARIABLE: &str = "HORAHORA_CHECK_SECONDS";
 /// Number of searches for due sources in one interval.
@@ -62,65 +62,66 @@ pub(super) struct Checks {
     pub(super) late: Option<Late>,
 }
 
-/// The interval between the checks of each source.
+/// Starts the checks that are due, and knows the interval of each source.
 #[derive(Debug)]
-pub(super) struct Plan {
-    usual_ms: u64,
+pub(super) struct CheckPlanner {
+    store: Store,
+    feeds: Feeds,
+    ingest: Ingest,
+    jobs: Jobs,
+    default_ms: u64,
     /// Longer intervals of sources on sites whose request limit does not allow the usual one.
     longer: Mutex<BTreeMap<Cid, u64>>,
 }
 
-impl Default for Plan {
-    fn default() -> Self {
+impl CheckPlanner {
+    pub(super) fn new(store: Store, feeds: Feeds, ingest: Ingest, jobs: Jobs) -> Self {
         let set = std::env::var(VARIABLE).ok().and_then(|seconds| seconds.parse::<u64>().ok());
-        let usual_ms = set.filter(|seconds| *seconds > 0).map_or(USUAL_MS, |seconds| seconds * 1000);
-        Self { usual_ms, longer: Mutex::default() }
+        let default_ms = set.filter(|seconds| *seconds > 0).map_or(DEFAULT_MS, |seconds| seconds * 1000);
+        Self { store, feeds, ingest, jobs, default_ms, longer: Mutex::default() }
     }
-}
 
-impl Plan {
     /// Time between two searches for due sources.
     pub(super) fn tick(&self) -> Duration {
-        Duration::from_millis((self.usual_ms / TICKS).max(100))
+        Duration::from_millis((self.default_ms / TICKS).max(100))
     }
 
     fn interval_ms(&self, request: &Cid) -> u64 {
         let longer = self.longer.lock().unwrap_or_else(PoisonError::into_inner);
-        longer.get(request).copied().unwrap_or(self.usual_ms)
+        longer.get(request).copied().unwrap_or(self.default_ms)
     }
-}
 
-impl Requests {
     /// Starts a check of each of these followed sources that is due.
     pub(super) async fn check_due(&self, rows: &[RequestRow], now: Timestamp) -> Result<(), StoreError> {
         let rows: Vec<_> = rows.iter().filter(|row| !is_local(&row.url)).collect();
         self.plan_intervals(&rows);
-        let shared = rows.iter().filter(|row| self.jobs.members_for(row) > 1);
+        let shared = rows.iter().filter(|row| self.jobs.source_checks().members_for(row) > 1);
         let names: Vec<_> = shared.map(|row| check_key(row).text()).collect();
-        let views = if names.is_empty() { BTreeMap::new() } else { self.jobs.claims_of(names).await };
+        let views =
+            if names.is_empty() { BTreeMap::new() } else { self.jobs.source_checks().claims_of(names).await };
         for row in rows {
             let name = check_key(row).text();
             let (view, job) = (views.get(&name), self.jobs.named(&name)?);
             if view.is_some_and(|view| view.claimant.is_some()) {
                 continue;
             }
-            let interval = self.checks.interval_ms(&row.id);
+            let interval = self.interval_ms(&row.id);
             let last = last_check(row, job.as_ref(), interval);
             if let Some(at) =
                 view.and_then(|view| checked_by_other(view, now)).filter(|at| at.ms_since(last) > 1_000)
             {
-                self.jobs.note_check(row, at)?;
+                self.jobs.source_checks().note_check(row, at)?;
                 self.retry_new_videos(row, now)?;
                 continue;
             }
             if job.as_ref().is_some_and(|job| !job.state.ended()) {
                 continue;
             }
-            let alone = self.jobs.members_for(row) <= 1;
+            let alone = self.jobs.source_checks().members_for(row) <= 1;
             let turn = if alone { 0 } else { turn_ms(interval, &self.feeds.node(), &name, view) };
             let is_due = next_check(row, job.as_ref(), interval).plus_ms(turn) <= now;
             if is_due && self.jobs.closed(&row.url).is_none() {
-                self.jobs.check_source(row)?;
+                self.jobs.source_checks().check_source(row)?;
                 self.retry_new_videos(row, now)?;
             }
         }
@@ -131,18 +132,15 @@ impl Requests {
         if self.jobs.closed(&row.url).is_some() {
             return Ok(());
         }
-        new_videos::retry_due(&self.store, &self.jobs, row, self.checks.usual_ms, now)
+        new_videos::retry_due(&self.store, &self.jobs, row, self.default_ms, now)
     }
 
     /// Returns the followed sources that have stopped working.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
+    pub(super) fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
         let mut failing = Vec::new();
         for (_, row) in self.store.readable(&REQUESTS)? {
             if is_followed(&row) && !is_local(&row.url) {
-                let has_failed = |job: JobRow| job.state.ended() || keeps_failing(&job, self.checks.usual_ms);
+                let has_failed = |job: JobRow| job.state.ended() || keeps_failing(&job, self.default_ms);
                 if self.unfinished_listing(&row)?.is_some_and(has_failed)
                     || self.failing_check(&row)?.is_some()
                 {
@@ -156,7 +154,7 @@ impl Requests {
     /// Returns the last failure of a followed source whose checks keep failing.
     pub(super) fn failing_check(&self, row: &RequestRow) -> Result<Option<Late>, StoreError> {
         let job = if is_followed(row) { self.jobs.get(&check_key(row))? } else { None };
-        Ok(job.filter(|job| keeps_failing(job, self.checks.usual_ms)).map(last_failure))
+        Ok(job.filter(|job| keeps_failing(job, self.default_ms)).map(last_failure))
     }
 
     /// Returns the latest listing of a request, unless this node or another member has completed it.
@@ -185,18 +183,19 @@ impl Requests {
             let site =
                 sites.iter().find(|site| host == site.site || host.ends_with(&format!(".{}", site.site)));
             let limits = [
-                self.ingest.requests_per_minute(&row.url).map(|most| (u64::from(most), 60_000)),
-                site.and_then(|site| site.requests_per_day).map(|most| (most, DAY_MS)),
+                self.ingest.requests_per_minute(&row.url).map(|limit| (u64::from(limit), 60_000)),
+                site.and_then(|site| site.requests_per_day).map(|limit| (limit, DAY_MS)),
             ];
             // Some members may be offline or have an older version.
-            let members = self.jobs.members_for(row).div_ceil(2).max(1) as u64;
-            let needs = limits.into_iter().flatten().map(|(most, ms)| requests * ms / most.max(1) / members);
+            let members = self.jobs.source_checks().members_for(row).div_ceil(2).max(1) as u64;
+            let needs =
+                limits.into_iter().flatten().map(|(limit, ms)| requests * ms / limit.max(1) / members);
             let needs = needs.max().unwrap_or(0);
-            if needs > self.checks.usual_ms {
+            if needs > self.default_ms {
                 longer.insert(row.id, needs);
             }
         }
-        *self.checks.longer.lock().unwrap_or_else(PoisonError::into_inner) = longer;
+        *self.longer.lock().unwrap_or_else(PoisonError::into_inner) = longer;
     }
 
     /// Returns the last and the next check of a source, and why the next one is late.
@@ -205,11 +204,11 @@ impl Requests {
             return Ok(Checks::default());
         }
         let job = self.jobs.get(&check_key(row))?;
-        let interval = self.checks.interval_ms(&row.id);
+        let interval = self.interval_ms(&row.id);
         let last = last_check(row, job.as_ref(), interval);
         let mut next = next_check(row, job.as_ref(), interval);
         let mut late = None;
-        if interval > self.checks.usual_ms {
+        if interval > self.default_ms {
             let minutes = interval / 60_000;
             let reason = format!(
                 "The request limit for {} allows a check of each followed source every {minutes} min.",
@@ -318,20 +317,20 @@ mod tests {
     fn a_source_is_checked_often_but_less_often_the_longer_it_fails() {
         let row = row();
         assert!(matches!(check_key(&row), JobKey::List { n: 1, .. }));
-        let last = |job: Option<&JobRow>| last_check(&row, job, USUAL_MS);
-        assert_eq!((last(None), next_check(&row, None, USUAL_MS)), (NOW, NOW.plus_ms(USUAL_MS)));
+        let last = |job: Option<&JobRow>| last_check(&row, job, DEFAULT_MS);
+        assert_eq!((last(None), next_check(&row, None, DEFAULT_MS)), (NOW, NOW.plus_ms(DEFAULT_MS)));
         let later = NOW.plus_ms(3_600_000);
         let done = job(&row, State::Done, later);
-        assert_eq!(next_check(&row, Some(&done), USUAL_MS), later.plus_ms(USUAL_MS));
+        assert_eq!(next_check(&row, Some(&done), DEFAULT_MS), later.plus_ms(DEFAULT_MS));
         let gone = job(&row, State::Gone, later);
         let queued = job(&row, State::Queued, later);
-        assert_eq!(last(Some(&queued)).plus_ms(USUAL_MS), later);
-        assert_eq!(next_check(&row, Some(&gone), USUAL_MS), later.plus_ms(USUAL_MS));
+        assert_eq!(last(Some(&queued)).plus_ms(DEFAULT_MS), later);
+        assert_eq!(next_check(&row, Some(&gone), DEFAULT_MS), later.plus_ms(DEFAULT_MS));
         let still_gone = JobRow { created: NOW, ..gone.clone() };
-        assert_eq!(next_check(&row, Some(&still_gone), USUAL_MS), later.plus_ms(3_600_000));
-        assert!(keeps_failing(&still_gone, USUAL_MS) && !keeps_failing(&gone, USUAL_MS));
+        assert_eq!(next_check(&row, Some(&still_gone), DEFAULT_MS), later.plus_ms(3_600_000));
+        assert!(keeps_failing(&still_gone, DEFAULT_MS) && !keeps_failing(&gone, DEFAULT_MS));
         let waits = JobRow { not_before: later.plus_ms(5), ..job(&row, State::Waiting, later) };
-        assert_eq!(next_check(&row, Some(&waits), USUAL_MS), later.plus_ms(5));
+        assert_eq!(next_check(&row, Some(&waits), DEFAULT_MS), later.plus_ms(5));
     }
 
     #[test]
@@ -349,10 +348,10 @@ mod tests {
             next: Some(one),
             failures: Vec::new(),
         };
-        let turn = |me: &NodeId| turn_ms(USUAL_MS, me, &view.job, Some(&view));
+        let turn = |me: &NodeId| turn_ms(DEFAULT_MS, me, &view.job, Some(&view));
         assert_eq!(turn(&one), 0);
-        assert!((USUAL_MS / 20..USUAL_MS / 20 + USUAL_MS / 10).contains(&turn(&two)));
-        assert_ne!(turn_ms(USUAL_MS, &one, &view.job, None), turn_ms(USUAL_MS, &two, &view.job, None));
+        assert!((DEFAULT_MS / 20..DEFAULT_MS / 20 + DEFAULT_MS / 10).contains(&turn(&two)));
+        assert_ne!(turn_ms(DEFAULT_MS, &one, &view.job, None), turn_ms(DEFAULT_MS, &two, &view.job, None));
         assert_eq!(checked_by_other(&view, NOW), Some(Timestamp(NOW.0 - 5_000)));
         let failed = JobView { failures: vec![(two, "geo".to_owned(), String::new())], ..view };
         assert_eq!(checked_by_other(&failed, NOW), None);

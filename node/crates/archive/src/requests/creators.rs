@@ -3,11 +3,9 @@
 use horahora_ledger::apply::requests::{canonical, source};
 use horahora_protocol::{group::GroupId, request::Stand};
 use horahora_storage::{
-    db::StoreError,
+    db::{Store, StoreError},
     tables::{Block, REQUEST_KEYS, REQUESTS, RequestRow},
 };
-
-use super::{RequestView, Requests};
 
 /// Addresses of a creator's uploads on the original site. New requests use the first one; requests may exist for the
 /// others. `pages` are the known addresses of the creator's page.
@@ -39,28 +37,26 @@ pub fn uploads_of<'a>(site: &str, id: &str, pages: impl Iterator<Item = &'a str>
     lists
 }
 
-impl Requests {
-    /// Returns the request for one of these sources in these groups. One that archives new videos comes first.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn for_any(&self, sources: &[String], groups: &[GroupId]) -> Result<Option<RequestView>, StoreError> {
-        let mut found: Option<RequestRow> = None;
-        for url in sources.iter().filter_map(|text| source(text)) {
-            for group in groups {
-                let known: Option<Block> =
-                    self.store.get(&REQUEST_KEYS, canonical(&url, group).as_bytes())?;
-                let Some(Block(key)) = known else { continue };
-                let row: Option<RequestRow> = self.store.get(&REQUESTS, &key)?;
-                let Some(row) = row.filter(|row| row.stand != Stand::Removed) else { continue };
-                if super::archives_new(&row) {
-                    return self.view(&row).map(Some);
-                }
-                found.get_or_insert(row);
+/// Returns the request for one of these sources in these groups. One that archives new videos comes first.
+pub(super) fn request_for_any(
+    store: &Store,
+    sources: &[String],
+    groups: &[GroupId],
+) -> Result<Option<RequestRow>, StoreError> {
+    let mut found: Option<RequestRow> = None;
+    for url in sources.iter().filter_map(|text| source(text)) {
+        for group in groups {
+            let known: Option<Block> = store.get(&REQUEST_KEYS, canonical(&url, group).as_bytes())?;
+            let Some(Block(key)) = known else { continue };
+            let row: Option<RequestRow> = store.get(&REQUESTS, &key)?;
+            let Some(row) = row.filter(|row| row.stand != Stand::Removed) else { continue };
+            if super::archives_new(&row) {
+                return Ok(Some(row));
             }
+            found.get_or_insert(row);
         }
-        found.map(|row| self.view(&row)).transpose()
     }
+    Ok(found)
 }
 
 #[cfg(test)]

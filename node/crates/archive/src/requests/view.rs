@@ -2,23 +2,27 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
 };
 
-use horahora_ledger::apply::requests::{is_local, options_of, videos_of};
+use horahora_ledger::{
+    apply::requests::{is_local, options_of, videos_of},
+    feeds::Feeds,
+};
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
     request::{Options, Stand},
 };
 use horahora_sources::is_too_old;
 use horahora_storage::{
-    db::StoreError,
+    db::{Store, StoreError},
     tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
 };
-use horahora_system::clock;
+use horahora_system::{clock, events::Events};
 use serde::Serialize;
 
-use super::{Late, Requests};
+use super::{Late, checks::CheckPlanner};
+use crate::jobs::Jobs;
 
 /// Maximum number of video ids in the view of a request. The API returns all of them in pages.
 const MAX_IDS: usize = 1_000;
@@ -92,17 +96,33 @@ pub struct Counts {
     pub waiting: u64,
 }
 
-/// Views of long requests, each with the time until which it is reused.
-pub(super) type Counted = Mutex<BTreeMap<Cid, (Timestamp, RequestView)>>;
+/// Builds the views of requests.
+#[derive(Debug)]
+pub(super) struct Views {
+    store: Store,
+    feeds: Feeds,
+    jobs: Jobs,
+    events: Events,
+    checks: Arc<CheckPlanner>,
+    /// Views of long requests, which take a while to build. Each has the time until which it is reused.
+    counted: Mutex<BTreeMap<Cid, (Timestamp, RequestView)>>,
+}
 
-impl Requests {
+impl Views {
+    pub(super) fn new(
+        store: Store,
+        feeds: Feeds,
+        jobs: Jobs,
+        events: Events,
+        checks: Arc<CheckPlanner>,
+    ) -> Self {
+        Self { store, feeds, jobs, events, checks, counted: Mutex::default() }
+    }
+
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn video_progress(&self, video: &VideoRow) -> Result<f64, StoreError> {
+    pub(super) fn video_progress(&self, video: &VideoRow) -> Result<f64, StoreError> {
         const CAPTURE: f64 = 0.7;
-        let of = |key: &JobKey| self.live.of(&key.text()).map_or(0.0, |progress| progress.fraction);
+        let of = |key: &JobKey| self.events.of(&key.text()).map_or(0.0, |progress| progress.fraction);
         if video.state == State::Done {
             return Ok(1.0);
         }
@@ -140,7 +160,7 @@ impl Requests {
     fn build_view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
         let options = options_of(row);
         let named = videos_of(&self.store, &row.id, None, MAX_IDS)?;
-        let checks = self.checks_of(row)?;
+        let checks = self.checks.checks_of(row)?;
         let mut view = RequestView {
             id: row.id.to_string(),
             url: row.url.clone(),
@@ -165,7 +185,7 @@ impl Requests {
             is_about_source: false,
             options,
         };
-        let listing = self.unfinished_listing(row)?;
+        let listing = self.checks.unfinished_listing(row)?;
         if row.count == 0 && listing.is_none() {
             // The listing may have ended after this row was read. The row then lacks the videos that were found.
             let newer = horahora_ledger::apply::requests::find(&self.store, &row.id)?
@@ -191,7 +211,7 @@ impl Requests {
             });
             (view.state, view.code, view.reason, view.is_about_source) = (job.state, job.code, reason, true);
             self.show_pause(&mut view, &row.url);
-        } else if let Some(Late { code, reason }) = self.failing_check(row)?.filter(|_| !is_busy) {
+        } else if let Some(Late { code, reason }) = self.checks.failing_check(row)?.filter(|_| !is_busy) {
             (view.state, view.code, view.is_about_source) = (State::NeedsOperator, Some(code), true);
             view.reason = Some(format!("The checks for new videos keep failing. {reason}"));
         } else if row.count == 0 {

@@ -10,13 +10,13 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
         ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, RequestRow, State, VIDEOS,
-        VIDEOS_BY_AGE, VideoRow, aged_key,
+        VideoRow,
     },
 };
 use horahora_system::clock;
 
 use super::requests::{canonical, find, is_local, list_job, put, source, videos_of};
-use crate::approval::Approvals;
+use crate::{approval::Approvals, catalogue::Transaction};
 
 /// Start time of paused jobs: the year 2100, so never.
 const NEVER: Timestamp = Timestamp(4_102_444_800_000);
@@ -25,39 +25,39 @@ const NEVER: Timestamp = Timestamp(4_102_444_800_000);
 const PAGE: usize = 1_000;
 const PAUSED: &str = "Paused. Resume the request on the Archive page to continue.";
 
-/// Adds the effects of a changed request to the batch.
+/// Adds the effects of a changed request to the transaction.
 pub fn change_request(
     store: &Store,
     approvals: &Approvals,
     key: &[u8],
     row: &mut RequestRow,
     change: &RequestChange,
-    batch: &mut Batch,
+    tx: &mut Transaction,
 ) -> Result<(), StoreError> {
     row.stand = change.stand;
     row.options = Some(change.options.clone());
-    put(batch, key, row);
+    put(tx, key, row);
     if row.stand == Stand::Removed {
-        batch.remove(&LEFT_OUT, &row.id.to_bytes());
+        tx.remove(&LEFT_OUT, &row.id.to_bytes());
         // A new request for the same source must start from scratch, so remove its lookup keys. Keys of another request
         // stay.
         for name in source_names(row) {
-            let known: Option<Block> = store.get_after(batch, &REQUEST_KEYS, name.as_bytes())?;
+            let known: Option<Block> = store.get_after(tx, &REQUEST_KEYS, name.as_bytes())?;
             if known.is_some_and(|Block(known)| known == key) {
-                batch.remove(&REQUEST_KEYS, name.as_bytes());
+                tx.remove(&REQUEST_KEYS, name.as_bytes());
             }
         }
     }
     let listing = list_job(row).key;
     let stand = row.stand;
-    update_job(store, batch, &listing, stand, None)?;
+    update_job(store, tx, &listing, stand, None)?;
     let mut after: Option<Vec<u8>> = None;
     loop {
         let page = videos_of(store, &row.id, after.as_deref(), PAGE)?;
         let Some((last, _)) = page.last() else { return Ok(()) };
         after = Some(last.clone());
         for (_, video) in &page {
-            update_video(store, approvals, batch, Some(row), video)?;
+            update_video(store, approvals, tx, Some(row), video)?;
         }
     }
 }
@@ -130,28 +130,27 @@ fn apply_hold(job: &mut JobRow, hold: ApprovalHold) {
 pub fn update_video(
     store: &Store,
     approvals: &Approvals,
-    batch: &mut Batch,
+    tx: &mut Transaction,
     row: Option<&RequestRow>,
     id: &VideoId,
 ) -> Result<(), StoreError> {
-    let Some(mut video): Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())? else {
+    let Some(mut video): Option<VideoRow> = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else {
         return Ok(());
     };
     // The row of the given request may not be written yet.
     let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
     let others = stand_of(store, &others.collect::<Vec<_>>())?;
     let stand = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
-    let hold = if is_local(&video.url) { None } else { approvals.hold(batch, &video)? };
+    let hold = if is_local(&video.url) { None } else { approvals.hold(tx, &video)? };
     let key = JobKey::Capture { video: id.clone() };
-    let Some(job) = update_job(store, batch, &key, stand, hold)? else { return Ok(()) };
+    let Some(job) = update_job(store, tx, &key, stand, hold)? else { return Ok(()) };
     if stand == Stand::Removed && video.all_captures().next().is_none() {
-        batch.remove(&VIDEOS, id.as_str().as_bytes());
-        batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, id.as_str().as_bytes()));
+        tx.remove_video(&video);
         return Ok(());
     }
     if video.manifest.is_none() {
         (video.state, video.code, video.reason) = (job.state, job.code, job.reason);
-        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+        tx.put_video(&video);
     }
     Ok(())
 }
@@ -194,7 +193,7 @@ fn update_job(
     Ok(Some(job))
 }
 
-/// Adds a member's verdict to the batch. Videos that it names are updated at once. Those affected by a verdict on a
+/// Adds a member's verdict to the transaction. Videos that it names are updated at once. Those affected by a verdict on a
 /// creator or tag are updated later.
 pub fn apply_verdict(
     store: &Store,
@@ -202,13 +201,13 @@ pub fn apply_verdict(
     group: &GroupId,
     said: (Timestamp, NodeId),
     verdict: &Verdict,
-    batch: &mut Batch,
+    tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    approvals.apply(group, said, verdict, batch)?;
+    approvals.apply(group, said, verdict, tx)?;
     for subject in &verdict.subjects {
         match (subject, verdict.step) {
-            (Subject::Video(id), Step::Fetch) => update_video(store, approvals, batch, None, id)?,
-            (Subject::Video(id), Step::Show) => update_visibility(store, approvals, batch, id)?,
+            (Subject::Video(id), Step::Fetch) => update_video(store, approvals, tx, None, id)?,
+            (Subject::Video(id), Step::Show) => update_visibility(store, approvals, tx, id)?,
             (Subject::Creator { .. } | Subject::Tag(_), _) => {}
         }
     }
@@ -219,15 +218,15 @@ pub fn apply_verdict(
 pub fn update_visibility(
     store: &Store,
     approvals: &Approvals,
-    batch: &mut Batch,
+    tx: &mut Transaction,
     id: &VideoId,
 ) -> Result<(), StoreError> {
-    let row: Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
+    let row: Option<VideoRow> = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())?;
     let Some(mut video) = row else { return Ok(()) };
-    let unseen = approvals.unseen(batch, &video)?;
+    let unseen = approvals.unseen(tx, &video)?;
     if unseen != video.unseen {
         video.unseen = unseen;
-        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+        tx.put_video(&video);
     }
     Ok(())
 }

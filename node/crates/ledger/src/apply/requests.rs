@@ -20,7 +20,7 @@ use horahora_system::{clock, source_url::check_link};
 use url::Url;
 
 use super::admission;
-use crate::approval::Approvals;
+use crate::{approval::Approvals, catalogue::Transaction};
 
 /// Options of a new request by default: a list is also followed for later videos.
 pub fn default_options() -> Options {
@@ -154,20 +154,20 @@ pub fn subscribe(
     Ok(())
 }
 
-/// Adds the effects of a member's change to a request to the batch. Returns false if the request is not known yet.
+/// Adds the effects of a member's change to a request to the transaction. Returns false if the request is not known yet.
 pub(crate) fn apply_change(
     store: &Store,
     approvals: &Approvals,
     (at, by, group): (Timestamp, NodeId, GroupId),
     change: &RequestChange,
-    batch: &mut Batch,
+    tx: &mut Transaction,
 ) -> Result<bool, StoreError> {
-    let Some((key, mut row)) = find_after(store, batch, &change.request)? else { return Ok(false) };
+    let Some((key, mut row)) = find_after(store, tx, &change.request)? else { return Ok(false) };
     // Members of one group cannot change requests of another.
     let is_theirs = row.group.is_none_or(|of| of == group);
     if is_theirs && row.changed.is_none_or(|known| known < (at, by)) {
         row.changed = Some((at, by));
-        admission::change_request(store, approvals, &key, &mut row, change, batch)?;
+        admission::change_request(store, approvals, &key, &mut row, change, tx)?;
     }
     Ok(true)
 }

@@ -8,11 +8,11 @@ use horahora_storage::{
 
 use super::requests::{canonical, find_after, put, source};
 use crate::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Transaction},
     withdrawals::{Withdrawn, note_kept_copy},
 };
 
-/// Adds the effects of an entry by `author` in `group` to the batch.
+/// Adds the effects of an entry by `author` in `group` to the transaction.
 ///
 /// # Errors
 /// When the database fails.
@@ -20,15 +20,15 @@ pub fn apply(
     catalogue: &Catalogue,
     (group, author): (&GroupId, &NodeId),
     withdrawal: &Withdrawal,
-    batch: &mut Batch,
+    tx: &mut Transaction,
 ) -> Result<(), StoreError> {
     for capture in &withdrawal.captures {
-        withdraw_capture(catalogue, (group, author), capture, batch)?;
+        withdraw_capture(catalogue, (group, author), capture, tx)?;
     }
     for request in &withdrawal.requests {
-        Withdrawn::of(&catalogue.store, group, author).add_request(request, batch);
+        Withdrawn::of(&catalogue.store, group, author).add_request(request, tx);
         if *author == catalogue.me {
-            make_request_local(catalogue, group, request, batch)?;
+            make_request_local(catalogue, group, request, tx)?;
         }
     }
     Ok(())
@@ -44,17 +44,17 @@ fn withdraw_capture(
     catalogue: &Catalogue,
     (group, author): (&GroupId, &NodeId),
     capture: &Cid,
-    batch: &mut Batch,
+    tx: &mut Transaction,
 ) -> Result<(), StoreError> {
     let (store, key) = (&catalogue.store, capture.to_bytes());
-    let row = store.get_after(batch, &CAPTURES, &key)?;
+    let row = store.get_after(tx, &CAPTURES, &key)?;
     let Some(mut row) = row.filter(|row| row.by.unwrap_or(catalogue.me) == *author) else { return Ok(()) };
     let id = row.video.as_str().as_bytes().to_vec();
-    let Some(mut video): Option<VideoRow> = store.get_after(batch, &VIDEOS, &id)? else { return Ok(()) };
-    Withdrawn::of(store, group, author).set_video(&row.video, true, batch);
+    let Some(mut video): Option<VideoRow> = store.get_after(tx, &VIDEOS, &id)? else { return Ok(()) };
+    Withdrawn::of(store, group, author).set_video(&row.video, true, tx);
     if row.by.is_none() {
-        keep_out(catalogue, group, &mut video, batch);
-        batch.put(&VIDEOS, &id, &video);
+        keep_out(catalogue, group, &mut video, tx);
+        tx.put_video(&video);
         replace(&mut row.groups, group, catalogue.groups.local());
     } else {
         row.groups.retain(|known| known != group);
@@ -66,14 +66,14 @@ fn withdraw_capture(
             .filter(|version| version.has(capture))
             .try_fold(false, |found, version| Ok::<_, StoreError>(found || catalogue.is_stored(version)?))?;
         if !is_complete && store.get(&KEPT, &id)?.is_none() {
-            return catalogue.drop_capture(&key, &row, &row.revisions, batch);
+            return catalogue.drop_capture(&key, &row, &row.revisions, tx);
         }
         // The author cannot take a copy away from this node, but the node no longer passes it on.
         row.groups.push(catalogue.groups.local());
-        note_kept_copy(batch);
+        note_kept_copy(tx);
     }
-    batch.put(&CAPTURES, &key, &row);
-    catalogue.update_shown(&row.video, batch)
+    tx.put(&CAPTURES, &key, &row);
+    catalogue.update_shown(&row.video, tx)
 }
 
 fn make_request_local(

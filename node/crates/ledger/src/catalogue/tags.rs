@@ -10,7 +10,7 @@ use horahora_storage::{
 use horahora_system::text::fold;
 use serde::{Deserialize, Serialize};
 
-use super::{Catalogue, TAGS};
+use super::{Catalogue, TAGS, Transaction};
 
 /// Maximum number of corrections per video.
 const MAX_CORRECTIONS: usize = 4 * limits::TAGS;
@@ -101,7 +101,7 @@ impl Catalogue {
         corrected(&self.store, video, tags, &Batch::default())
     }
 
-    /// Adds tag corrections by a group or by moderators of this node to the batch. Corrections of a group apply only to
+    /// Adds tag corrections by a group or by moderators of this node to the transaction. Corrections of a group apply only to
     /// its own videos, including later ones.
     ///
     /// # Errors
@@ -111,20 +111,20 @@ impl Catalogue {
         said: (Timestamp, NodeId),
         group: Option<GroupId>,
         tags: &Tags,
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         for id in &tags.videos {
             let key = id.as_str().as_bytes();
-            let mut row: TagsRow = self.store.get_after(batch, &TAGS, key)?.unwrap_or_default();
+            let mut row: TagsRow = self.store.get_after(tx, &TAGS, key)?.unwrap_or_default();
             tags.add.iter().for_each(|tag| row.record(tag, true, group, said));
             tags.remove.iter().for_each(|tag| row.record(tag, false, group, said));
-            let video: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, key)?;
+            let video: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, key)?;
             if let Some(mut video) = video {
-                video.tags = row.apply(&video.tags, &groups_of(&self.store, &video, batch)?);
-                video.unseen = self.approvals.unseen(batch, &video)?;
-                self.put_video(batch, &video, false);
+                video.tags = row.apply(&video.tags, &groups_of(&self.store, &video, tx)?);
+                video.unseen = self.approvals.unseen(tx, &video)?;
+                self.put_video(tx, &video, false);
             }
-            batch.put(&TAGS, key, &row);
+            tx.put(&TAGS, key, &row);
         }
         Ok(())
     }

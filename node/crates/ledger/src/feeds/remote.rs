@@ -19,13 +19,16 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::StoreError,
     tables::{ENTRIES, FEEDS, entry_key, feed_key},
 };
 use thiserror::Error;
 
 use super::{AppliedEntry, Feeds, feed_id};
-use crate::groups::{Groups, View};
+use crate::{
+    catalogue::Transaction,
+    groups::{Groups, View},
+};
 
 mod follow;
 mod forks;
@@ -81,25 +84,27 @@ impl Feeds {
             entries.iter().for_each(|entry| self.key_use.check_entry_time(entry.at));
         }
         let mut failed = failed.map(AcceptError::from);
-        let (mut batch, mut facts, mut last) = (Batch::default(), Vec::new(), known);
+        let (mut facts, mut last) = (Vec::new(), known);
         let mut applied = Vec::new();
-        let changing = self.store.changing();
-        for (entry, blocks) in entries.iter().zip(blocks) {
-            match self.apply_entry(&view, entry, blocks, &mut batch, &mut applied) {
-                Ok(fact) => facts.extend(fact),
-                Err(error) => {
-                    failed = Some(error);
-                    break;
+        let new = {
+            let mut tx = Transaction::begin(&self.store);
+            for (entry, blocks) in entries.iter().zip(blocks) {
+                match self.apply_entry(&view, entry, blocks, &mut tx, &mut applied) {
+                    Ok(fact) => facts.extend(fact),
+                    Err(error) => {
+                        failed = Some(error);
+                        break;
+                    }
                 }
+                last = Some(Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) });
             }
-            last = Some(Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) });
-        }
-        let new = last.map_or(0, |last| last.seq + 1) - known.map_or(0, |known| known.seq + 1);
-        if let Some(last) = last.filter(|_| new > 0) {
-            batch.put(&FEEDS, &feed_key(&id), &last);
-            self.store.write(batch)?;
-        }
-        drop(changing);
+            let new = last.map_or(0, |last| last.seq + 1) - known.map_or(0, |known| known.seq + 1);
+            if let Some(last) = last.filter(|_| new > 0) {
+                tx.put(&FEEDS, &feed_key(&id), &last);
+                tx.commit()?;
+            }
+            new
+        };
         if new > 0 {
             let changed = !facts.is_empty();
             self.apply_facts(&id.group, facts)?;
@@ -120,14 +125,14 @@ impl Feeds {
         failed.map_or(Ok(usize::try_from(new).unwrap_or(usize::MAX)), Err)
     }
 
-    /// Checks an entry's body, and adds the entry with its effects to the batch. Returns its change to the group, if
+    /// Checks an entry's body, and adds the entry with its effects to the transaction. Returns its change to the group, if
     /// any. Other bodies that count are added to `applied`.
     fn apply_entry(
         &self,
         view: &View,
         entry: &Verified<Entry>,
         blocks: &EntryBlocks,
-        batch: &mut Batch,
+        tx: &mut Transaction,
         applied: &mut Vec<Body>,
     ) -> Result<Option<(Place, Fact)>, AcceptError> {
         let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
@@ -141,9 +146,9 @@ impl Feeds {
                 return Err(AcceptError::Body(entry.seq));
             }
             match Body::decode(&entry.kind, body) {
-                Ok(Body::Group(said)) => fact = Groups::note(entry, &said.change, body, batch),
+                Ok(Body::Group(said)) => fact = Groups::note(entry, &said.change, body, tx),
                 Ok(said) => {
-                    self.catalogue.apply(view, entry, &said, batch)?;
+                    self.catalogue.apply(view, entry, &said, tx)?;
                     if view.group.counts(&entry.node) {
                         applied.push(said);
                     }
@@ -155,7 +160,7 @@ impl Feeds {
                 }
             }
         }
-        batch.put(&ENTRIES, &entry_key(&feed, entry.seq), blocks);
+        tx.put(&ENTRIES, &entry_key(&feed, entry.seq), blocks);
         Ok(fact)
     }
 }

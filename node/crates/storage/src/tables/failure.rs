@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::State;
+use crate::{blobs::BlobError, db::StoreError};
 
 /// Requests for less space than this are single blobs of a larger job.
 const SMALL_BYTES: u64 = 8 << 20;
@@ -94,6 +95,18 @@ pub struct Failure {
     pub lacks: u64,
     /// Time for which the site announces the video, if it is not available yet.
     pub announced: Option<Timestamp>,
+}
+
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Self {
+        Self::local(error)
+    }
+}
+
+impl From<BlobError> for Failure {
+    fn from(error: BlobError) -> Self {
+        Self::local(error)
+    }
 }
 
 impl Failure {

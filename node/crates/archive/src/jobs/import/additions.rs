@@ -1,19 +1,36 @@
 //! Adds the files next to an imported video to its archived capture, if they were not there when it was imported:
 //! metadata, thumbnail, subtitles and danmaku.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use horahora_protocol::{
-    Cid,
+    Cid, NodeId,
     manifest::{File, Manifest, Meta},
 };
-use horahora_sources::{add_details, read_info};
-use horahora_storage::tables::{Failure, JobRow, VideoRow};
+use horahora_sources::{Fetched, add_details, read_info};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Failure, JobRow, VideoRow},
+};
 use horahora_subtitles::replies::with_earlier;
+use horahora_system::tools::Tools;
 use serde_json::Value;
 
-use super::{Fetched, Inner, disk, info};
-use crate::jobs::later_files::{LaterFiles, has_content};
+use crate::jobs::{
+    Deps,
+    files::{last_manifest, read_json, store_file},
+    later_files::{has_content, store_later_files},
+    local::{info, prepare::LocalFiles},
+    local_io,
+    parts::Shared,
+    publish::Publisher,
+    rows::{capture_id, capture_row},
+    work_folder::WorkFolders,
+};
 
 /// The files next to a video that its archived capture lacks.
 #[derive(Debug, Default)]
@@ -63,27 +80,24 @@ impl Additions {
     }
 }
 
-impl Inner {
-    /// Returns the files next to a video that an archived capture of it lacks. Captures of other nodes are not changed.
-    pub(super) async fn additions(
-        &self,
-        capture: &Cid,
-        files: &Fetched,
-        link: Option<&str>,
-        title: &str,
-    ) -> Result<Additions, Failure> {
-        let row = self.capture_row(capture)?;
-        if row.by.is_some() || row.revisions.is_empty() {
-            return Ok(Additions::default());
-        }
-        let manifest = self.last_manifest(&row).await?;
-        let info =
-            if files.info.is_some() { self.read_json(manifest.last_info()).await } else { Value::Null };
-        let (files, link, title) = (files.clone(), link.map(str::to_owned), title.to_owned());
-        let compared = tokio::task::spawn_blocking(move || {
-            Additions::of(&manifest, info, &files, link.as_deref(), &title)
-        });
-        compared.await.map_err(disk)
+/// Adds metadata and other small files to captures that lack them.
+#[derive(Debug)]
+pub(super) struct Supplements {
+    store: Store,
+    blobs: Blobs,
+    me: NodeId,
+    tools: Tools,
+    folders: Arc<WorkFolders>,
+    local_files: Arc<LocalFiles>,
+    publisher: Arc<Publisher>,
+}
+
+impl Supplements {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, tools, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let Shared { folders, local_files, publisher, .. } = shared.clone();
+        Self { store, blobs, me, tools, folders, local_files, publisher }
     }
 
     /// Publishes an archived capture again with the files next to the video that it lacks. Returns false if there are none.
@@ -93,26 +107,30 @@ impl Inner {
         capture: &Cid,
         job: &JobRow,
     ) -> Result<bool, Failure> {
-        let (making, _) = self.capture_id(job);
-        let (dir, journal) = self.open_folder(&making)?;
-        let files = self.imported(&video.id, &dir).await?;
+        let (making, _) = capture_id(self.me, job);
+        let (dir, journal) = self.folders.open(&making)?;
+        let files = self.local_files.prepare(&video.id, &dir).await?;
         let link = Some(video.url.as_str()).filter(|link| !link.starts_with("file:"));
         let json = files.info.as_ref().and_then(|info| std::fs::read(info).ok()).unwrap_or_default();
-        let additions = self.additions(capture, &files, link, &read_info(&json).0.title).await?;
+        let additions =
+            find_additions(&self.store, &self.blobs, capture, &files, link, &read_info(&json).0.title)
+                .await?;
         if additions.is_empty() {
             return Ok(false);
         }
         let Additions { info, thumbnail, texts, has_link, .. } = additions;
         let mut details = None;
         if let Some(path) = &info {
-            let last = self.last_manifest(&self.capture_row(capture)?).await?;
-            let json = with_comments(json, self.read_json(last.last_info()).await);
-            std::fs::write(path, &json).map_err(disk)?;
+            let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
+            let json = with_comments(json, read_json(&self.blobs, last.last_info()).await);
+            std::fs::write(path, &json).map_err(local_io)?;
             let (meta, chapters) = read_info(&json);
-            details = Some((self.keep_file(path, &journal).await?, meta, chapters));
+            details = Some((store_file(&self.blobs, path, &journal).await?, meta, chapters));
         }
-        let last = self.last_manifest(&self.capture_row(capture)?).await?;
-        let later = LaterFiles::store(self, &last, thumbnail.as_deref(), &texts, &journal).await?;
+        let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
+        let later =
+            store_later_files(&self.blobs, &self.tools, &last, thumbnail.as_deref(), &texts, &journal)
+                .await?;
         let change = |manifest: &mut Manifest| {
             if let Some((file, meta, chapters)) = details {
                 replace_info(manifest, file);
@@ -128,9 +146,30 @@ impl Inner {
             }
             later.add_to(manifest);
         };
-        self.publish_changed(capture, &journal, job, change).await?;
+        self.publisher.publish_changed(capture, &journal, job, change).await?;
         Ok(true)
     }
+}
+
+/// Returns the files next to a video that an archived capture of it lacks. Captures of other nodes are not changed.
+pub(super) async fn find_additions(
+    store: &Store,
+    blobs: &Blobs,
+    capture: &Cid,
+    files: &Fetched,
+    link: Option<&str>,
+    title: &str,
+) -> Result<Additions, Failure> {
+    let row = capture_row(store, capture)?;
+    if row.by.is_some() || row.revisions.is_empty() {
+        return Ok(Additions::default());
+    }
+    let manifest = last_manifest(blobs, &row).await?;
+    let info = if files.info.is_some() { read_json(blobs, manifest.last_info()).await } else { Value::Null };
+    let (files, link, title) = (files.clone(), link.map(str::to_owned), title.to_owned());
+    let compared =
+        tokio::task::spawn_blocking(move || Additions::of(&manifest, info, &files, link.as_deref(), &title));
+    compared.await.map_err(local_io)
 }
 
 /// Whether an info.json has details or comments that the archived one lacks. That one can come from a file name.

@@ -1,27 +1,61 @@
 //! Imports one copy of a video. If this fails, other copies are still imported, and an archived copy stays visible.
 
-use std::{fs, io, path::PathBuf};
+use std::{fs, io, path::PathBuf, sync::Arc};
 
-use horahora_protocol::{VideoId, limits};
+use horahora_ledger::catalogue::Transaction;
+use horahora_protocol::{NodeId, VideoId, limits};
+use horahora_sources::Fetched;
 use horahora_storage::{
-    db::Batch,
-    tables::{Code, Failure, JobRow, Reaction, VIDEOS, VideoRow},
+    db::{Batch, Store},
+    tables::{Code, Failure, JobRow, Reaction, VideoRow},
 };
+use horahora_system::disk::Disk;
 use tokio::task::spawn_blocking;
 
-use super::{
-    Fetched, IMPORTS, Inner, check_files_exist,
-    copies::about,
-    disk,
-    known::{UPLOAD, unreadable, versions_of},
-    name,
+use super::{additions::Supplements, combine::Combiner};
+use crate::jobs::{
+    Deps,
+    archiver::Archiver,
+    availability::Availability,
+    disk_space::check_space,
+    local::{
+        IMPORTS, check_files_exist,
+        copies::{WaitingCopies, about},
+        known::{KnownFiles, UPLOAD, unreadable, versions_of},
+        name,
+    },
+    local_io,
+    parts::Shared,
+    rows::{capture_id, forget_unpublished, video_row},
 };
 
-impl Inner {
+/// Imports one copy of a video at a time.
+#[derive(Debug)]
+pub(in crate::jobs) struct CopyImporter {
+    store: Store,
+    disk: Disk,
+    me: NodeId,
+    availability: Arc<Availability>,
+    copies: Arc<WaitingCopies>,
+    known_files: Arc<KnownFiles>,
+    archiver: Arc<Archiver>,
+    supplements: Supplements,
+    combiner: Combiner,
+}
+
+impl CopyImporter {
+    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, disk, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let Shared { availability, copies, known_files, archiver, .. } = shared.clone();
+        let supplements = Supplements::new(deps, shared);
+        let combiner = Combiner::new(deps, shared);
+        Self { store, disk, me, availability, copies, known_files, archiver, supplements, combiner }
+    }
+
     /// Imports the next copy of a video.
     pub(in crate::jobs) async fn import(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        let files: Option<Fetched> =
-            self.deps.store.get(&IMPORTS, video.as_str().as_bytes()).map_err(disk)?;
+        let files: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let media = files.map(|files| files.media).unwrap_or_default();
         let Err(failure) = self.import_media(video, &media, job).await else { return Ok(()) };
         let failure = match failure.code {
@@ -36,25 +70,25 @@ impl Inner {
     }
 
     async fn import_media(&self, video: &VideoId, media: &[PathBuf], job: &JobRow) -> Result<(), Failure> {
-        let row = self.video(video)?;
+        let row = video_row(&self.store, video)?;
         check_files_exist(media)?;
         for path in media {
             fs::File::open(path).map_err(|error| unreadable(path, &error))?;
         }
         let first = media.first().map(|file| name(file)).unwrap_or_default();
         let before = versions_of(media);
-        let is_other = self.copy_of(video, media)?.is_some_and(|copy| copy.versions != before);
+        let is_other = self.copies.copy_of(video, media)?.is_some_and(|copy| copy.versions != before);
         if is_other && video.site() == UPLOAD {
             let why = format!("{first} changed after its folder was searched. Import it again.");
             return Err(Failure::new(Code::Damaged, why));
         }
-        if let Some(capture) = self.original_of(&row, media, &row.groups).await? {
-            if self.add_missing(&row, &capture, job).await? {
+        if let Some(capture) = self.known_files.original_of(&row, media, &row.groups).await? {
+            if self.supplements.add_missing(&row, &capture, job).await? {
                 return Ok(());
             }
             // A file with the same content was imported first.
             return self
-                .change_video(video, |row, batch| self.next_copy(row, job, batch).map_err(disk))
+                .change_video(video, |row, batch| self.copies.start_next(row, job, batch).map_err(local_io))
                 .map(|_| ());
         }
         if row.captures.len() >= limits::CAPTURES_SHOWN {
@@ -62,18 +96,20 @@ impl Inner {
                 format!("The archive has {} copies of this video, which is the limit.", row.captures.len());
             return Err(Failure::new(Code::Unwanted, why));
         }
-        let captured = self.capture(video, job).await;
+        let captured = self.archiver.capture(video, job).await;
         if before == versions_of(media) {
             captured?;
-            self.remember_capture(media, self.capture_id(job).0)?;
-            self.combine_copies(video).await;
+            self.known_files.remember_capture(media, capture_id(self.me, job).0)?;
+            self.combiner.combine_copies(video).await;
             return Ok(());
         }
         if captured.is_ok() {
             return Ok(());
         }
         // The file changed while it was read. The next attempt starts with its new content.
-        self.change_video(video, |row, batch| self.forget_unpublished(row, job, batch).map_err(disk))?;
+        self.change_video(video, |row, batch| {
+            forget_unpublished(&self.store, self.me, row, job, batch).map_err(local_io)
+        })?;
         let why = format!(
             "Another program is still writing {first}. The import continues when the file is complete."
         );
@@ -82,7 +118,7 @@ impl Inner {
 
     /// Whether a job is not retried automatically after this failure.
     fn is_last_try(&self, failure: &Failure, job: &JobRow) -> bool {
-        let is_full = failure.code == Code::LocalIo && self.has_room(0).is_err();
+        let is_full = failure.code == Code::LocalIo && check_space(&self.disk, 0).is_err();
         let is_last = match failure.reaction() {
             Reaction::Stop(state) => state.ended(),
             Reaction::Retry { tries, .. } => job.attempts + 1 >= tries,
@@ -99,20 +135,20 @@ impl Inner {
         job: &JobRow,
         failure: Failure,
     ) -> Result<(), Failure> {
-        let row = self.video(video)?;
-        let is_archived = row.manifest.is_some() && !self.is_lost(&row).map_err(disk)?;
-        if !is_archived && !self.other_copies_wait(video, media)? {
-            self.keep_failed(video, media)?;
+        let row = video_row(&self.store, video)?;
+        let is_archived = row.manifest.is_some() && !self.availability.is_lost(&row)?;
+        if !is_archived && !self.copies.other_copies_wait(video, media)? {
+            self.copies.mark_failed(video, media)?;
             return Err(failure);
         }
         tracing::warn!(%video, "could not import one copy of a video: {failure}");
-        let request = self.copy_of(video, media)?.and_then(|copy| copy.request);
+        let request = self.copies.copy_of(video, media)?.and_then(|copy| copy.request);
         let first = media.first().cloned().unwrap_or_default();
         let why = format!("{}{}", about(video), failure.reason.trim_end_matches('.'));
         self.change_video(video, |row, batch| {
-            self.leave_out(row, request, &first, &why, batch).map_err(disk)?;
-            self.forget_unpublished(row, job, batch).map_err(disk)?;
-            self.next_copy(row, job, batch).map_err(disk)
+            self.copies.leave_out(row, request, &first, &why, batch)?;
+            forget_unpublished(&self.store, self.me, row, job, batch)?;
+            self.copies.start_next(row, job, batch).map_err(local_io)
         })?;
         Ok(())
     }
@@ -127,7 +163,8 @@ impl Inner {
         if matches!(failure.code, Code::LocalIo | Code::DiskFull) {
             return Err(failure);
         }
-        let begins = self.change_video(video, |row, batch| self.next_copy(row, job, batch).map_err(disk))?;
+        let begins =
+            self.change_video(video, |row, batch| self.copies.start_next(row, job, batch).map_err(local_io))?;
         if begins { Ok(()) } else { Err(failure) }
     }
 
@@ -137,11 +174,11 @@ impl Inner {
         video: &VideoId,
         change: impl FnOnce(&mut VideoRow, &mut Batch) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let _changing = self.deps.store.changing();
-        let (mut batch, mut row) = (Batch::default(), self.video(video)?);
-        let done = change(&mut row, &mut batch)?;
-        batch.put(&VIDEOS, video.as_str().as_bytes(), &row);
-        self.deps.store.write(batch).map_err(disk)?;
+        let mut tx = Transaction::begin(&self.store);
+        let mut row = video_row(&self.store, video)?;
+        let done = change(&mut row, &mut tx)?;
+        tx.put_video(&row);
+        tx.commit()?;
         Ok(done)
     }
 }
@@ -151,7 +188,7 @@ async fn can_be_read(media: &[PathBuf]) -> Result<(), Failure> {
     for path in media {
         let file = path.clone();
         let read = spawn_blocking(move || io::copy(&mut fs::File::open(&file)?, &mut io::sink()));
-        read.await.map_err(disk)?.map_err(|error| unreadable(path, &error))?;
+        read.await.map_err(local_io)?.map_err(|error| unreadable(path, &error))?;
     }
     Ok(())
 }

@@ -1,27 +1,57 @@
 //! Gives archived clips a page of their own when the whole video arrives under the same id. A capture cannot change its id, so
 //! the clip's files are published again as a new video. Both share their blobs.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
-use horahora_ledger::catalogue::{id_of_clip, is_excerpt};
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction, id_of_clip, is_excerpt},
+    feeds::Feeds,
+};
 use horahora_protocol::{Codec, VideoId, codec, group::GroupId, manifest::Manifest};
-use horahora_storage::{db::Batch, tables::VIDEOS};
+use horahora_storage::{blobs::Blobs, db::Store, tables::Failure};
 
-use super::{Failure, IMPORTS, Inner, Local, disk, enlist, name, note_local, separate::are_equal};
+use super::separate::are_equal;
+use crate::{
+    audience::Audience,
+    jobs::{
+        Deps,
+        availability::Availability,
+        files::{last_manifest, read_json},
+        local::{IMPORTS, Local, car_copies::add_car_copy, enlist, name, note_local},
+        rows::video_row,
+    },
+};
 
-impl Inner {
+/// Turns archived clips into separate videos.
+#[derive(Debug)]
+pub(super) struct Clips {
+    store: Store,
+    blobs: Blobs,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    audience: Audience,
+    availability: Arc<Availability>,
+}
+
+impl Clips {
+    pub(super) fn new(deps: &Deps, availability: &Arc<Availability>) -> Self {
+        let Deps { store, blobs, feeds, catalogue, audience, .. } = deps.clone();
+        let availability = availability.clone();
+        Self { store, blobs, feeds, catalogue, audience, availability }
+    }
+
     /// Makes this node's captures of a video separate videos if they are shorter than the whole of `whole_s` seconds.
-    pub(super) async fn separate_clips(&self, video: &VideoId, whole_s: f64) -> Result<(), Failure> {
-        let row = self.video(video)?;
+    pub(super) async fn separate(&self, video: &VideoId, whole_s: f64) -> Result<(), Failure> {
+        let row = video_row(&self.store, video)?;
         // A separate video would escape the decision of the moderators.
-        if row.unseen.is_some() || self.deps.catalogue.standings().of_video(&row).map_err(disk)?.is_some() {
+        if row.unseen.is_some() || self.catalogue.standings().of_video(&row)?.is_some() {
             return Ok(());
         }
-        for (capture, made) in self.deps.catalogue.own_captures(&row).map_err(disk)? {
-            if !self.is_kept(&row, &capture).map_err(disk)? {
+        for (capture, made) in self.catalogue.own_captures(&row)? {
+            if !self.availability.has_copy_of(&row, &capture)? {
                 continue;
             }
-            let manifest = self.last_manifest(&made).await?;
+            let manifest = last_manifest(&self.blobs, &made).await?;
             if self.is_clip(&manifest, whole_s).await? {
                 self.publish_clip(manifest, &made.groups).await?;
             }
@@ -35,12 +65,12 @@ impl Inner {
         if is_damaged || !is_excerpt(manifest.meta.duration_ms, (whole_s * 1_000.0) as u64) {
             return Ok(false);
         }
-        let info = self.read_json(manifest.last_info()).await;
-        if let Some(told) = info["duration"].as_f64() {
-            return Ok(!are_equal(told, manifest.meta.duration_ms as f64 / 1_000.0));
+        let info = read_json(&self.blobs, manifest.last_info()).await;
+        if let Some(stated_s) = info["duration"].as_f64() {
+            return Ok(!are_equal(stated_s, manifest.meta.duration_ms as f64 / 1_000.0));
         }
         // Imports create an info.json for files that have none. Only that of the latest import is recorded.
-        let latest = self.deps.store.get(&IMPORTS, manifest.video.as_str().as_bytes()).map_err(disk)?;
+        let latest = self.store.get(&IMPORTS, manifest.video.as_str().as_bytes())?;
         let is_original = |file: &Path| manifest.original.iter().any(|original| original.name == name(file));
         let had_info = latest
             .is_some_and(|files| files.info.is_some() && files.media.iter().any(|file| is_original(file)));
@@ -51,34 +81,35 @@ impl Inner {
     async fn publish_clip(&self, clip: Manifest, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(file) = clip.original.first() else { return Ok(()) };
         let (id, url) = (id_of_clip(&clip.capture), format!("file:{}", file.name));
-        let writable = self.deps.feeds.writable().await;
+        let writable = self.feeds.writable().await;
         let mut groups = groups.iter().copied().filter(|group| writable.contains(group));
-        let first = groups.next().unwrap_or_else(|| self.deps.audience.local());
+        let first = groups.next().unwrap_or_else(|| self.audience.local());
         let title = clip.meta.title.clone();
         let manifest = Manifest { video: id.clone(), source_url: url.clone(), previous: None, ..clip };
         let block = codec::encode(&manifest).into();
-        let cid = self.deps.blobs.put(Codec::DagCbor, block, None).await.map_err(disk)?;
-        self.deps.blobs.sync().await.map_err(disk)?;
+        let cid = self.blobs.put(Codec::DagCbor, block, None).await?;
+        self.blobs.sync().await?;
 
-        let _changing = self.deps.store.changing();
+        let mut tx = Transaction::begin(&self.store);
         // The clip is already separate, or somebody has deleted it.
-        if self.deps.catalogue.video(&id).map_err(disk)?.is_some() {
+        if self.catalogue.video(&id)?.is_some() {
             return Ok(());
         }
-        let mut batch = Batch::default();
         let local = Local {
             title: title.clone(),
             url: url.clone(),
             source: format!("file:///{cid}"),
             is_further: false,
+            group: first,
         };
-        note_local(self, &id, local, &first, &mut batch)?;
+        note_local(&self.store, &self.catalogue, &self.audience, &self.availability, &id, local, &mut tx)?;
         for group in groups {
-            let (row, _) = enlist(self, &id, (&title, url.clone()), &group, None, &mut batch)?;
-            batch.put(&VIDEOS, id.as_str().as_bytes(), &row);
+            let (row, _) =
+                enlist(&self.store, &self.audience, &id, (&title, url.clone()), &group, None, &mut tx)?;
+            tx.put_video(&row);
         }
-        self.note_brought(&id, cid, false, &mut batch);
-        self.deps.store.write(batch).map_err(disk)?;
+        add_car_copy(&id, cid, false, &mut tx);
+        tx.commit()?;
         tracing::info!(video = %id, whole = %clip.video, "clip becomes a separate video");
         Ok(())
     }

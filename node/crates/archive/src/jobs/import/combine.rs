@@ -1,21 +1,53 @@
 //! Shares danmaku, subtitles and metadata between the copies of a video. Only one copy is shown, and an old download often has
 //! comments that a better copy lacks.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     Cid, VideoId,
     manifest::{Manifest, Meta, TextTrack},
 };
-use horahora_storage::tables::{Failure, JobKey, JobRow};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Failure, JobKey, JobRow},
+};
 use horahora_subtitles::replies::with_earlier;
 use horahora_system::clock;
 use serde_json::Value;
 
-use super::{Inner, additions::replace_info, disk};
-use crate::jobs::{details::DETAILS, extras::Texts, later_files::rename};
+use super::additions::replace_info;
+use crate::jobs::{
+    Deps,
+    files::{last_manifest, read_json, store_file},
+    kind::DETAILS,
+    later_files::rename,
+    local_io,
+    parts::Shared,
+    publish::Publisher,
+    rows::video_row,
+    text_tracks::{Texts, convert_subtitles},
+    work_folder::WorkFolders,
+};
 
-impl Inner {
+/// Gives each copy of a video what only the others have.
+#[derive(Debug)]
+pub(super) struct Combiner {
+    store: Store,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    folders: Arc<WorkFolders>,
+    publisher: Arc<Publisher>,
+}
+
+impl Combiner {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, catalogue, .. } = deps.clone();
+        let Shared { folders, publisher, .. } = shared.clone();
+        Self { store, blobs, catalogue, folders, publisher }
+    }
+
     /// Publishes each capture of this node again with what only the other captures of the video have. The import of a copy
     /// does not depend on the result.
     pub(super) async fn combine_copies(&self, video: &VideoId) {
@@ -26,9 +58,9 @@ impl Inner {
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Manifest)> = Vec::new();
-        for (capture, row) in self.deps.catalogue.without_clips(&self.video(video)?).map_err(disk)? {
+        for (capture, row) in self.catalogue.without_clips(&video_row(&self.store, video)?)? {
             if row.by.is_none() {
-                all.push((capture, self.last_manifest(&row).await?));
+                all.push((capture, last_manifest(&self.blobs, &row).await?));
             }
         }
         for (capture, known) in &all {
@@ -40,15 +72,15 @@ impl Inner {
             if complete == *known && comments.is_none() {
                 continue;
             }
-            let (dir, journal) = self.open_folder(capture)?;
+            let (dir, journal) = self.folders.open(capture)?;
             let mut info = None;
             if let Some(json) = comments {
                 let path = dir.join("media.info.json");
-                std::fs::write(&path, json.to_string()).map_err(disk)?;
-                info = Some(self.keep_file(&path, &journal).await?);
+                std::fs::write(&path, json.to_string()).map_err(local_io)?;
+                info = Some(store_file(&self.blobs, &path, &journal).await?);
             }
             let mut made = Texts::default();
-            self.convert(&subtitles, &complete, &mut made, &journal).await?;
+            convert_subtitles(&self.blobs, &subtitles, &complete, &mut made, &journal).await?;
             let key = JobKey::Rendition { capture: *capture, rung: DETAILS.to_owned() };
             let (url, title) = (known.source_url.clone(), complete.meta.title.clone());
             let job = JobRow::queued(key, Some(video.clone()), url, title, clock::now());
@@ -59,17 +91,17 @@ impl Inner {
                 }
                 made.add_to(manifest);
             };
-            self.publish_changed(capture, &journal, &job, change).await?;
-            self.close_folder(&job);
+            self.publisher.publish_changed(capture, &journal, &job, change).await?;
+            self.folders.close(&job);
         }
         Ok(())
     }
 
     /// Returns the info.json of a copy with the comments of all copies, if it lacks some of them.
     async fn comments_of(&self, copy: &Manifest, others: &[&Manifest]) -> Option<Value> {
-        let mut infos = vec![self.read_json(copy.last_info()).await];
+        let mut infos = vec![read_json(&self.blobs, copy.last_info()).await];
         for other in others {
-            infos.push(self.read_json(other.last_info()).await);
+            infos.push(read_json(&self.blobs, other.last_info()).await);
         }
         let comments = with_earlier(&infos).filter(|_| infos[0].is_object())?;
         let mut info = infos.swap_remove(0);

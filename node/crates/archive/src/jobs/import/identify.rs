@@ -4,68 +4,98 @@
 use std::{
     collections::{BTreeSet, HashMap},
     fs,
-    path::Path,
+    io::{self, Read},
+    path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
 use futures::{StreamExt, stream};
-use horahora_import::complete_link;
+use horahora_import::{Found, complete_link};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe};
 use horahora_protocol::{VideoId, group::GroupId};
-use horahora_storage::tables::Code;
-use horahora_system::{clock, tools::Toolset};
+use horahora_sources::{Fetched, Ingest};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Code, Failure},
+};
+use horahora_subtitles::{danmaku, texts};
+use horahora_system::{
+    clock, read_text,
+    tools::{Tools, Toolset},
+};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use super::{
-    END_MISSING, Failure, Found, Inner, disk, info,
-    known::{FileVersion, versions_of},
-    same::Originals,
-    separate::Relation,
-    useless,
+    additions::find_additions,
+    clips::Clips,
+    separate::{Relation, separate, separate_from},
+};
+use crate::jobs::{
+    Deps,
+    availability::Availability,
+    files::DANMAKU,
+    local::{
+        END_MISSING, info,
+        known::{FileVersion, KnownFiles, versions_of},
+        link_of,
+        same::{Matcher, Originals},
+    },
+    local_io,
 };
 
+/// Formats of subtitles. Other text files of a video are archived as they are.
+const SUBTITLES: [&str; 18] = [
+    "ass", "dfxp", "itt", "json", "lrc", "sami", "sbv", "scc", "smi", "srt", "srv1", "srv2", "srv3", "ssa",
+    "sub", "sup", "ttml", "vtt",
+];
+/// Number of bytes at the start of a file that show whether it is an image, and whether it contains danmaku.
+const IMAGE_BYTES: u64 = 64;
+const DANMAKU_BYTES: u64 = 64 << 10;
 /// Number of files whose tags are read at the same time.
-pub(super) const PROBES: usize = 4;
+pub(in crate::jobs) const PROBES: usize = 4;
 /// Time without changes after which a file counts as complete. Before that, a program may still be writing to it.
 const QUIET: Duration = Duration::from_secs(2);
 
 /// A video from a folder, with its id.
-pub(super) struct Identified {
-    pub(super) id: VideoId,
-    pub(super) found: Found,
+pub(in crate::jobs) struct Identified {
+    pub(in crate::jobs) id: VideoId,
+    pub(in crate::jobs) found: Found,
     /// Whether exactly these files are already archived, with everything that belongs to them.
-    pub(super) is_archived: bool,
+    pub(in crate::jobs) is_archived: bool,
 }
 
-/// Separates videos with complete files from those that another program is still writing.
-pub(super) async fn finished(found: Vec<Found>) -> Result<(Vec<Found>, Vec<Found>), Failure> {
-    let since = clock::now().0.saturating_sub(QUIET.as_millis() as u64);
-    let before = with_versions(found).await?;
-    let is_recent = |file: &FileVersion| file.modified_ms() >= since;
-    if !before.iter().flat_map(|(_, versions)| versions).any(is_recent) {
-        return Ok((before.into_iter().map(|(found, _)| found).collect(), Vec::new()));
+/// Identifies the videos in local files.
+#[derive(Debug)]
+pub(in crate::jobs) struct Identifier {
+    store: Store,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    tools: Tools,
+    known_files: Arc<KnownFiles>,
+    matcher: Arc<Matcher>,
+    clips: Clips,
+}
+
+impl Identifier {
+    pub(in crate::jobs) fn new(
+        deps: &Deps,
+        availability: &Arc<Availability>,
+        known_files: &Arc<KnownFiles>,
+        matcher: &Arc<Matcher>,
+    ) -> Self {
+        let Deps { store, blobs, catalogue, ingest, tools, .. } = deps.clone();
+        let clips = Clips::new(deps, availability);
+        let (known_files, matcher) = (known_files.clone(), matcher.clone());
+        Self { store, blobs, catalogue, ingest, tools, known_files, matcher, clips }
     }
-    sleep(QUIET).await;
-    let (found, before): (Vec<_>, Vec<_>) = before.into_iter().unzip();
-    let now = with_versions(found).await?;
-    let (done, unfinished): (Vec<_>, Vec<_>) =
-        now.into_iter().zip(before).partition(|((_, now), before)| now == before);
-    let videos = |all: Vec<((Found, _), _)>| all.into_iter().map(|((found, _), _)| found).collect();
-    Ok((videos(done), videos(unfinished)))
-}
 
-async fn with_versions(found: Vec<Found>) -> Result<Vec<(Found, Vec<FileVersion>)>, Failure> {
-    let read = |found: Found| {
-        let versions = versions_of(&found.files.media);
-        (found, versions)
-    };
-    spawn_blocking(move || found.into_iter().map(read).collect()).await.map_err(disk)
-}
-
-impl Inner {
     /// Identifies the videos of a folder. `report` receives the number of finished ones, and `leave_out` each unreadable
     /// file with the reason.
-    pub(super) async fn identify(
+    pub(in crate::jobs) async fn identify(
         &self,
         found: Vec<Found>,
         group: &GroupId,
@@ -80,10 +110,10 @@ impl Inner {
             let mut found = found;
             let mut result = self.identify_one(&found, group, &mut originals).await;
             if let Ok((id, false)) = &result {
-                match self.separate_from(id, &mut found).await? {
+                match separate_from(&self.store, &self.catalogue, &self.tools, id, &mut found).await? {
                     Relation::Copy => {}
                     Relation::Whole(seconds) => {
-                        if let Err(failure) = self.separate_clips(id, seconds).await {
+                        if let Err(failure) = self.clips.separate(id, seconds).await {
                             tracing::warn!(video = %id, "could not make a clip a separate video: {failure}");
                         }
                     }
@@ -108,14 +138,16 @@ impl Inner {
         originals: &mut Originals,
     ) -> Result<(VideoId, bool), Failure> {
         let media = &found.files.media;
-        let id = match self.id_in_archive(found, group, originals).await? {
+        let id = match self.matcher.id_in_archive(found, group, originals).await? {
             Some(id) => id,
-            None => self.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
+            None => self.known_files.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
         };
-        let Some(row) = self.deps.catalogue.video(&id).map_err(disk)? else { return Ok((id, false)) };
-        let is_archived = match self.original_of(&row, media, &[*group]).await? {
+        let Some(row) = self.catalogue.video(&id)? else { return Ok((id, false)) };
+        let is_archived = match self.known_files.original_of(&row, media, &[*group]).await? {
             Some(capture) => {
-                self.additions(&capture, &found.files, link_of(found), &found.title).await?.is_empty()
+                find_additions(&self.store, &self.blobs, &capture, &found.files, link_of(found), &found.title)
+                    .await?
+                    .is_empty()
             }
             None => false,
         };
@@ -124,12 +156,12 @@ impl Inner {
 
     /// Identifies videos by the link in their metadata or in the file itself, if the link's site is known. This prevents
     /// a followed list from downloading them again.
-    pub(super) async fn name_by_links(&self, found: &mut [Found]) -> Result<(), Failure> {
+    pub(in crate::jobs) async fn name_by_links(&self, found: &mut [Found]) -> Result<(), Failure> {
         for found in found.iter_mut().filter(|found| found.id.is_none() && link_of(found).is_none()) {
             let Some(file) = found.files.media.first() else { continue };
             // The tags of a new video are still needed for its link and its title.
-            if let Some(id) = self.known_id(file)?
-                && self.deps.catalogue.video(&id).map_err(disk)?.is_some()
+            if let Some(id) = self.known_files.known_id(file)?
+                && self.catalogue.video(&id)?.is_some()
             {
                 found.id = Some(id);
             }
@@ -137,7 +169,7 @@ impl Inner {
         if found.iter().all(|found| found.id.is_some()) {
             return Ok(());
         }
-        let tools = self.deps.tools.ready().await;
+        let tools = self.tools.ready().await;
         let unnamed = found.iter_mut().filter(|found| found.id.is_none());
         let reads: Vec<_> = unnamed.map(|found| read_tags(&tools, found)).collect();
         stream::iter(reads).buffer_unordered(PROBES).collect::<Vec<()>>().await;
@@ -150,7 +182,7 @@ impl Inner {
             return Ok(());
         }
         let urls: Vec<_> = links.iter().map(|(_, link)| link.as_str()).collect();
-        let ids = self.deps.ingest.video_ids(&urls).await?;
+        let ids = self.ingest.video_ids(&urls).await?;
         // Films with different titles only mention the video that they all link to.
         let mut titles = HashMap::<VideoId, BTreeSet<String>>::new();
         for ((number, _), id) in links.iter().zip(&ids) {
@@ -169,18 +201,90 @@ impl Inner {
             found.url.get_or_insert(link);
             linked.push(number);
         }
-        self.separate(found).await?;
+        separate(&self.tools, found).await?;
         for found in linked.into_iter().map(|number| &found[number]) {
             if let Some((file, id)) = found.files.media.first().zip(found.id.as_ref()) {
-                self.remember_id(file, id)?;
+                self.known_files.remember_id(file, id)?;
             }
         }
         Ok(())
     }
 }
 
+/// Returns the subtitles and the thumbnail that cannot be displayed, with the reasons. They are archived anyway.
+fn useless(files: &Fetched) -> Vec<(PathBuf, String)> {
+    let mut all = Vec::new();
+    for (track, format, file) in &files.texts {
+        let is_danmaku = DANMAKU.contains(&track.as_str());
+        let is_subtitles = !is_danmaku && SUBTITLES.contains(&format.as_str());
+        if is_subtitles && file.metadata().is_ok_and(|found| found.len() > texts::BYTES as u64) {
+            let limit = texts::BYTES >> 20;
+            all.push((
+                file.clone(),
+                format!("it is larger than the limit of {limit} MB for subtitles; it is kept, but not shown"),
+            ));
+            continue;
+        }
+        let is_readable = if is_danmaku {
+            // Other files have the same comments as the binary ones and as those that were converted to subtitles.
+            // yt-dlp writes an empty list for videos without comments.
+            let is_list = |start: Vec<u8>| start.trim_ascii() == b"[]" || danmaku::is_danmaku(&start);
+            format == "ass"
+                || track == danmaku::SEGMENTS
+                || read_start(file, DANMAKU_BYTES).is_ok_and(is_list)
+        } else {
+            !is_subtitles || {
+                let bytes = read_text::read_bytes(file, texts::BYTES as u64).unwrap_or_default();
+                texts::read(&bytes, None).is_some() || texts::is_empty(&bytes)
+            }
+        };
+        if !is_readable {
+            let what = if is_danmaku { "danmaku" } else { "subtitles" };
+            all.push((file.clone(), format!("it contains no readable {what}; it is kept, but not shown")));
+        }
+    }
+    if let Some(file) = &files.thumbnail
+        && read_start(file, IMAGE_BYTES).is_ok_and(|start| imagesize::image_type(&start).is_err())
+    {
+        all.push((file.clone(), "it is not an image; a frame of the video is shown instead".to_owned()));
+    }
+    all
+}
+
+/// The first bytes of a file, which show its format.
+fn read_start(file: &Path, bytes: u64) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    fs::File::open(file)?.take(bytes).read_to_end(&mut start)?;
+    Ok(start)
+}
+
+/// Separates videos with complete files from those that another program is still writing.
+pub(in crate::jobs) async fn finished(found: Vec<Found>) -> Result<(Vec<Found>, Vec<Found>), Failure> {
+    let since = clock::now().0.saturating_sub(QUIET.as_millis() as u64);
+    let before = with_versions(found).await?;
+    let is_recent = |file: &FileVersion| file.modified_ms() >= since;
+    if !before.iter().flat_map(|(_, versions)| versions).any(is_recent) {
+        return Ok((before.into_iter().map(|(found, _)| found).collect(), Vec::new()));
+    }
+    sleep(QUIET).await;
+    let (found, before): (Vec<_>, Vec<_>) = before.into_iter().unzip();
+    let now = with_versions(found).await?;
+    let (done, unfinished): (Vec<_>, Vec<_>) =
+        now.into_iter().zip(before).partition(|((_, now), before)| now == before);
+    let videos = |all: Vec<((Found, _), _)>| all.into_iter().map(|((found, _), _)| found).collect();
+    Ok((videos(done), videos(unfinished)))
+}
+
+async fn with_versions(found: Vec<Found>) -> Result<Vec<(Found, Vec<FileVersion>)>, Failure> {
+    let read = |found: Found| {
+        let versions = versions_of(&found.files.media);
+        (found, versions)
+    };
+    spawn_blocking(move || found.into_iter().map(read).collect()).await.map_err(local_io)
+}
+
 /// Returns the videos whose media files this node can open.
-pub(super) async fn readable(
+pub(in crate::jobs) async fn readable(
     found: Vec<Found>,
     leave_out: &mut (impl FnMut(&Path, &str) + Send),
 ) -> Result<Vec<Found>, Failure> {
@@ -193,7 +297,7 @@ pub(super) async fn readable(
     };
     let opened = spawn_blocking(move || found.into_iter().map(open).collect::<Vec<_>>());
     let mut readable = Vec::new();
-    for (found, useless, closed, cut_off) in opened.await.map_err(disk)? {
+    for (found, useless, closed, cut_off) in opened.await.map_err(local_io)? {
         useless.iter().for_each(|(file, why)| leave_out(file, why));
         match closed {
             Some((file, error)) => leave_out(&file, &format!("it cannot be read: {error}")),
@@ -206,19 +310,13 @@ pub(super) async fn readable(
     Ok(readable)
 }
 
-/// The link to a video's page, from its metadata.
-pub(super) fn link_of(found: &Found) -> Option<&str> {
-    let told = found.described.as_ref().and_then(|words| words["webpage_url"].as_str());
-    found.url.as_deref().or(told).filter(|link| link.starts_with("http"))
-}
-
 /// Adds the tags that are embedded in a file to its metadata.
 async fn read_tags(tools: &Toolset, found: &mut Found) {
     let Some(file) = found.files.media.first().filter(|_| found.files.info.is_none()) else { return };
     let tags = probe::tags(tools, file).await;
     found.described = info::describe(found.described.take(), &tags);
     found.described.iter_mut().for_each(complete_link);
-    let title = found.described.as_ref().and_then(|words| words["title"].as_str());
+    let title = found.described.as_ref().and_then(|metadata| metadata["title"].as_str());
     if let Some(title) = title.map(str::to_owned) {
         found.title = title;
     }

@@ -1,34 +1,52 @@
 //! Shows what an import would do, without changing anything in the archive. Files are only read as far as necessary.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use futures::{StreamExt, stream};
-use horahora_import::padding;
-use horahora_ledger::catalogue::is_excerpt;
+use horahora_import::{Found, padding, scan};
+use horahora_ledger::catalogue::{Catalogue, is_excerpt};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::{VideoId, group::GroupId};
-use horahora_storage::tables::{Code, Failure, TOLD, VideoRow, told_key};
-use horahora_system::tools::Toolset;
+use horahora_sources::Fetched;
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Code, Failure, TOLD, VideoRow, told_key},
+};
+use horahora_system::{
+    events::Events,
+    tools::{Tools, Toolset},
+};
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
 use super::{
-    Fetched, Found, Inner, Jobs, disk,
-    identify::{PROBES, finished, link_of, readable},
-    relative,
-    same::Originals,
-    scan,
-    separate::Relation,
+    additions::find_additions,
+    identify::{Identifier, PROBES, finished, readable},
+    separate::{Relation, separate, separate_from},
     why_nothing,
 };
-
-/// The id of a video, its title in the archive, and the comparison with the archive.
-type Previewed = (Option<VideoId>, Option<String>, Standing);
+use crate::jobs::{
+    Deps,
+    local::{
+        known::KnownFiles,
+        link_of, relative,
+        same::{Matcher, Originals},
+    },
+    local_io,
+    parts::Shared,
+};
 
 /// Number of videos that are processed together.
 const CHUNK: usize = 100;
 /// Videos whose heights differ by less than this have the same quality.
 const SAME_HEIGHT: u32 = 8;
+
+/// The id of a video, its title in the archive, and the comparison with the archive.
+type Previewed = (Option<VideoId>, Option<String>, Standing);
 
 /// The expected result of importing a folder.
 #[derive(Debug, Default)]
@@ -75,14 +93,30 @@ pub enum Standing {
     Better,
 }
 
-impl Jobs {
+/// Compares the videos of a folder with the archive.
+#[derive(Debug)]
+pub(in crate::jobs) struct Previewer {
+    store: Store,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    tools: Tools,
+    events: Events,
+    known_files: Arc<KnownFiles>,
+    matcher: Arc<Matcher>,
+    identifier: Arc<Identifier>,
+}
+
+impl Previewer {
+    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, catalogue, tools, events, .. } = deps.clone();
+        let Shared { known_files, matcher, identifier, .. } = shared.clone();
+        Self { store, blobs, catalogue, tools, events, known_files, matcher, identifier }
+    }
+
     /// Returns what the import of a folder or file into a group would do.
-    ///
-    /// # Errors
-    /// If the folder cannot be read, or the database fails.
-    pub async fn preview_import(&self, dir: &Path, group: &GroupId) -> Result<Preview, Failure> {
+    pub(in crate::jobs) async fn preview(&self, dir: &Path, group: &GroupId) -> Result<Preview, Failure> {
         let folder = dir.to_owned();
-        let found = spawn_blocking(move || scan(&folder)).await.map_err(disk)?;
+        let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let gone = |error| {
             Failure::new(
                 Code::Gone,
@@ -95,28 +129,29 @@ impl Jobs {
         let ignored = found.ignored.iter().map(|file| (name(&file.path), file.why.clone())).collect();
         let mut leave_out = |file: &Path, why: &str| left.push((name(file), why.to_owned()));
         let all = found.videos.len();
-        let (mut rest, unfinished) = finished(found.videos).await?;
+        let (mut remaining, unfinished) = finished(found.videos).await?;
         for file in unfinished.iter().filter_map(|found| found.files.media.first()) {
             leave_out(file, "another program is still writing it; the import will wait until it is complete");
         }
-        self.0.separate(&mut rest).await?;
+        separate(&self.tools, &mut remaining).await?;
         let (mut videos, mut originals) = (Vec::new(), Originals::default());
-        while !rest.is_empty() {
-            let chunk = rest.drain(..rest.len().min(CHUNK)).collect();
+        while !remaining.is_empty() {
+            let chunk = remaining.drain(..remaining.len().min(CHUNK)).collect();
             let mut chunk = readable(chunk, &mut leave_out).await?;
-            self.0.name_by_links(&mut chunk).await?;
+            self.identifier.name_by_links(&mut chunk).await?;
             let mut compared = Vec::new();
             for mut found in chunk {
-                let mut result = self.0.preview_one(&found, group, &mut originals).await;
+                let mut result = self.preview_one(&found, group, &mut originals).await;
                 if let Ok((Some(id), _, Standing::Worse | Standing::Better)) = &result
-                    && self.0.separate_from(id, &mut found).await? == Relation::Other
+                    && separate_from(&self.store, &self.catalogue, &self.tools, id, &mut found).await?
+                        == Relation::Other
                 {
-                    result = self.0.preview_one(&found, group, &mut originals).await;
+                    result = self.preview_one(&found, group, &mut originals).await;
                 }
                 compared.push((found, result));
             }
             // Check that new videos can be opened. Archived ones were opened when they were imported.
-            let tools = self.0.deps.tools.ready().await;
+            let tools = self.tools.ready().await;
             let check = async |(found, result): (Found, Result<Previewed, Failure>)| match result {
                 Ok((.., Standing::New)) => {
                     let opened = check_all(&tools, &found.files.media).await;
@@ -137,12 +172,67 @@ impl Jobs {
                     Err(failure) => return Err(failure),
                 }
             }
-            if !rest.is_empty() {
-                self.0.deps.live.tell("preview", json!({ "checked": all - rest.len(), "found": all }));
+            if !remaining.is_empty() {
+                self.events.tell("preview", json!({ "checked": all - remaining.len(), "found": all }));
             }
         }
         let reason = videos.is_empty().then(|| why_nothing(dir, all, left.len() as u64));
         Ok(Preview { videos, left, ignored, reason })
+    }
+
+    /// Returns the id of a video, its title in the archive and the comparison with the archive. The id is missing if that
+    /// would require reading all of a new file.
+    async fn preview_one(
+        &self,
+        found: &Found,
+        group: &GroupId,
+        originals: &mut Originals,
+    ) -> Result<Previewed, Failure> {
+        let media = &found.files.media;
+        let id = self.matcher.id_in_archive(found, group, originals).await?;
+        let row = id.as_ref().map(|id| self.catalogue.video(id)).transpose()?.flatten();
+        let Some(row) = row else { return Ok((id, None, Standing::New)) };
+        let standing = if let Some(capture) = self.known_files.original_of(&row, media, &[*group]).await? {
+            let additions = find_additions(
+                &self.store,
+                &self.blobs,
+                &capture,
+                &found.files,
+                link_of(found),
+                &found.title,
+            )
+            .await?;
+            let is_same = additions.is_empty();
+            if is_same { Standing::Same } else { Standing::Incomplete }
+        } else if self.known_files.captures_at_hand(&row, &[*group])?.is_empty() {
+            Standing::New
+        } else if self.is_better(&row, media).await? {
+            Standing::Worse
+        } else {
+            Standing::Better
+        };
+        Ok((id, Some(row.title), standing))
+    }
+
+    /// Whether these files would be shown instead of the archived capture.
+    async fn is_better(&self, video: &VideoRow, media: &[PathBuf]) -> Result<bool, Failure> {
+        let shown =
+            video.capture.zip(video.manifest).map(|(capture, manifest)| told_key(&capture, &manifest));
+        let announced = shown.map(|key| self.store.get(&TOLD, &key)).transpose()?.flatten();
+        let summary = announced.map(|announced| announced.summary).unwrap_or_default();
+        let (archived, archived_ms) = (summary.height.unwrap_or(0), summary.duration_ms);
+        let (tools, mut height, mut duration_ms) = (self.tools.ready().await, 0, 0);
+        for file in media {
+            // A complete copy is better than any damaged one.
+            if archived > 0 && is_cut_off(file).map_err(Failure::local)? {
+                return Ok(false);
+            }
+            let probe = probe(&tools, file).await.map_err(damaged)?;
+            height = height.max(probe.video.map_or(0, |video| video.height));
+            duration_ms = duration_ms.max((probe.duration * 1_000.0) as u64);
+        }
+        let is_taller = height > archived + SAME_HEIGHT;
+        Ok(!is_excerpt(duration_ms, archived_ms) && (is_taller || is_excerpt(archived_ms, duration_ms)))
     }
 }
 
@@ -166,53 +256,4 @@ fn previewed(found: Found, id: Option<VideoId>, standing: Standing, dir: &Path) 
     let bytes = media.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();
     let files = media.iter().map(|file| relative(file, dir)).collect();
     PreviewedVideo { id, title: found.title, files, beside, bytes, standing }
-}
-
-impl Inner {
-    /// Returns the id of a video, its title in the archive and the comparison with the archive. The id is missing if that
-    /// would require reading all of a new file.
-    async fn preview_one(
-        &self,
-        found: &Found,
-        group: &GroupId,
-        originals: &mut Originals,
-    ) -> Result<Previewed, Failure> {
-        let media = &found.files.media;
-        let id = self.id_in_archive(found, group, originals).await?;
-        let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose().map_err(disk)?.flatten();
-        let Some(row) = row else { return Ok((id, None, Standing::New)) };
-        let standing = if let Some(capture) = self.original_of(&row, media, &[*group]).await? {
-            let additions = self.additions(&capture, &found.files, link_of(found), &found.title).await?;
-            let is_same = additions.is_empty();
-            if is_same { Standing::Same } else { Standing::Incomplete }
-        } else if self.captures_at_hand(&row, &[*group])?.is_empty() {
-            Standing::New
-        } else if self.is_better(&row, media).await? {
-            Standing::Worse
-        } else {
-            Standing::Better
-        };
-        Ok((id, Some(row.title), standing))
-    }
-
-    /// Whether these files would be shown instead of the archived capture.
-    async fn is_better(&self, video: &VideoRow, media: &[PathBuf]) -> Result<bool, Failure> {
-        let shown =
-            video.capture.zip(video.manifest).map(|(capture, manifest)| told_key(&capture, &manifest));
-        let told = shown.map(|key| self.deps.store.get(&TOLD, &key)).transpose().map_err(disk)?.flatten();
-        let summary = told.map(|told| told.summary).unwrap_or_default();
-        let (archived, archived_ms) = (summary.height.unwrap_or(0), summary.duration_ms);
-        let (tools, mut height, mut duration_ms) = (self.deps.tools.ready().await, 0, 0);
-        for file in media {
-            // A complete copy is better than any damaged one.
-            if archived > 0 && is_cut_off(file).map_err(Failure::local)? {
-                return Ok(false);
-            }
-            let probe = probe(&tools, file).await.map_err(damaged)?;
-            height = height.max(probe.video.map_or(0, |video| video.height));
-            duration_ms = duration_ms.max((probe.duration * 1_000.0) as u64);
-        }
-        let is_taller = height > archived + SAME_HEIGHT;
-        Ok(!is_excerpt(duration_ms, archived_ms) && (is_taller || is_excerpt(archived_ms, duration_ms)))
-    }
 }

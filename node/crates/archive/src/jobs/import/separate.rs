@@ -4,25 +4,30 @@
 use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
-use horahora_import::without_quality;
+use horahora_import::{Found, without_quality};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::VideoId;
-use horahora_storage::tables::{TOLD, told_key};
-use horahora_system::tools::Toolset;
+use horahora_storage::{
+    db::Store,
+    tables::{Failure, TOLD, told_key},
+};
+use horahora_system::tools::{Tools, Toolset};
 use serde_json::json;
 
-use super::{Failure, Found, Inner, disk, identify::PROBES, info, name};
+use super::identify::PROBES;
+use crate::jobs::local::{info, name};
 
 /// Copies differ in length by at most this part, or by a second.
 const DIFFERENCE: f64 = 0.02;
 
 /// The details by which copies are recognised.
 #[derive(Debug, Clone, Default, PartialEq)]
-struct Film {
+struct Candidate {
     title: String,
     /// Length in seconds. `None` if the file cannot be read, or if its end is missing.
     seconds: Option<f64>,
-    has_picture: bool,
+    has_video: bool,
     /// Whether the file has an info.json of its own that does not contradict its length.
     is_described: bool,
     /// Start of the section that yt-dlp downloaded, in seconds.
@@ -40,7 +45,7 @@ pub(super) enum Relation {
     Other,
 }
 
-impl Film {
+impl Candidate {
     /// Whether two files can be copies of one video.
     fn is_copy_of(&self, other: &Self) -> bool {
         if !are_equal(self.start, other.start) {
@@ -67,6 +72,76 @@ impl Film {
     }
 }
 
+/// Removes the ids of films that are not copies of the video with this id.
+pub(super) async fn separate(tools: &Tools, found: &mut [Found]) -> Result<(), Failure> {
+    let mut same = BTreeMap::<VideoId, Vec<usize>>::new();
+    for (number, found) in found.iter().enumerate() {
+        if let Some(id) = &found.id {
+            same.entry(id.clone()).or_default().push(number);
+        }
+    }
+    same.retain(|_, numbers| numbers.len() > 1);
+    if same.is_empty() {
+        return Ok(());
+    }
+    let tools = tools.ready().await;
+    for (id, numbers) in same {
+        let infos = numbers.iter().map(|number| &found[*number].files.info);
+        let has_own =
+            |number: usize| infos.clone().filter(|info| **info == found[number].files.info).count() == 1;
+        let reads: Vec<_> =
+            numbers.iter().map(|number| candidate(&tools, &found[*number], &id, has_own(*number))).collect();
+        let candidates: Vec<Candidate> = stream::iter(reads).buffered(PROBES).collect().await;
+        for other in others(&candidates) {
+            let own = &found[numbers[other]];
+            let has_same = |number: &usize| {
+                let one = &found[*number];
+                (one.files.info.is_some() && one.files.info == own.files.info)
+                    || (one.described.is_some() && one.described == own.described)
+            };
+            let is_shared = numbers.iter().filter(|number| has_same(number)).count() > 1;
+            forget_id(&mut found[numbers[other]], is_shared);
+        }
+    }
+    Ok(())
+}
+
+/// Removes the id of a film if the archive has a longer or differently numbered film with it.
+pub(super) async fn separate_from(
+    store: &Store,
+    catalogue: &Catalogue,
+    tools: &Tools,
+    video: &VideoId,
+    found: &mut Found,
+) -> Result<Relation, Failure> {
+    let Some(row) = catalogue.video(video)?.filter(|_| found.id.is_some()) else {
+        return Ok(Relation::Copy);
+    };
+    let mut longest = 0;
+    for (capture, row) in catalogue.captures(&row)? {
+        let Some(latest) = row.revisions.last() else { continue };
+        let stated = store.get(&TOLD, &told_key(&capture, latest))?;
+        longest = longest.max(stated.map_or(0, |stated| stated.summary.duration_ms));
+    }
+    let tools = tools.ready().await;
+    let new = candidate(&tools, found, video, true).await;
+    let archived = Candidate {
+        title: without_quality(&row.title),
+        seconds: (longest > 0).then_some(longest as f64 / 1_000.0),
+        has_video: new.has_video,
+        is_described: new.is_described,
+        ..Candidate::default()
+    };
+    // A longer film is the whole of the archived one, unless both are parts.
+    let is_longer = new.seconds > archived.seconds && archived.seconds.is_some();
+    let has_fewer_numbers = numbers(&new.title).len() < numbers(&archived.title).len();
+    if new.is_copy_of(&archived) || (is_longer && (has_fewer_numbers || !new.has_other_number(&archived))) {
+        return Ok(new.seconds.filter(|_| is_longer).map_or(Relation::Copy, Relation::Whole));
+    }
+    forget_id(found, false);
+    Ok(Relation::Other)
+}
+
 fn unnumbered(title: &str) -> &str {
     title.trim_start_matches(|letter: char| letter.is_ascii_digit() || " -_.#".contains(letter))
 }
@@ -82,114 +157,48 @@ fn numbers(title: &str) -> Vec<u64> {
 
 /// Returns the numbers of the films that are not copies of the video. The video is the film that its metadata describes,
 /// otherwise the longest one. If all films are parts of a missing whole, none of them is the video.
-fn others(films: &[Film]) -> Vec<usize> {
-    let rank = |film: &Film| (film.is_described, film.seconds.unwrap_or_default(), -film.start);
-    let longest = films
+fn others(candidates: &[Candidate]) -> Vec<usize> {
+    let rank = |candidate: &Candidate| {
+        (candidate.is_described, candidate.seconds.unwrap_or_default(), -candidate.start)
+    };
+    let longest = candidates
         .iter()
         .max_by(|one, two| rank(one).partial_cmp(&rank(two)).unwrap_or(std::cmp::Ordering::Equal));
     let Some(video) = longest.cloned() else { return Vec::new() };
     // A dubbed version or a commentary is as long as the film, but does not have its title.
-    let is_other_sound = |film: &Film| {
-        let mut pictures = films.iter().filter(|film| film.has_picture).peekable();
-        !film.has_picture && pictures.peek().is_some() && !pictures.any(|picture| picture.title == film.title)
+    let is_other_audio = |candidate: &Candidate| {
+        let mut pictures = candidates.iter().filter(|candidate| candidate.has_video).peekable();
+        !candidate.has_video
+            && pictures.peek().is_some()
+            && !pictures.any(|picture| picture.title == candidate.title)
     };
-    let other = |film: &&Film| !film.is_copy_of(&video) || is_other_sound(film);
+    let other = |candidate: &&Candidate| !candidate.is_copy_of(&video) || is_other_audio(candidate);
     // The whole has fewer numbers in its title than its parts.
-    let count = |film: &Film| numbers(&film.title).len();
-    let is_part = |film: &Film| count(&video) > 0 && count(film) == count(&video);
-    let are_parts = !video.is_described && films.iter().filter(other).any(is_part);
-    let is_other = |(number, film): (usize, &Film)| (are_parts || other(&film)).then_some(number);
-    films.iter().enumerate().filter_map(is_other).collect()
+    let count = |candidate: &Candidate| numbers(&candidate.title).len();
+    let is_part = |candidate: &Candidate| count(&video) > 0 && count(candidate) == count(&video);
+    let are_parts = !video.is_described && candidates.iter().filter(other).any(is_part);
+    let is_other =
+        |(number, candidate): (usize, &Candidate)| (are_parts || other(&candidate)).then_some(number);
+    candidates.iter().enumerate().filter_map(is_other).collect()
 }
 
-impl Inner {
-    /// Removes the ids of films that are not copies of the video with this id.
-    pub(super) async fn separate(&self, found: &mut [Found]) -> Result<(), Failure> {
-        let mut same = BTreeMap::<VideoId, Vec<usize>>::new();
-        for (number, found) in found.iter().enumerate() {
-            if let Some(id) = &found.id {
-                same.entry(id.clone()).or_default().push(number);
-            }
-        }
-        same.retain(|_, numbers| numbers.len() > 1);
-        if same.is_empty() {
-            return Ok(());
-        }
-        let tools = self.deps.tools.ready().await;
-        for (id, numbers) in same {
-            let infos = numbers.iter().map(|number| &found[*number].files.info);
-            let has_own =
-                |number: usize| infos.clone().filter(|info| **info == found[number].files.info).count() == 1;
-            let reads: Vec<_> =
-                numbers.iter().map(|number| film(&tools, &found[*number], &id, has_own(*number))).collect();
-            let films: Vec<Film> = stream::iter(reads).buffered(PROBES).collect().await;
-            for other in others(&films) {
-                let own = &found[numbers[other]];
-                let has_same = |number: &usize| {
-                    let one = &found[*number];
-                    (one.files.info.is_some() && one.files.info == own.files.info)
-                        || (one.described.is_some() && one.described == own.described)
-                };
-                let is_shared = numbers.iter().filter(|number| has_same(number)).count() > 1;
-                forget_id(&mut found[numbers[other]], is_shared);
-            }
-        }
-        Ok(())
-    }
-
-    /// Removes the id of a film if the archive has a longer or differently numbered film with it.
-    pub(super) async fn separate_from(
-        &self,
-        video: &VideoId,
-        found: &mut Found,
-    ) -> Result<Relation, Failure> {
-        let Some(row) = self.deps.catalogue.video(video).map_err(disk)?.filter(|_| found.id.is_some()) else {
-            return Ok(Relation::Copy);
-        };
-        let mut longest = 0;
-        for (capture, row) in self.deps.catalogue.captures(&row).map_err(disk)? {
-            let Some(latest) = row.revisions.last() else { continue };
-            let told = self.deps.store.get(&TOLD, &told_key(&capture, latest)).map_err(disk)?;
-            longest = longest.max(told.map_or(0, |told| told.summary.duration_ms));
-        }
-        let tools = self.deps.tools.ready().await;
-        let new = film(&tools, found, video, true).await;
-        let archived = Film {
-            title: without_quality(&row.title),
-            seconds: (longest > 0).then_some(longest as f64 / 1_000.0),
-            has_picture: new.has_picture,
-            is_described: new.is_described,
-            ..Film::default()
-        };
-        // A longer film is the whole of the archived one, unless both are parts.
-        let is_longer = new.seconds > archived.seconds && archived.seconds.is_some();
-        let has_fewer_numbers = numbers(&new.title).len() < numbers(&archived.title).len();
-        if new.is_copy_of(&archived) || (is_longer && (has_fewer_numbers || !new.has_other_number(&archived)))
-        {
-            return Ok(new.seconds.filter(|_| is_longer).map_or(Relation::Copy, Relation::Whole));
-        }
-        forget_id(found, false);
-        Ok(Relation::Other)
-    }
-}
-
-async fn film(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: bool) -> Film {
+async fn candidate(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: bool) -> Candidate {
     // Embedded titles are often those of the whole, and names of files those of the chapters.
     let stem = stem_of(found).replace(id.site_id(), "").replace("[]", "");
     let is_embedded = found.files.info.is_none() && found.described.is_some();
     let title = without_quality(if is_embedded { &stem } else { &found.title });
-    let Some(file) = found.files.media.first() else { return Film { title, ..Film::default() } };
-    let Ok(probe) = probe(tools, file).await else { return Film { title, ..Film::default() } };
-    let told = found.files.info.as_ref().and_then(|info| info::clean(info).ok());
-    let told = told.as_ref().or(found.described.as_ref());
-    let number = |name: &str| told.and_then(|words| words[name].as_f64());
+    let Some(file) = found.files.media.first() else { return Candidate { title, ..Candidate::default() } };
+    let Ok(probe) = probe(tools, file).await else { return Candidate { title, ..Candidate::default() } };
+    let stated = found.files.info.as_ref().and_then(|info| info::clean(info).ok());
+    let stated = stated.as_ref().or(found.described.as_ref());
+    let number = |name: &str| stated.and_then(|metadata| metadata[name].as_f64());
     let is_whole = found.files.media.len() == 1 && !is_cut_off(file).unwrap_or(false);
-    Film {
+    Candidate {
         title,
         seconds: is_whole.then_some(probe.duration),
-        has_picture: probe.video.is_some(),
+        has_video: probe.video.is_some(),
         is_described: match number("duration") {
-            Some(told) => are_equal(told, probe.duration),
+            Some(stated) => are_equal(stated, probe.duration),
             None => has_own_info && found.files.info.is_some(),
         },
         start: number("section_start").unwrap_or_default(),
@@ -219,30 +228,36 @@ fn stem_of(found: &Found) -> String {
 mod tests {
     use super::*;
 
-    fn film(title: &str, seconds: f64) -> Film {
-        Film { title: title.to_owned(), seconds: Some(seconds), has_picture: true, ..Film::default() }
+    fn candidate(title: &str, seconds: f64) -> Candidate {
+        Candidate { title: title.to_owned(), seconds: Some(seconds), has_video: true, ..Candidate::default() }
     }
 
     #[test]
     fn only_copies_keep_the_id() {
-        let whole = Film { is_described: true, ..film("Film", 600.0) };
-        let sound = Film { has_picture: false, ..film("Film", 600.4) };
-        let dubbed = Film { title: "Film .de".to_owned(), ..sound.clone() };
-        let cut_off = Film { seconds: None, ..film("Film", 0.0) };
-        for (films, expected) in [
-            (vec![film("Film", 600.0), film("Another title", 603.0), sound, cut_off], vec![]),
-            (vec![film("Film", 600.0), dubbed], vec![1]),
-            (vec![film("Intro", 4.0), film("Intro", 1.0)], vec![1]),
-            (vec![film("Mix - 001 A", 60.0), film("Mix - 002 B", 60.0), whole.clone()], vec![0, 1]),
-            (vec![film("Mix - 001 A", 60.0), film("Mix - 002 B", 60.0)], vec![0, 1]),
-            (vec![film("03 - Film", 60.0), film("12 - Film", 60.0)], vec![]),
-            (vec![film("Top 10", 600.0), Film { title: "Top 11".to_owned(), ..whole.clone() }], vec![]),
-            (vec![film("Mix 2020", 90.0), film("Mix 2020 - 001 A", 45.0)], vec![1]),
-            (vec![film("Stream", 60.0), Film { start: 600.0, ..film("Stream", 60.0) }], vec![1]),
-            (vec![film("Clip", 900.0), whole], vec![0]),
+        let whole = Candidate { is_described: true, ..candidate("Film", 600.0) };
+        let sound = Candidate { has_video: false, ..candidate("Film", 600.4) };
+        let dubbed = Candidate { title: "Film .de".to_owned(), ..sound.clone() };
+        let cut_off = Candidate { seconds: None, ..candidate("Film", 0.0) };
+        for (candidates, expected) in [
+            (vec![candidate("Film", 600.0), candidate("Another title", 603.0), sound, cut_off], vec![]),
+            (vec![candidate("Film", 600.0), dubbed], vec![1]),
+            (vec![candidate("Intro", 4.0), candidate("Intro", 1.0)], vec![1]),
+            (vec![candidate("Mix - 001 A", 60.0), candidate("Mix - 002 B", 60.0), whole.clone()], vec![0, 1]),
+            (vec![candidate("Mix - 001 A", 60.0), candidate("Mix - 002 B", 60.0)], vec![0, 1]),
+            (vec![candidate("03 - Film", 60.0), candidate("12 - Film", 60.0)], vec![]),
+            (
+                vec![candidate("Top 10", 600.0), Candidate { title: "Top 11".to_owned(), ..whole.clone() }],
+                vec![],
+            ),
+            (vec![candidate("Mix 2020", 90.0), candidate("Mix 2020 - 001 A", 45.0)], vec![1]),
+            (
+                vec![candidate("Stream", 60.0), Candidate { start: 600.0, ..candidate("Stream", 60.0) }],
+                vec![1],
+            ),
+            (vec![candidate("Clip", 900.0), whole], vec![0]),
             (vec![], vec![]),
         ] {
-            assert_eq!(others(&films), expected, "{films:?}");
+            assert_eq!(others(&candidates), expected, "{candidates:?}");
         }
     }
 }

@@ -1,16 +1,16 @@
 //! Selects the videos on a page of a list that a request wants, under the ids that the archive has for them.
 
-use horahora_ledger::apply::requests::options_of;
+use std::sync::Arc;
+
 use horahora_protocol::request::Options;
-use horahora_sources::{Item, Lister};
+use horahora_sources::{Ingest, Item, Lister};
 use horahora_storage::{
-    db::{Batch, Table},
+    db::{Batch, Store, Table},
     tables::{Code, Failure, RequestRow},
 };
 use serde::{Deserialize, Serialize};
 
-use super::episodes::Episodes;
-use crate::jobs::{Inner, disk};
+use crate::jobs::{Deps, episodes::Episodes, local::same::Matcher, queue::Queue};
 
 /// Titles that were looked up for a title filter, so that each video costs only one request. The key is the video's id.
 const OWN_TITLES: Table<OwnTitle> = Table::named("own_titles");
@@ -23,29 +23,35 @@ struct OwnTitle {
     own: Option<String>,
 }
 
-/// The selection of one request.
-pub(in crate::jobs) struct Selection<'a> {
-    jobs: &'a Inner,
-    request: &'a RequestRow,
-    options: Options,
+/// Selects the videos that a request wants.
+#[derive(Debug)]
+pub(in crate::jobs) struct Selection {
+    store: Store,
+    ingest: Ingest,
+    matcher: Arc<Matcher>,
+    episodes: Episodes,
 }
 
-impl<'a> Selection<'a> {
-    pub(in crate::jobs) fn of(jobs: &'a Inner, request: &'a RequestRow) -> Self {
-        Self { jobs, request, options: options_of(request) }
+impl Selection {
+    pub(in crate::jobs) fn new(deps: &Deps, queue: &Arc<Queue>, matcher: &Arc<Matcher>) -> Self {
+        let Deps { store, ingest, .. } = deps.clone();
+        let episodes = Episodes::new(deps, queue);
+        let matcher = matcher.clone();
+        Self { store, ingest, matcher, episodes }
     }
 
     /// Replaces the ids of videos that the archive has under other ids.
     pub(in crate::jobs) fn identify(
         &self,
+        request: &RequestRow,
         page: &mut [Item],
         lister: &mut Lister<'_>,
     ) -> Result<(), Failure> {
         let listed: Vec<_> = page.iter().map(|item| item.id.clone()).collect();
         for item in page.iter_mut() {
-            self.jobs.keep_known_name(item).map_err(disk)?;
+            self.matcher.use_known_id(item)?;
         }
-        Episodes { jobs: self.jobs, request: self.request }.identify(page, lister).map_err(disk)?;
+        self.episodes.identify(request, page, lister)?;
         listed.iter().zip(page).for_each(|(listed, item)| lister.note_other_id(listed, &item.id));
         Ok(())
     }
@@ -53,20 +59,21 @@ impl<'a> Selection<'a> {
     /// Returns the videos that match the title filter and the earliest date.
     pub(in crate::jobs) async fn wanted(
         &self,
+        options: &Options,
         page: Vec<Item>,
         lister: &mut Lister<'_>,
     ) -> Result<Vec<Item>, Failure> {
         let mut wanted = Vec::new();
-        for mut item in page.into_iter().filter(|item| self.options.wants(None, item.published)) {
+        for mut item in page.into_iter().filter(|item| options.wants(None, item.published)) {
             // YouTube's lists show titles translated into English.
             let may_be_translated = item.id.site() == "youtube" && lister.list && lister.has_listed(&item.id);
             if may_be_translated
-                && !self.options.wants(item.title.as_deref(), None)
+                && !options.wants(item.title.as_deref(), None)
                 && let Some(own) = self.own_title(&item, lister).await?
             {
                 item.title = Some(own);
             }
-            if self.options.wants(item.title.as_deref(), None) {
+            if options.wants(item.title.as_deref(), None) {
                 wanted.push(item);
             }
         }
@@ -74,14 +81,14 @@ impl<'a> Selection<'a> {
     }
 
     async fn own_title(&self, item: &Item, lister: &mut Lister<'_>) -> Result<Option<String>, Failure> {
-        let (deps, key) = (&self.jobs.deps, item.id.as_str().as_bytes());
+        let key = item.id.as_str().as_bytes();
         let listed = item.title.clone().unwrap_or_default();
-        let known = deps.store.get(&OWN_TITLES, key).map_err(disk)?;
+        let known = self.store.get(&OWN_TITLES, key)?;
         if let Some(known) = known.filter(|known| known.listed == listed) {
             return Ok(known.own);
         }
         let mut lookup = lister.look_up_title(&item.url).await?;
-        let own = match deps.ingest.next(&mut lookup, |_| false).await {
+        let own = match self.ingest.next(&mut lookup, |_| false).await {
             Ok(found) => found.into_iter().find(|found| found.id == item.id).and_then(|found| found.title),
             Err(failure) if matches!(failure.code, Code::Gone | Code::Legal | Code::Geo | Code::Login) => {
                 None
@@ -90,7 +97,7 @@ impl<'a> Selection<'a> {
         };
         let mut batch = Batch::default();
         batch.put(&OWN_TITLES, key, &OwnTitle { listed, own: own.clone() });
-        deps.store.write(batch).map_err(disk)?;
+        self.store.write(batch)?;
         Ok(own)
     }
 }

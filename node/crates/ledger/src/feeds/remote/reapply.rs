@@ -12,7 +12,7 @@ use horahora_storage::{
     tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
 };
 
-use crate::feeds::Feeds;
+use crate::{catalogue::Transaction, feeds::Feeds};
 
 impl Feeds {
     /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
@@ -35,14 +35,13 @@ impl Feeds {
                     self.store.scan(&ENTRIES, &group.to_bytes(), after.as_deref(), limits::BATCH_ENTRIES)?;
                 let Some((last, _)) = rows.last() else { break };
                 after = Some(last.clone());
-                let _changing = self.store.changing();
-                let mut batch = Batch::default();
+                let mut tx = Transaction::begin(&self.store);
                 for (_, row) in &rows {
                     if let Some((entry, body)) = read(row, kind).filter(|(entry, _)| entry.node != me) {
-                        self.catalogue.apply(&view, &entry, &body, &mut batch)?;
+                        self.catalogue.apply(&view, &entry, &body, &mut tx)?;
                     }
                 }
-                self.store.write(batch)?;
+                tx.commit()?;
             }
         }
         self.note_reapplied(group)

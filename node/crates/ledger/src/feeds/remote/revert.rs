@@ -8,11 +8,11 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::StoreError,
     tables::{CHANGES, ENTRIES, FEEDS, entry_key, entry_of, feed_key},
 };
 
-use crate::{feeds::Feeds, groups::View};
+use crate::{catalogue::Transaction, feeds::Feeds, groups::View};
 
 impl Feeds {
     /// Applies changes of members and their permissions to a group, and reverts entries that no longer count.
@@ -46,30 +46,30 @@ impl Feeds {
             // Captures in a conflicting history can still be verified. They stay visible but do not count.
             let disputed =
                 view.group.forks.get(&feed.node).is_some_and(|(life, _)| *life == feed.incarnation);
-            let _changing = self.store.changing();
-            let (mut batch, mut places) = (Batch::default(), Vec::new());
+            let mut tx = Transaction::begin(&self.store);
+            let mut places = Vec::new();
             let after = last.map(|seq| entry_key(&feed, seq));
             for (key, row) in self.store.scan(&ENTRIES, &feed_key(&feed), after.as_deref(), usize::MAX)? {
-                batch.remove(&ENTRIES, &key);
-                batch.remove(&CHANGES, &key);
+                tx.remove(&ENTRIES, &key);
+                tx.remove(&CHANGES, &key);
                 let Some((_, seq)) = entry_of(&key) else { continue };
                 places.push(Place { node: feed.node, incarnation: feed.incarnation, seq });
                 if let Some(body) = row.body
                     && let Ok(Body::Capture(capture)) = Body::decode("capture", &body)
                 {
-                    self.catalogue.revert(&view.id, &capture, disputed, &mut batch)?;
+                    self.catalogue.revert(&view.id, &capture, disputed, &mut tx)?;
                 }
             }
             match last.map(|seq| self.store.get(&ENTRIES, &entry_key(&feed, seq))).transpose()?.flatten() {
                 Some(EntryBlocks { entry, .. }) => {
                     let entry = Cid::of(Codec::DagCbor, &entry);
                     let seq = last.unwrap_or_default();
-                    batch.put(&FEEDS, &feed_key(&feed), &Head { seq, entry });
+                    tx.put(&FEEDS, &feed_key(&feed), &Head { seq, entry });
                 }
-                None => batch.remove(&FEEDS, &feed_key(&feed)),
+                None => tx.remove(&FEEDS, &feed_key(&feed)),
             }
             tracing::info!(node = %feed.node, dropped = places.len(), "removed feed entries that no longer count");
-            self.store.write(batch)?;
+            tx.commit()?;
             self.groups.revert(&view.id, &places);
         }
         Ok(())

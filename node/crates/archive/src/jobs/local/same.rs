@@ -4,46 +4,64 @@
 use std::{
     collections::{BTreeSet, HashMap},
     path::PathBuf,
+    sync::Arc,
 };
 
-use horahora_ledger::apply::requests::is_local;
+use horahora_import::Found;
+use horahora_ledger::{apply::requests::is_local, catalogue::Catalogue};
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Item, of_link};
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{CAPTURES, CaptureRow, Failure, TOLD, VIDEOS},
 };
 use tokio::task::spawn_blocking;
 
-use super::{
-    Found, Inner, disk,
-    known::{UPLOAD, first_chunk, unreadable},
-};
+use super::known::{KnownFiles, UPLOAD, first_chunk, unreadable};
+use crate::jobs::{Deps, availability::Availability, local_io};
 
 /// Number of videos per database read.
 const PAGE: usize = 1_000;
-
 /// Videos that were archived before their site was known. The key is their id on the site.
 const NAMES: Table<VideoId> = Table::named("upload_names");
 
 /// The captures of all archived originals, by the first chunk of the file.
 #[derive(Default)]
-pub(super) struct Originals(Option<HashMap<Cid, BTreeSet<Cid>>>);
+pub(in crate::jobs) struct Originals(Option<HashMap<Cid, BTreeSet<Cid>>>);
 
-impl Inner {
+/// Finds the id under which the archive has a file or a listed video.
+#[derive(Debug)]
+pub(in crate::jobs) struct Matcher {
+    store: Store,
+    catalogue: Catalogue,
+    availability: Arc<Availability>,
+    known_files: Arc<KnownFiles>,
+}
+
+impl Matcher {
+    pub(in crate::jobs) fn new(
+        deps: &Deps,
+        availability: &Arc<Availability>,
+        known_files: &Arc<KnownFiles>,
+    ) -> Self {
+        let Deps { store, catalogue, .. } = deps.clone();
+        let (availability, known_files) = (availability.clone(), known_files.clone());
+        Self { store, catalogue, availability, known_files }
+    }
+
     /// Returns the id under which the archive has a video, if that is known without reading all of a new file. `originals`
     /// caches the archived files.
-    pub(super) async fn id_in_archive(
+    pub(in crate::jobs) async fn id_in_archive(
         &self,
         found: &Found,
         group: &GroupId,
         originals: &mut Originals,
     ) -> Result<Option<VideoId>, Failure> {
         if let Some(id) = &found.id {
-            if let Some(known) = self.earlier_name(id).map_err(disk)? {
+            if let Some(known) = self.earlier_name(id)? {
                 return Ok(Some(known));
             }
-            if id.site() == UPLOAD || self.deps.catalogue.video(id).map_err(disk)?.is_some() {
+            if id.site() == UPLOAD || self.catalogue.video(id)?.is_some() {
                 return Ok(Some(id.clone()));
             }
         }
@@ -53,11 +71,27 @@ impl Inner {
         Ok(same.or_else(|| found.id.clone()))
     }
 
+    /// Keeps the id of a video that is known under an id from an older version of yt-dlp, or that was imported before its
+    /// site was known.
+    pub(in crate::jobs) fn use_known_id(&self, item: &mut Item) -> Result<(), StoreError> {
+        let earlier = std::mem::take(&mut item.earlier);
+        if self.catalogue.video(&item.id)?.is_some() {
+            return Ok(());
+        }
+        for name in self.earlier_name(&item.id)?.into_iter().chain(earlier) {
+            if self.catalogue.video(&name)?.is_some() {
+                item.id = name;
+                return Ok(());
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the id of a video that was archived before its site was known.
-    pub(in crate::jobs) fn earlier_name(&self, id: &VideoId) -> Result<Option<VideoId>, StoreError> {
-        let Some(known) = self.deps.store.get(&NAMES, id.as_str().as_bytes())? else { return Ok(None) };
-        let row = self.deps.catalogue.video(&known)?.filter(|row| row.manifest.is_some());
-        let is_archived = row.map_or(Ok(false), |row| self.is_lost(&row).map(|lost| !lost))?;
+    fn earlier_name(&self, id: &VideoId) -> Result<Option<VideoId>, StoreError> {
+        let Some(known) = self.store.get(&NAMES, id.as_str().as_bytes())? else { return Ok(None) };
+        let row = self.catalogue.video(&known)?.filter(|row| row.manifest.is_some());
+        let is_archived = row.map_or(Ok(false), |row| self.availability.is_lost(&row).map(|lost| !lost))?;
         Ok(is_archived.then_some(known))
     }
 
@@ -70,13 +104,13 @@ impl Inner {
     ) -> Result<(), StoreError> {
         let mut new = HashMap::new();
         for (number, item) in items.iter().enumerate() {
-            if self.deps.catalogue.video(&item.id)?.is_none() {
+            if self.catalogue.video(&item.id)?.is_none() {
                 new.extend([(item.id.to_string(), number), (item.url.clone(), number)]);
             }
         }
         let (prefix, batch, mut after) = (format!("{UPLOAD}:"), Batch::default(), None::<Vec<u8>>);
         while !new.is_empty() {
-            let page = self.deps.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE)?;
+            let page = self.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, video) in page.into_iter().filter(|(_, video)| !is_local(&video.url)) {
@@ -84,21 +118,14 @@ impl Inner {
                 let number = id.and_then(|id| new.get(&id)).or_else(|| new.get(&video.url)).copied();
                 if let Some(item) = number.and_then(|number| items.get_mut(number))
                     && video.manifest.is_some()
-                    && self.deps.catalogue.has_in(&video, group, &batch)?
-                    && !self.is_lost(&video)?
+                    && self.catalogue.has_in(&video, group, &batch)?
+                    && !self.availability.is_lost(&video)?
                 {
                     item.id = video.id;
                 }
             }
         }
         Ok(())
-    }
-
-    /// Adds to the batch that the video `archived` has another id on its site.
-    pub(super) fn note_name(&self, archived: &VideoId, on_site: Option<&VideoId>, batch: &mut Batch) {
-        if let Some(id) = on_site.filter(|id| *id != archived && archived.site() == UPLOAD) {
-            batch.put(&NAMES, id.as_str().as_bytes(), archived);
-        }
     }
 
     /// Returns the archived video that has exactly these files as its originals.
@@ -117,16 +144,15 @@ impl Inner {
             return Ok(None);
         }
         let file = path.clone();
-        let first = spawn_blocking(move || first_chunk(&file)).await.map_err(disk)?;
+        let first = spawn_blocking(move || first_chunk(&file)).await.map_err(local_io)?;
         let first = first.map_err(|error| unreadable(&path, &error))?;
         let mut seen = BTreeSet::new();
         for capture in all.get(&first).into_iter().flatten() {
-            let row: Option<CaptureRow> =
-                self.deps.store.get(&CAPTURES, &capture.to_bytes()).map_err(disk)?;
+            let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
             let Some(id) = row.map(|row| row.video).filter(|id| seen.insert(id.clone())) else { continue };
-            let video = self.deps.catalogue.video(&id).map_err(disk)?;
+            let video = self.catalogue.video(&id)?;
             if let Some(video) = video
-                && self.original_of(&video, media, &[*group]).await?.is_some()
+                && self.known_files.original_of(&video, media, &[*group]).await?.is_some()
             {
                 return Ok(Some(id));
             }
@@ -136,12 +162,19 @@ impl Inner {
 
     fn originals(&self) -> Result<HashMap<Cid, BTreeSet<Cid>>, Failure> {
         let mut all = HashMap::<Cid, BTreeSet<Cid>>::new();
-        for (key, told) in self.deps.store.readable(&TOLD).map_err(disk)? {
+        for (key, announced) in self.store.readable(&TOLD)? {
             let capture = key.get(..key.len() / 2).and_then(|capture| Cid::from_bytes(capture).ok());
-            for first in told.original {
+            for first in announced.original {
                 all.entry(first).or_default().extend(capture);
             }
         }
         Ok(all)
+    }
+}
+
+/// Adds to the batch that the video `archived` has another id on its site.
+pub(in crate::jobs) fn note_name(archived: &VideoId, on_site: Option<&VideoId>, batch: &mut Batch) {
+    if let Some(id) = on_site.filter(|id| *id != archived && archived.site() == UPLOAD) {
+        batch.put(&NAMES, id.as_str().as_bytes(), archived);
     }
 }

@@ -1,45 +1,73 @@
 //! Asks the site for the creator and tags of videos that wait for approval, if their listing contained neither. People
 //! need them to decide.
 
-use horahora_ledger::{apply, catalogue::introduce};
-use horahora_protocol::{Cid, approval::Approve, group::GroupId, limits};
-use horahora_sources::Item;
-use horahora_storage::{
-    db::Batch,
-    tables::{Code, Failure, VIDEOS, VideoRow},
-};
+use std::sync::Arc;
 
-use super::{Inner, disk, listing::Parts};
+use horahora_ledger::{
+    apply,
+    catalogue::{Catalogue, Transaction, introduce},
+};
+use horahora_protocol::{Cid, approval::Approve, group::GroupId, limits};
+use horahora_sources::{Ingest, Item};
+use horahora_storage::{
+    db::Store,
+    tables::{Code, Failure, VideoRow},
+};
+use horahora_system::events::Events;
+
+use crate::jobs::{
+    Deps,
+    listed::{ListedVideos, ListingParts},
+    queue::Queue,
+    rows::video_row,
+    step::Step,
+};
 
 /// Maximum number of videos to ask for after one listing. The others follow after the next listings.
 const LOOKS: usize = 50;
 /// Videos of a request per database read.
 const PAGE: usize = 1_000;
 
-impl Inner {
+/// Gets the details that people need to approve a video.
+#[derive(Debug)]
+pub(in crate::jobs) struct ApprovalDetails {
+    store: Store,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    events: Events,
+    queue: Arc<Queue>,
+    listed: Arc<ListedVideos>,
+}
+
+impl ApprovalDetails {
+    pub(in crate::jobs) fn new(deps: &Deps, queue: &Arc<Queue>, listed: &Arc<ListedVideos>) -> Self {
+        let Deps { store, catalogue, ingest, events, .. } = deps.clone();
+        let (queue, listed) = (queue.clone(), listed.clone());
+        Self { store, catalogue, ingest, events, queue, listed }
+    }
+
     /// Asks the site for the missing details and publishes them in the group.
-    pub(super) async fn ask_for_details(
+    pub(in crate::jobs) async fn look_up(
         &self,
         request: &Cid,
         n: u32,
         group: &GroupId,
         job: &str,
     ) -> Result<(), Failure> {
-        if self.deps.catalogue.approvals().rules(group).approve == Approve::Never {
+        if self.catalogue.approvals().rules(group).approve == Approve::Never {
             return Ok(());
         }
         let unknown = self.without_details(request)?;
-        let mut parts = Parts::new(*request, n);
+        let mut parts = ListingParts::new(*request, n);
         for (number, video) in (1..).zip(&unknown) {
-            let doing = format!("asks for what waits for approval, {number} of {}", unknown.len());
-            self.deps.live.progress(job, 1.0, &doing);
-            match self.deps.ingest.ask(&video.url).await {
+            self.events.progress(job, 1.0, Step::LookUpDetails { done: number, total: unknown.len() });
+            match self.ingest.ask(&video.url).await {
                 Ok(found) => {
                     let item = found.and_then(|found| found.first.into_iter().next());
                     let Some(item) = item.filter(|item| item.id == video.id) else { continue };
                     self.note_details(&item)?;
                     if let Some(part) = parts.add(&item) {
-                        self.publish_listing(group, part).await?;
+                        self.listed.publish_listing(group, part).await?;
                     }
                 }
                 // The site wants fewer requests. The next listing continues here.
@@ -48,7 +76,7 @@ impl Inner {
             }
         }
         if !parts.is_empty() {
-            self.publish_listing(group, parts.part).await?;
+            self.listed.publish_listing(group, parts.part).await?;
         }
         Ok(())
     }
@@ -57,12 +85,11 @@ impl Inner {
     fn without_details(&self, request: &Cid) -> Result<Vec<VideoRow>, Failure> {
         let (mut unknown, mut after) = (Vec::new(), None::<Vec<u8>>);
         loop {
-            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)
-                .map_err(disk)?;
+            let page = apply::requests::videos_of(&self.store, request, after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(unknown) };
             after = Some(last.clone());
             for (_, id) in page {
-                let row = self.deps.catalogue.video(&id).map_err(disk)?;
+                let row = self.catalogue.video(&id)?;
                 let nameless = |row: &VideoRow| row.creator_id.is_none() && row.tags.is_empty();
                 unknown.extend(row.filter(|row| row.code == Some(Code::Approval) && nameless(row)));
                 if unknown.len() >= LOOKS {
@@ -73,18 +100,16 @@ impl Inner {
     }
 
     fn note_details(&self, item: &Item) -> Result<(), Failure> {
-        let _changing = self.deps.store.changing();
-        let mut video = self.video(&item.id)?;
-        let mut batch = Batch::default();
+        let mut tx = Transaction::begin(&self.store);
+        let mut video = video_row(&self.store, &item.id)?;
         let (title, about) = (item.title.as_deref(), item.about());
-        introduce(&self.deps.store, &mut video, title, about.as_ref(), &mut batch).map_err(disk)?;
-        batch.put(&VIDEOS, item.id.as_str().as_bytes(), &video);
+        introduce(&self.store, &mut video, title, about.as_ref(), &mut tx)?;
+        tx.put_video(&video);
         // The creator may have been approved already.
-        let approvals = self.deps.catalogue.approvals();
-        apply::admission::update_video(&self.deps.store, approvals, &mut batch, None, &item.id)
-            .map_err(disk)?;
-        self.deps.store.write(batch).map_err(disk)?;
-        self.scheduler.wake();
+        let approvals = self.catalogue.approvals();
+        apply::admission::update_video(&self.store, approvals, &mut tx, None, &item.id)?;
+        tx.commit()?;
+        self.queue.wake();
         Ok(())
     }
 }

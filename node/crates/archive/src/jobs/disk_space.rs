@@ -1,5 +1,5 @@
-//! Jobs that failed because the disk was full. They only restart when there is enough space, because each attempt sends
-//! requests to a site.
+//! Checks the free disk space for jobs. A job that failed on a full disk only restarts when there is enough space, because
+//! each attempt sends requests to a site.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,25 +8,26 @@ use std::{
 };
 
 use horahora_protocol::Timestamp;
-use horahora_storage::{blobs::journal, tables::Failure};
+use horahora_storage::{
+    blobs::{Blobs, journal},
+    tables::Failure,
+};
 use horahora_system::disk::Disk;
-
-use super::Inner;
 
 /// Time between two checks of a full disk.
 pub(super) const FULL_DISK_MS: u64 = 20_000;
 /// Space to wait for if a job does not report how much it needs: enough for a few blobs.
-const LEAST: u64 = 8 << 20;
+const MIN_BYTES: u64 = 8 << 20;
 
 /// The disk, and the jobs that wait for free space on it.
 #[derive(Debug)]
-pub(super) struct Room {
+pub(super) struct SpaceWaits {
     disk: Disk,
     /// Number of bytes that each job needs, by the job's name.
     waiting: Mutex<BTreeMap<String, u64>>,
 }
 
-impl Room {
+impl SpaceWaits {
     pub(super) fn new(disk: Disk) -> Self {
         Self { disk, waiting: Mutex::default() }
     }
@@ -38,14 +39,14 @@ impl Room {
 
     /// Makes a job wait that failed because the disk was full.
     pub(super) fn wait(&self, job: String, failure: &Failure) {
-        self.waiting().insert(job, if failure.lacks > 0 { failure.lacks } else { LEAST });
+        self.waiting().insert(job, if failure.lacks > 0 { failure.lacks } else { MIN_BYTES });
     }
 
     /// Returns the earliest time at which a job may start, as far as disk space is concerned. A job with enough space
     /// stops waiting.
     pub(super) fn opens(&self, job: &str, now: Timestamp) -> Timestamp {
         let Some(bytes) = self.waiting().get(job).copied() else { return Timestamp::default() };
-        if self.disk.check(bytes).is_err() || !self.disk.can_write(LEAST) {
+        if self.disk.check(bytes).is_err() || !self.disk.can_write(MIN_BYTES) {
             return now.plus_ms(FULL_DISK_MS);
         }
         self.waiting().remove(job);
@@ -57,20 +58,27 @@ impl Room {
     }
 }
 
-impl Inner {
-    /// Checks that there is space to import these files, which are copied into the archive. Files that an earlier run
-    /// copied do not count again.
-    pub(super) fn has_room_for_files(&self, files: &[PathBuf], dir: &Path) -> Result<(), Failure> {
-        // With an S3 bucket, blobs leave the disk while new ones arrive.
-        if self.deps.blobs.bucket().is_some() {
-            return Ok(());
-        }
-        let bytes =
-            files.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum::<u64>();
-        let copied: BTreeSet<_> = journal::read(&dir.join(journal::NAME)).into_iter().collect();
-        let copied = copied.iter().filter_map(|cid| self.deps.blobs.size(cid).ok()).sum();
-        self.has_room(bytes.saturating_sub(copied))
+/// Checks whether this many more bytes may be written to the disk.
+pub(super) fn check_space(disk: &Disk, bytes: u64) -> Result<(), Failure> {
+    disk.check(bytes).map_err(|full| Failure::no_room(&full))
+}
+
+/// Checks that there is space to import these files, which are copied into the archive. Files that an earlier run
+/// copied do not count again.
+pub(super) fn check_space_for_files(
+    blobs: &Blobs,
+    disk: &Disk,
+    files: &[PathBuf],
+    dir: &Path,
+) -> Result<(), Failure> {
+    // With an S3 bucket, blobs leave the disk while new ones arrive.
+    if blobs.bucket().is_some() {
+        return Ok(());
     }
+    let bytes = files.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum::<u64>();
+    let copied: BTreeSet<_> = journal::read(&dir.join(journal::NAME)).into_iter().collect();
+    let copied = copied.iter().filter_map(|cid| blobs.size(cid).ok()).sum();
+    check_space(disk, bytes.saturating_sub(copied))
 }
 
 #[cfg(test)]
@@ -86,12 +94,12 @@ mod tests {
         let disk = Disk::new(dir.path().to_owned(), settings.clone());
         let free = disk.room().unwrap().free;
         let keep = |keep_free| settings.set(SettingValues { keep_free, ..SettingValues::default() });
-        let room = Room::new(disk);
+        let waits = SpaceWaits::new(disk);
         keep(free / 2);
         let large = Failure { lacks: free / 4 * 3, ..Failure::new(Code::DiskFull, "") };
-        room.wait("large".to_owned(), &large);
-        room.wait("small".to_owned(), &Failure::new(Code::DiskFull, ""));
-        let opens = |job| room.opens(job, now);
+        waits.wait("large".to_owned(), &large);
+        waits.wait("small".to_owned(), &Failure::new(Code::DiskFull, ""));
+        let opens = |job| waits.opens(job, now);
         assert_eq!(
             ["large", "small", "another"].map(opens),
             [now.plus_ms(FULL_DISK_MS), Timestamp(0), Timestamp(0)]
@@ -100,6 +108,6 @@ mod tests {
         assert_eq!(opens("large"), Timestamp(0));
         keep(free * 2);
         assert_eq!(opens("large"), Timestamp(0), "the job has stopped waiting");
-        assert!(room.check().is_err());
+        assert!(waits.check().is_err());
     }
 }

@@ -6,28 +6,33 @@ use std::{
     io::{self, Read},
     os::unix::{ffi::OsStrExt, fs::MetadataExt},
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
+use horahora_ledger::catalogue::Catalogue;
+use horahora_net::fetch::Fetch;
 use horahora_protocol::{
     Cid, Codec, VideoId,
     group::GroupId,
     limits,
     manifest::{File, Manifest},
 };
+use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, Table},
+    db::{Batch, Store, Table},
     tables::{CaptureRow, Code, Failure, TOLD, VideoRow, told_key},
 };
 use serde::{Deserialize, Serialize};
 use tokio::{task::spawn_blocking, time::timeout};
 
-use super::{Fetched, IMPORTS, Inner, disk, name};
+use super::{IMPORTS, name};
+use crate::jobs::{Deps, availability::Availability, local_io};
 
 /// Local files that were read before. The key is the hash of the path.
 const FILES: Table<KnownFile> = Table::named("import_files");
 /// Site name of videos that are identified only by their content.
-pub(super) const UPLOAD: &str = "upload";
+pub(in crate::jobs) const UPLOAD: &str = "upload";
 /// Maximum wait for a manifest from another node.
 const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -50,26 +55,36 @@ pub(in crate::jobs) struct FileVersion {
 }
 
 impl FileVersion {
-    pub(super) fn of(path: &Path) -> io::Result<Self> {
+    pub(in crate::jobs) fn of(path: &Path) -> io::Result<Self> {
         let found = fs::metadata(path)?;
         Ok(Self { bytes: found.len(), modified: (found.mtime(), found.mtime_nsec()) })
     }
 
     /// Time of the last change, in milliseconds since 1970.
-    pub(super) fn modified_ms(&self) -> u64 {
+    pub(in crate::jobs) fn modified_ms(&self) -> u64 {
         let (seconds, nanoseconds) = self.modified;
         u64::try_from(seconds.saturating_mul(1000).saturating_add(nanoseconds / 1_000_000)).unwrap_or(0)
     }
 }
 
-/// Returns the versions of all files that exist.
-pub(in crate::jobs) fn versions_of(media: &[PathBuf]) -> Vec<FileVersion> {
-    media.iter().filter_map(|path| FileVersion::of(path).ok()).collect()
+/// The local files that were read before, and the captures that contain them.
+#[derive(Debug)]
+pub(in crate::jobs) struct KnownFiles {
+    store: Store,
+    catalogue: Catalogue,
+    fetch: Fetch,
+    availability: Arc<Availability>,
 }
 
-impl Inner {
+impl KnownFiles {
+    pub(in crate::jobs) fn new(deps: &Deps, availability: &Arc<Availability>) -> Self {
+        let Deps { store, catalogue, fetch, .. } = deps.clone();
+        let availability = availability.clone();
+        Self { store, catalogue, fetch, availability }
+    }
+
     /// Returns the id of a file without metadata, which is the hash of its content.
-    pub(super) async fn id_by_content(&self, path: &Path) -> Result<VideoId, Failure> {
+    pub(in crate::jobs) async fn id_by_content(&self, path: &Path) -> Result<VideoId, Failure> {
         if let Some(id) = self.known_id(path)? {
             return Ok(id);
         }
@@ -79,17 +94,17 @@ impl Inner {
     }
 
     /// Returns the id that was determined for a file earlier, unless the file has changed.
-    pub(super) fn known_id(&self, path: &Path) -> Result<Option<VideoId>, Failure> {
+    pub(in crate::jobs) fn known_id(&self, path: &Path) -> Result<Option<VideoId>, Failure> {
         Ok(self.known_file(path)?.and_then(|known| known.id))
     }
 
-    pub(super) fn remember_id(&self, path: &Path, id: &VideoId) -> Result<(), Failure> {
+    pub(in crate::jobs) fn remember_id(&self, path: &Path, id: &VideoId) -> Result<(), Failure> {
         self.remember(&[path.to_owned()], |known| known.id = Some(id.clone()))
     }
 
     /// Returns the capture of a video that has these files as its originals. Only captures of this node and of these
     /// groups count, and only if a complete copy exists.
-    pub(super) async fn original_of(
+    pub(in crate::jobs) async fn original_of(
         &self,
         video: &VideoRow,
         media: &[PathBuf],
@@ -114,7 +129,7 @@ impl Inner {
         let firsts = spawn_blocking(move || {
             paths.iter().map(|path| first_chunk(path)).collect::<io::Result<Vec<_>>>()
         });
-        let firsts = firsts.await.map_err(disk)?.map_err(|error| unreadable(&media[0], &error))?;
+        let firsts = firsts.await.map_err(local_io)?.map_err(|error| unreadable(&media[0], &error))?;
         for (capture, row) in captures {
             if self.has_original(video, (&capture, &row), media, &firsts).await? {
                 self.remember(media, |known| known.capture = Some(capture))?;
@@ -125,17 +140,17 @@ impl Inner {
     }
 
     /// Returns the captures of a video that this node made or that are in one of the groups, if a complete copy exists.
-    pub(super) fn captures_at_hand(
+    pub(in crate::jobs) fn captures_at_hand(
         &self,
         video: &VideoRow,
         groups: &[GroupId],
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
-        for (capture, row) in self.deps.catalogue.without_clips(video).map_err(disk)? {
+        for (capture, row) in self.catalogue.without_clips(video)? {
             let in_groups = row.by.is_none()
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));
-            if in_groups && !row.disputed && self.is_kept(video, &capture).map_err(disk)? {
+            if in_groups && !row.disputed && self.availability.has_copy_of(video, &capture)? {
                 found.push((capture, row));
             }
         }
@@ -151,19 +166,18 @@ impl Inner {
         firsts: &[Cid],
     ) -> Result<bool, Failure> {
         let Some(last) = row.revisions.last().copied() else { return Ok(false) };
-        let told = self.deps.store.get(&TOLD, &told_key(capture, &last)).map_err(disk)?;
+        let announced = self.store.get(&TOLD, &told_key(capture, &last))?;
         // Most different files already differ in their first chunk. In that case the manifest is not needed.
-        let differs = told.is_some_and(|told| {
-            !told.original.is_empty() && !firsts.iter().all(|first| told.original.contains(first))
+        let differs = announced.is_some_and(|announced| {
+            !announced.original.is_empty() && !firsts.iter().all(|first| announced.original.contains(first))
         });
         if differs {
             return Ok(false);
         }
-        let Ok(Ok(manifest)) = timeout(MANIFEST_TIMEOUT, self.deps.fetch.manifest(last)).await else {
+        let Ok(Ok(manifest)) = timeout(MANIFEST_TIMEOUT, self.fetch.manifest(last)).await else {
             return Ok(false);
         };
-        let imported: Option<Fetched> =
-            self.deps.store.get(&IMPORTS, video.id.as_str().as_bytes()).map_err(disk)?;
+        let imported: Option<Fetched> = self.store.get(&IMPORTS, video.id.as_str().as_bytes())?;
         // Older versions did not record which files they had read.
         let began = row.started.0;
         let was_imported = row.by.is_none() && imported.is_some_and(|files| files.media == media);
@@ -172,17 +186,17 @@ impl Inner {
             let unchanged = |path: &PathBuf| Ok(was_imported && FileVersion::of(path)?.modified_ms() < began);
             contains(&manifest, &paths, unchanged)
         });
-        compared.await.map_err(disk)?.map_err(|error| unreadable(&media[0], &error))
+        compared.await.map_err(local_io)?.map_err(|error| unreadable(&media[0], &error))
     }
 
     /// Records which capture has these files as its originals.
-    pub(super) fn remember_capture(&self, media: &[PathBuf], capture: Cid) -> Result<(), Failure> {
+    pub(in crate::jobs) fn remember_capture(&self, media: &[PathBuf], capture: Cid) -> Result<(), Failure> {
         self.remember(media, |known| known.capture = Some(capture))
     }
 
     /// Returns the record of a file, unless the file has changed.
     fn known_file(&self, path: &Path) -> Result<Option<KnownFile>, Failure> {
-        let known: Option<KnownFile> = self.deps.store.get(&FILES, &key(path)).map_err(disk)?;
+        let known: Option<KnownFile> = self.store.get(&FILES, &key(path))?;
         Ok(known.filter(|known| FileVersion::of(path).is_ok_and(|version| version == known.version)))
     }
 
@@ -196,8 +210,13 @@ impl Inner {
             change(&mut known);
             batch.put(&FILES, &key(path), &known);
         }
-        self.deps.store.write(batch).map_err(disk)
+        self.store.write(batch).map_err(local_io)
     }
+}
+
+/// Returns the versions of all files that exist.
+pub(in crate::jobs) fn versions_of(media: &[PathBuf]) -> Vec<FileVersion> {
+    media.iter().filter_map(|path| FileVersion::of(path).ok()).collect()
 }
 
 fn key(path: &Path) -> [u8; 32] {
@@ -205,25 +224,25 @@ fn key(path: &Path) -> [u8; 32] {
 }
 
 /// Returns the id of a video that is identified by its content.
-pub(super) async fn hashed(path: &Path) -> Result<VideoId, Failure> {
+pub(in crate::jobs) async fn hashed(path: &Path) -> Result<VideoId, Failure> {
     let file = path.to_owned();
     let hash = spawn_blocking(move || {
         let mut hasher = blake3::Hasher::new();
         hasher.update_reader(fs::File::open(&file)?)?;
         Ok::<_, io::Error>(hasher.finalize())
     });
-    let hash = hash.await.map_err(disk)?.map_err(|error| unreadable(path, &error))?;
-    VideoId::new(UPLOAD, &hash.to_hex()).map_err(disk)
+    let hash = hash.await.map_err(local_io)?.map_err(|error| unreadable(path, &error))?;
+    VideoId::new(UPLOAD, &hash.to_hex()).map_err(local_io)
 }
 
 /// Creates the failure for an unreadable file. It concerns this file, not the disk of the node, so the other files are
 /// still imported.
-pub(super) fn unreadable(path: &Path, error: &io::Error) -> Failure {
+pub(in crate::jobs) fn unreadable(path: &Path, error: &io::Error) -> Failure {
     let why = format!("{} cannot be read: {error}. Make it readable, then import it again.", name(path));
     Failure::new(Code::Damaged, why)
 }
 
-pub(super) fn first_chunk(path: &Path) -> io::Result<Cid> {
+pub(in crate::jobs) fn first_chunk(path: &Path) -> io::Result<Cid> {
     let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
     fs::File::open(path)?.take(limits::CHUNK_BYTES as u64).read_to_end(&mut bytes)?;
     Ok(Cid::of(Codec::Raw, &bytes))

@@ -5,20 +5,26 @@
 //! and members with an older version take part as witnesses. Afterwards the claim is given back, because the listing
 //! itself is still to come.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{borrow::Cow, sync::Arc};
 
-use horahora_ledger::apply::requests::{find, options_of, videos_of};
-use horahora_net::claims::{Ended, JobView};
-use horahora_protocol::{Timestamp, VideoId, limits, request::Stand};
-use horahora_sources::{Item, ListRange, is_arranged};
-use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::{Code, Failure, JobKey, JobRow, RequestRow, State},
+use horahora_ledger::{
+    apply::requests::{options_of, videos_of},
+    catalogue::Catalogue,
+    feeds::Feeds,
 };
-use horahora_system::clock;
+use horahora_protocol::{VideoId, limits, request::Stand};
+use horahora_sources::{Ingest, Item, ListRange, is_arranged};
+use horahora_storage::{
+    db::{Store, StoreError},
+    tables::{Code, Failure, JobRow, RequestRow},
+};
+use horahora_system::events::Events;
 use url::Url;
 
-use super::{Inner, Jobs, disk, listing::Selection};
+use super::{approval_details::ApprovalDetails, selection::Selection};
+use crate::jobs::{
+    Deps, listed::ListedVideos, local::same::Matcher, parts::Shared, rows::is_listed, step::Step,
+};
 
 /// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
 const PAGES: usize = 3;
@@ -27,90 +33,43 @@ const OVERLAP: u64 = 50;
 /// Number of videos in which the channel behind a name is searched.
 const SAMPLE: usize = 20;
 
-/// Name of the next check of a source.
-pub(crate) fn check_key(row: &RequestRow) -> JobKey {
-    JobKey::List { request: row.id, n: row.listings }
+/// A whole channel on YouTube.
+#[derive(Debug, PartialEq, Eq)]
+enum Channel {
+    /// By its permanent id.
+    Id(String),
+    /// By its name, such as `@rabbit`, in lower case.
+    Name(String),
 }
 
-impl Jobs {
-    /// Returns the claims of the members of all groups for these jobs.
-    pub async fn claims_of(&self, names: Vec<String>) -> BTreeMap<String, JobView> {
-        self.0.deps.claims.views(names).await
-    }
-
-    /// Number of members that share the checks of a source.
-    #[must_use]
-    pub fn members_for(&self, row: &RequestRow) -> usize {
-        let group = row.group.unwrap_or_else(|| self.0.deps.feeds.home());
-        self.0.deps.catalogue.members(&group)
-    }
-
-    /// Checks a source for new videos, unless a listing began meanwhile.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn check_source(&self, row: &RequestRow) -> Result<(), StoreError> {
-        self.put_check(row, State::Queued, clock::now())?;
-        self.wake();
-        Ok(())
-    }
-
-    /// Records that another member checked a source.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn note_check(&self, row: &RequestRow, at: Timestamp) -> Result<(), StoreError> {
-        self.put_check(row, State::Done, at)
-    }
-
-    fn put_check(&self, row: &RequestRow, state: State, at: Timestamp) -> Result<(), StoreError> {
-        let store = &self.0.deps.store;
-        let _changing = store.changing();
-        if find(store, &row.id)?.is_none_or(|(_, now)| now.listings != row.listings) {
-            return Ok(());
-        }
-        let title = row.title.clone().unwrap_or_else(|| row.url.clone());
-        let mut job = JobRow::queued(check_key(row), None, row.url.clone(), title, at);
-        let mut batch = Batch::default();
-        if let Some(known) = self.get(&job.key)? {
-            // A series of failed checks keeps the time of the first one.
-            if state == State::Queued && known.state.ended() && known.state != State::Done {
-                (job.created, job.attempts, job.code) = (known.created, 1, known.code);
-                job.reason.clone_from(&known.reason);
-            }
-            // The list of open jobs is sorted by age.
-            known.done(at).put(&mut batch);
-        }
-        JobRow { state, ..job }.put(&mut batch);
-        store.write(batch)
-    }
-
-    /// Ends the claim for a check, and leaves the listing of the same name to the group.
-    pub(super) async fn give_back_check(&self, job: &JobRow) {
-        let name = job.key.text();
-        if self.0.scheduler.unassign(&name) {
-            // Blocks the job on this node until the next check or listing adds it again.
-            let not_before = clock::now().plus_ms(365 * clock::DAY_MS);
-            let ended = Ended { job: name, state: State::Waiting, failure: None, not_before };
-            self.0.deps.claims.ended(ended).await;
-        }
-    }
+/// Runs the quick checks of followed sources.
+#[derive(Debug)]
+pub(super) struct QuickCheck {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    events: Events,
+    matcher: Arc<Matcher>,
+    listed: Arc<ListedVideos>,
+    selection: Arc<Selection>,
+    approval_details: Arc<ApprovalDetails>,
 }
 
-impl Inner {
-    /// Whether a job is a quick check. The listing with its number has not begun.
-    pub(super) fn is_check(&self, key: &JobKey) -> Result<bool, StoreError> {
-        let JobKey::List { request, n } = key else { return Ok(false) };
-        Ok(find(&self.deps.store, request)?.is_some_and(|(_, row)| row.listings == *n))
+impl QuickCheck {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, feeds, catalogue, ingest, events, .. } = deps.clone();
+        let Shared { matcher, listed, selection, approval_details, .. } = shared.clone();
+        Self { store, feeds, catalogue, ingest, events, matcher, listed, selection, approval_details }
     }
 
     /// Adds the new videos at the start of a followed source.
-    pub(super) async fn check(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
+    pub(super) async fn run(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
         if row.stand != Stand::Active || !options_of(row).follow {
             return Ok(());
         }
-        self.deps.live.progress(&job.key.text(), 0.0, "asks the site what is new");
-        let found = match self.quick_list(row).map_err(disk)? {
+        self.events.progress(&job.key.text(), 0.0, Step::CheckSite);
+        let found = match self.quick_list(row)? {
             // Not every source has such a list.
             Some(url) => match self.find_new(&url, row).await {
                 Err(failure)
@@ -126,10 +85,10 @@ impl Inner {
             return Ok(());
         }
         tracing::info!(request = %row.id, videos = found.len(), "followed source has new videos");
-        self.add_found(key, row, &found).await?;
-        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        self.ask_for_details(&row.id, row.listings - 1, &group, &job.key.text()).await?;
-        self.deps.live.tell("request", serde_json::json!({ "id": row.id.to_string() }));
+        self.listed.add_found(key, row, &found).await?;
+        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        self.approval_details.look_up(&row.id, row.listings - 1, &group, &job.key.text()).await?;
+        self.events.tell("request", serde_json::json!({ "id": row.id.to_string() }));
         Ok(())
     }
 
@@ -150,21 +109,21 @@ impl Inner {
         row: &RequestRow,
         skip: usize,
     ) -> Result<Option<Vec<Item>>, Failure> {
-        let (options, selection, arranged) = (options_of(row), Selection::of(self, row), is_arranged(url));
-        let wish = ListRange { skip, most: limits::LISTING_ITEMS, since: options.since };
+        let (options, arranged) = (options_of(row), is_arranged(url));
+        let range = ListRange { skip, most: limits::LISTING_ITEMS, since: options.since };
         // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
         // ones.
         let mut pages = if options.title.is_some() { 1 } else { PAGES };
-        let known = |id: &VideoId| self.is_listed(&row.id, id);
-        let (mut lister, mut found) = (self.deps.ingest.list(url, wish).await?, Vec::new());
+        let known = |id: &VideoId| is_listed(&self.catalogue, &row.id, id);
+        let (mut lister, mut found) = (self.ingest.list(url, range).await?, Vec::new());
         let mut has_known = false;
         loop {
-            let mut page = self.deps.ingest.next(&mut lister, |_| false).await?;
+            let mut page = self.ingest.next(&mut lister, |_| false).await?;
             let length = page.len();
-            selection.identify(&mut page, &mut lister)?;
+            self.selection.identify(row, &mut page, &mut lister)?;
             page.retain(|item| options.wants(None, item.published) && !known(&item.id));
             has_known |= page.len() < length;
-            found.extend(selection.wanted(page, &mut lister).await?);
+            found.extend(self.selection.wanted(&options, page, &mut lister).await?);
             // A feed arrives in one response, and can have its new episodes at either end.
             let may_stop = !arranged && lister.needs_request();
             pages -= usize::from(may_stop);
@@ -175,8 +134,8 @@ impl Inner {
         if lister.skipped > 0 && !has_known && options.title.is_none() {
             return Ok(None);
         }
-        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        self.find_uploaded(&mut found, &group).map_err(disk)?;
+        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        self.matcher.find_uploaded(&mut found, &group)?;
         found.retain(|item| !known(&item.id));
         Ok(Some(found))
     }
@@ -198,15 +157,15 @@ impl Inner {
     /// Finds the id behind the name of a channel among the creators of its archived videos.
     fn id_of_channel(&self, row: &RequestRow, name: &str) -> Result<Option<String>, StoreError> {
         let mut last = None;
-        for (_, video) in videos_of(&self.deps.store, &row.id, None, SAMPLE)? {
-            let video = self.deps.catalogue.video(&video)?;
+        for (_, video) in videos_of(&self.store, &row.id, None, SAMPLE)? {
+            let video = self.catalogue.video(&video)?;
             let Some(id) = video.and_then(|video| video.creator_id).filter(|id| is_channel_id(id)) else {
                 continue;
             };
             if last.as_ref() == Some(&id) {
                 continue;
             }
-            let names = self.deps.catalogue.creator_names("youtube", &id)?;
+            let names = self.catalogue.creator_names("youtube", &id)?;
             let is_same =
                 |url: &String| matches!(channel_of(url), Some(Channel::Name(known)) if known == name);
             if names.iter().filter_map(|known| known.url.as_ref()).any(is_same) {
@@ -216,15 +175,6 @@ impl Inner {
         }
         Ok(None)
     }
-}
-
-/// A whole channel on YouTube.
-#[derive(Debug, PartialEq, Eq)]
-enum Channel {
-    /// By its permanent id.
-    Id(String),
-    /// By its name, such as `@rabbit`, in lower case.
-    Name(String),
 }
 
 fn channel_of(url: &str) -> Option<Channel> {

@@ -2,13 +2,16 @@
 //!
 //! The id of an episode comes from its first URL, as in every version. All members of a group therefore use the same id.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
-use horahora_ledger::apply::requests::videos_of;
+use horahora_ledger::{
+    apply::requests::videos_of,
+    catalogue::{Catalogue, Transaction},
+};
 use horahora_protocol::{Cid, Codec, VideoId};
 use horahora_sources::{Item, Lister};
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Store, StoreError, Table},
     tables::{Code, Failure, JOBS, JobKey, JobRow, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::{
@@ -18,7 +21,8 @@ use horahora_system::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::jobs::{Deps, Inner, disk};
+use super::{Deps, local_io, queue::Queue};
+use crate::audience::Audience;
 
 /// The video of each episode. The key is `key/`, the request, and the hash of the episode's GUID, which can be a secret link.
 const VIDEO_OF_KEY: Table<VideoId> = Table::named("episodes");
@@ -38,133 +42,10 @@ struct Details {
     show: Option<String>,
 }
 
-/// The episodes of one request.
-pub(super) struct Episodes<'a> {
-    pub(super) jobs: &'a Inner,
-    pub(super) request: &'a RequestRow,
-}
-
 /// A video of the request whose GUID is unknown, because an older version or another member listed it.
 struct Unmatched {
     video: VideoRow,
     listed_title: Option<String>,
-}
-
-impl Episodes<'_> {
-    /// Gives the episodes on a page the ids that they had before, and stores their current URLs and details.
-    pub(super) fn identify(&self, page: &mut [Item], lister: &Lister<'_>) -> Result<(), StoreError> {
-        let (store, catalogue) = (&self.jobs.deps.store, &self.jobs.deps.catalogue);
-        let titles: Vec<_> = page.iter().map(|item| item.title.clone()).collect();
-        let mut unmatched = None;
-        for item in page.iter_mut().filter(|item| item.id.site() == GENERIC) {
-            let Some(episode) = lister.episode(&item.url) else { continue };
-            let key = episode.key.as_ref().map(|key| self.key(key));
-            let stored = key.as_ref().map(|key| store.get(&VIDEO_OF_KEY, key)).transpose()?.flatten();
-            let known = stored.as_ref().map(|id| catalogue.video(id)).transpose()?.flatten();
-            // Some feeds use a GUID again for a later episode.
-            let is_later =
-                |video: &VideoRow| is_newer(item, video) && item.title.as_ref() != Some(&video.title);
-            if let Some(video) = known.filter(|video| !is_later(video)) {
-                item.id = video.id;
-            } else if catalogue.video(&item.id)?.is_none() {
-                let unmatched = match &mut unmatched {
-                    Some(all) => all,
-                    none => none.insert(self.unmatched(lister)?),
-                };
-                let has_own_title = titles.iter().filter(|title| **title == item.title).count() == 1;
-                if let Some(at) = unmatched.iter().position(|one| one.is_same(item, has_own_title)) {
-                    item.id = unmatched.remove(at).video.id;
-                }
-            }
-            let details = Details {
-                has_key: key.is_some(),
-                title: item.title.as_deref().map(|title| self.without_secrets(title, item)),
-                description: episode.description.as_deref().map(|text| self.without_secrets(text, item)),
-                show: item.creator.as_ref().map(|creator| self.without_secrets(&creator.name, item)),
-            };
-            let _changing = store.changing();
-            let mut batch = Batch::default();
-            if let Some(key) = key.filter(|_| stored.as_ref() != Some(&item.id)) {
-                batch.put(&VIDEO_OF_KEY, &key, &item.id);
-            }
-            if store.get(&DETAILS, &details_key(&item.id))?.as_ref() != Some(&details) {
-                batch.put(&DETAILS, &details_key(&item.id), &details);
-            }
-            self.update_url(item, &mut batch)?;
-            if !batch.is_empty() {
-                store.write(batch)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn key(&self, guid: &str) -> Vec<u8> {
-        let hash = Cid::of(Codec::Raw, guid.as_bytes());
-        [b"key/".as_slice(), &self.request.id.to_bytes(), &hash.to_bytes()].concat()
-    }
-
-    /// Returns the videos that may be listed under a new URL, the archived ones first.
-    fn unmatched(&self, lister: &Lister<'_>) -> Result<Vec<Unmatched>, StoreError> {
-        let store = &self.jobs.deps.store;
-        let mut found = Vec::new();
-        for (_, id) in videos_of(store, &self.request.id, None, usize::MAX)? {
-            let has_key = store.get(&DETAILS, &details_key(&id))?.is_some_and(|details| details.has_key);
-            if id.site() == GENERIC
-                && !has_key
-                && !lister.has_listed(&id)
-                && let Some(video) = self.jobs.deps.catalogue.video(&id)?
-            {
-                let job: Option<JobRow> =
-                    store.get(&JOBS, JobKey::Capture { video: id }.text().as_bytes())?;
-                found.push(Unmatched { video, listed_title: job.map(|job| job.title) });
-            }
-        }
-        found.sort_by_key(|one| one.video.manifest.is_none());
-        Ok(found)
-    }
-
-    /// Makes downloads and checks for changes use the current URL of an episode.
-    fn update_url(&self, item: &Item, batch: &mut Batch) -> Result<(), StoreError> {
-        let deps = &self.jobs.deps;
-        let Some(mut video) = deps.catalogue.video(&item.id)? else { return Ok(()) };
-        let key = JobKey::Capture { video: item.id.clone() };
-        let job: Option<JobRow> = deps.store.get(&JOBS, key.text().as_bytes())?;
-        let is_open =
-            |job: &JobRow| job.url != item.url && !matches!(job.state, State::Done | State::Running);
-        if let Some(mut job) = job.filter(is_open) {
-            // Some feeds sign their URLs again for every request, so a new query alone is no reason for an attempt.
-            let has_moved = without_query(&job.url) != without_query(&item.url)
-                || clock::now().ms_since(job.updated) > clock::DAY_MS;
-            if has_moved && matches!(job.code, Some(Code::Gone | Code::Forbidden)) {
-                (job.state, job.code, job.reason, job.attempts) = (State::Queued, None, None, 0);
-                job.not_before = clock::now();
-            }
-            job.url.clone_from(&item.url);
-            self.jobs.put_job(batch, job)?;
-            self.jobs.scheduler.wake();
-            video = deps.store.get_after(batch, &VIDEOS, item.id.as_str().as_bytes())?.unwrap_or(video);
-        }
-        // Everybody who may watch a video sees its URL.
-        let is_secret = !deps.audience.secret_links(&video)?.is_empty();
-        let stripped = Stripped::of(&item.url, true).filter(|_| is_secret);
-        let url = stripped.map_or_else(|| item.url.clone(), |stripped| stripped.link);
-        if video.url != url && video.url != item.url {
-            batch.put(&VIDEOS, item.id.as_str().as_bytes(), &VideoRow { url, ..video });
-        }
-        Ok(())
-    }
-
-    /// Paid feeds repeat the subscriber's key in the links of their descriptions.
-    fn without_secrets(&self, text: &str, item: &Item) -> String {
-        let mut text = text.to_owned();
-        if secrets::has_secret(&self.request.url) {
-            let links =
-                [&self.request.url, &item.url].into_iter().filter_map(|link| Stripped::of(link, true));
-            text = KnownSecrets::of(links).hide(&text);
-        }
-        text.truncate(text.floor_char_boundary(DESCRIPTION_BYTES));
-        text
-    }
 }
 
 impl Unmatched {
@@ -180,21 +61,156 @@ impl Unmatched {
     }
 }
 
+/// Gives episodes stable ids, and stores their details.
+#[derive(Debug)]
+pub(super) struct Episodes {
+    store: Store,
+    catalogue: Catalogue,
+    audience: Audience,
+    queue: Arc<Queue>,
+}
+
+impl Episodes {
+    pub(super) fn new(deps: &Deps, queue: &Arc<Queue>) -> Self {
+        let Deps { store, catalogue, audience, .. } = deps.clone();
+        let queue = queue.clone();
+        Self { store, catalogue, audience, queue }
+    }
+
+    /// Gives the episodes on a page the ids that they had before, and stores their current URLs and details.
+    pub(super) fn identify(
+        &self,
+        request: &RequestRow,
+        page: &mut [Item],
+        lister: &Lister<'_>,
+    ) -> Result<(), StoreError> {
+        let (store, catalogue) = (&self.store, &self.catalogue);
+        let titles: Vec<_> = page.iter().map(|item| item.title.clone()).collect();
+        let mut unmatched = None;
+        for item in page.iter_mut().filter(|item| item.id.site() == GENERIC) {
+            let Some(episode) = lister.episode(&item.url) else { continue };
+            let key = episode.key.as_ref().map(|key| guid_key(request, key));
+            let stored = key.as_ref().map(|key| store.get(&VIDEO_OF_KEY, key)).transpose()?.flatten();
+            let known = stored.as_ref().map(|id| catalogue.video(id)).transpose()?.flatten();
+            // Some feeds use a GUID again for a later episode.
+            let is_later =
+                |video: &VideoRow| is_newer(item, video) && item.title.as_ref() != Some(&video.title);
+            if let Some(video) = known.filter(|video| !is_later(video)) {
+                item.id = video.id;
+            } else if catalogue.video(&item.id)?.is_none() {
+                let unmatched = match &mut unmatched {
+                    Some(all) => all,
+                    none => none.insert(self.unmatched(request, lister)?),
+                };
+                let has_own_title = titles.iter().filter(|title| **title == item.title).count() == 1;
+                if let Some(at) = unmatched.iter().position(|one| one.is_same(item, has_own_title)) {
+                    item.id = unmatched.remove(at).video.id;
+                }
+            }
+            let details = Details {
+                has_key: key.is_some(),
+                title: item.title.as_deref().map(|title| without_secrets(request, title, item)),
+                description: episode.description.as_deref().map(|text| without_secrets(request, text, item)),
+                show: item.creator.as_ref().map(|creator| without_secrets(request, &creator.name, item)),
+            };
+            let mut tx = Transaction::begin(store);
+            if let Some(key) = key.filter(|_| stored.as_ref() != Some(&item.id)) {
+                tx.put(&VIDEO_OF_KEY, &key, &item.id);
+            }
+            if store.get(&DETAILS, &details_key(&item.id))?.as_ref() != Some(&details) {
+                tx.put(&DETAILS, &details_key(&item.id), &details);
+            }
+            self.update_url(item, &mut tx)?;
+            if !tx.is_empty() {
+                tx.commit()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the videos that may be listed under a new URL, the archived ones first.
+    fn unmatched(&self, request: &RequestRow, lister: &Lister<'_>) -> Result<Vec<Unmatched>, StoreError> {
+        let store = &self.store;
+        let mut found = Vec::new();
+        for (_, id) in videos_of(store, &request.id, None, usize::MAX)? {
+            let has_key = store.get(&DETAILS, &details_key(&id))?.is_some_and(|details| details.has_key);
+            if id.site() == GENERIC
+                && !has_key
+                && !lister.has_listed(&id)
+                && let Some(video) = self.catalogue.video(&id)?
+            {
+                let job: Option<JobRow> =
+                    store.get(&JOBS, JobKey::Capture { video: id }.text().as_bytes())?;
+                found.push(Unmatched { video, listed_title: job.map(|job| job.title) });
+            }
+        }
+        found.sort_by_key(|one| one.video.manifest.is_none());
+        Ok(found)
+    }
+
+    /// Makes downloads and checks for changes use the current URL of an episode.
+    fn update_url(&self, item: &Item, tx: &mut Transaction) -> Result<(), StoreError> {
+        let Some(mut video) = self.catalogue.video(&item.id)? else { return Ok(()) };
+        let key = JobKey::Capture { video: item.id.clone() };
+        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let is_open =
+            |job: &JobRow| job.url != item.url && !matches!(job.state, State::Done | State::Running);
+        if let Some(mut job) = job.filter(is_open) {
+            // Some feeds sign their URLs again for every request, so a new query alone is no reason for an attempt.
+            let has_moved = without_query(&job.url) != without_query(&item.url)
+                || clock::now().ms_since(job.updated) > clock::DAY_MS;
+            if has_moved && matches!(job.code, Some(Code::Gone | Code::Forbidden)) {
+                (job.state, job.code, job.reason, job.attempts) = (State::Queued, None, None, 0);
+                job.not_before = clock::now();
+            }
+            job.url.clone_from(&item.url);
+            self.queue.put_job(tx, job)?;
+            self.queue.wake();
+            video = self.store.get_after(tx, &VIDEOS, item.id.as_str().as_bytes())?.unwrap_or(video);
+        }
+        // Everybody who may watch a video sees its URL.
+        let is_secret = !self.audience.secret_links(&video)?.is_empty();
+        let stripped = Stripped::of(&item.url, true).filter(|_| is_secret);
+        let url = stripped.map_or_else(|| item.url.clone(), |stripped| stripped.link);
+        if video.url != url && video.url != item.url {
+            tx.put_video(&VideoRow { url, ..video });
+        }
+        Ok(())
+    }
+}
+
+fn guid_key(request: &RequestRow, guid: &str) -> Vec<u8> {
+    let hash = Cid::of(Codec::Raw, guid.as_bytes());
+    [b"key/".as_slice(), &request.id.to_bytes(), &hash.to_bytes()].concat()
+}
+
+/// Paid feeds repeat the subscriber's key in the links of their descriptions.
+fn without_secrets(request: &RequestRow, text: &str, item: &Item) -> String {
+    let mut text = text.to_owned();
+    if secrets::has_secret(&request.url) {
+        let links = [&request.url, &item.url].into_iter().filter_map(|link| Stripped::of(link, true));
+        text = KnownSecrets::of(links).hide(&text);
+    }
+    text.truncate(text.floor_char_boundary(DESCRIPTION_BYTES));
+    text
+}
+
 /// Adds the details from its feed to the downloaded info.json of an episode. The file of an episode has none.
 ///
 /// # Errors
 /// If the disk or the database fails.
-pub(in crate::jobs) fn describe_episode(
-    deps: &Deps,
+pub(super) fn describe_episode(
+    store: &Store,
+    catalogue: &Catalogue,
     id: &VideoId,
     info: Option<&Path>,
 ) -> Result<(), Failure> {
     let Some(path) = info.filter(|_| id.site() == GENERIC) else { return Ok(()) };
-    let Some(video) = deps.catalogue.video(id).map_err(disk)? else { return Ok(()) };
-    let Ok(Value::Object(mut info)) = serde_json::from_slice(&std::fs::read(path).map_err(disk)?) else {
+    let Some(video) = catalogue.video(id)? else { return Ok(()) };
+    let Ok(Value::Object(mut info)) = serde_json::from_slice(&std::fs::read(path).map_err(local_io)?) else {
         return Ok(());
     };
-    let details = deps.store.get(&DETAILS, &details_key(id)).map_err(disk)?;
+    let details = store.get(&DETAILS, &details_key(id))?;
     // If another member read the feed, its listing has the title and the show.
     let is_listed = video.creator.is_some() && info.get("direct") == Some(&Value::Bool(true));
     let Some(details) = details.or_else(|| is_listed.then(Details::default)) else { return Ok(()) };
@@ -207,7 +223,7 @@ pub(in crate::jobs) fn describe_episode(
     info.extend(
         fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.into(), value)),
     );
-    std::fs::write(path, Value::Object(info).to_string()).map_err(disk)
+    std::fs::write(path, Value::Object(info).to_string()).map_err(local_io)
 }
 
 /// Whether an episode was published after a video had been listed.

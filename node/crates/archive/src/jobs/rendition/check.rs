@@ -1,7 +1,8 @@
 //! Checks a rendition that another member made for a capture of this node, before it is added to the manifest.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
+use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{
     codec,
     compare::{Sample, likeness},
@@ -9,18 +10,30 @@ use horahora_media::{
     recipe::is_framed,
     split::{Piece, Splitter},
 };
-use horahora_net::{Offence, fetch::Source};
+use horahora_net::{
+    Offence,
+    fetch::{Fetch, Source},
+};
 use horahora_protocol::{
     Cid,
     manifest::{Manifest, MediaKind, Rendition},
 };
 use horahora_storage::{
-    db::Batch,
+    blobs::Blobs,
+    db::{Batch, Store},
     tables::{Failure, JobRow, RENDERED, RenderedRow, rung_prefix},
 };
-use horahora_system::{clock, tools::Toolset};
+use horahora_system::{clock, disk::Disk, events::Events, tools::Toolset};
 
-use super::{Inner, disk, fetch_blobs::failure, source_media::SourceMedia};
+use crate::jobs::{
+    Deps,
+    disk_space::check_space,
+    fetch_blobs::{BlobFetcher, failure},
+    local_io,
+    parts::Shared,
+    source_media::SourceMedia,
+    step::Step,
+};
 
 /// Number of segments that are compared with the original.
 const SAMPLES: usize = 3;
@@ -42,11 +55,25 @@ impl From<Failure> for Rejection {
     }
 }
 
-fn invalid(why: impl Into<String>) -> Rejection {
-    Rejection::Invalid(why.into())
+/// Fetches and checks the renditions of other members.
+#[derive(Debug)]
+pub(super) struct RenditionChecker {
+    store: Store,
+    blobs: Blobs,
+    disk: Disk,
+    catalogue: Catalogue,
+    fetch: Fetch,
+    events: Events,
+    fetcher: Arc<BlobFetcher>,
 }
 
-impl Inner {
+impl RenditionChecker {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, disk, catalogue, fetch, events, .. } = deps.clone();
+        let Shared { fetcher, .. } = shared.clone();
+        Self { store, blobs, disk, catalogue, fetch, events, fetcher }
+    }
+
     /// Returns the rendition that another member made, if there is one and it is valid. Otherwise this node encodes it
     /// itself.
     pub(super) async fn received_rendition(
@@ -58,14 +85,14 @@ impl Inner {
         dir: &Path,
         job: &JobRow,
     ) -> Result<Option<Rendition>, Failure> {
-        let row = self.deps.catalogue.rendered(capture, &rung.id).map_err(disk)?;
+        let row = self.catalogue.rendered(capture, &rung.id)?;
         let Some(row) = row.filter(|row| !row.refused) else { return Ok(None) };
-        let name = self.deps.catalogue.name(&row.by).map_err(disk)?.unwrap_or_else(|| row.by.to_string());
+        let name = self.catalogue.name(&row.by)?.unwrap_or_else(|| row.by.to_string());
         let text = job.key.text();
-        self.deps.live.progress(&text, 0.0, &format!("fetches a rendition, from {name}"));
+        self.events.progress(&text, 0.0, Step::FetchRendition { from: name.clone() });
         let rejection = match self.fetch_rendition(&row, rung, &text).await {
             Ok(made) => {
-                self.deps.live.progress(&text, 0.9, &format!("compares a rendition, from {name}"));
+                self.events.progress(&text, 0.9, Step::CompareRendition { from: name });
                 match self.examine(tools, &made, sources, rung, dir).await {
                     Ok(()) => {
                         tracing::info!(job = text, node = %row.by, "rendition of another member accepted");
@@ -82,12 +109,12 @@ impl Inner {
             }
             Rejection::Invalid(why) => {
                 tracing::warn!(job = text, node = %row.by, video = %manifest.video, "invalid rendition of another member: {why}");
-                self.deps.fetch.refuse(&row.by, Offence::WrongRendition).await;
+                self.fetch.refuse(&row.by, Offence::WrongRendition).await;
             }
         }
         let mut batch = Batch::default();
         batch.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row });
-        self.deps.store.write(batch).map_err(disk)?;
+        self.store.write(batch)?;
         Ok(None)
     }
 
@@ -99,8 +126,8 @@ impl Inner {
         text: &str,
     ) -> Result<Rendition, Rejection> {
         let source = Source { manifest: Some(row.rendition), capture: None, maker: Some(row.by) };
-        self.deps.fetch.blob(row.rendition, None, source, false).await.map_err(failure)?;
-        let block = self.deps.blobs.read_verified(row.rendition).await.map_err(disk)?;
+        self.fetch.blob(row.rendition, None, source, false).await.map_err(failure)?;
+        let block = self.blobs.read_verified(row.rendition).await.map_err(local_io)?;
         let made = Rendition::decode(&block).map_err(|error| invalid(error.to_string()))?;
         if made.id != rung.id || made.kind != rung.kind || made.missing_ms > 0 || made.loudness.is_some() {
             return Err(invalid("it does not match the rendition that was requested"));
@@ -110,8 +137,8 @@ impl Inner {
                 "it was encoded by an older version, which distorts parts with a different aspect ratio";
             return Err(Rejection::Unchecked(why.to_owned()));
         }
-        self.has_room(made.bytes)?;
-        self.fetch_blobs(text, source, made.blobs().collect(), || Ok(true)).await?;
+        check_space(&self.disk, made.bytes)?;
+        self.fetcher.fetch_all(text, source, made.blobs().collect(), || Ok(true)).await?;
         Ok(made)
     }
 
@@ -127,10 +154,10 @@ impl Inner {
         let (MediaKind::Video, How::Encoded(settings)) = (rung.kind, &rung.how) else {
             return Err(invalid("only encoded video is accepted from other members"));
         };
-        let init = self.deps.blobs.read_verified(made.init.cid).await.map_err(disk)?;
+        let init = self.blobs.read_verified(made.init.cid).await.map_err(local_io)?;
         let track = codec::read_init(&init).ok_or_else(|| invalid("its init segment cannot be read"))?;
-        let told = (made.codecs.as_str(), made.width, made.height, made.timescale);
-        if told != (track.codecs.as_str(), track.width, track.height, track.timescale) {
+        let stated = (made.codecs.as_str(), made.width, made.height, made.timescale);
+        if stated != (track.codecs.as_str(), track.width, track.height, track.timescale) {
             return Err(invalid("its init segment does not match its description"));
         }
         if (made.width, made.height) != (settings.width, settings.height) {
@@ -148,7 +175,7 @@ impl Inner {
             .collect();
         let mut at = made.start;
         for (n, segment) in made.segments.iter().enumerate() {
-            let bytes = self.deps.blobs.read_verified(segment.cid).await.map_err(disk)?;
+            let bytes = self.blobs.read_verified(segment.cid).await.map_err(local_io)?;
             let mut cut = Splitter::default();
             let pieces = cut.push(&bytes).map_err(|error| invalid(error.to_string()))?;
             let fits = matches!(pieces.as_slice(), [Piece::Segment { bytes: whole, time, duration }]
@@ -159,7 +186,7 @@ impl Inner {
             if chosen.contains(&n) {
                 let media = dir.join(format!("{}.sample.mp4", made.id));
                 let whole = [init.as_ref(), bytes.as_ref()].concat();
-                tokio::fs::write(&media, whole).await.map_err(disk)?;
+                tokio::fs::write(&media, whole).await.map_err(local_io)?;
                 let sample = Sample { media: &media, at: seconds(at), length: seconds(segment.duration) };
                 let found = likeness(tools, &job, settings, &sample).await;
                 let found = found.map_err(|error| Rejection::Unchecked(error.to_string()))?;
@@ -173,4 +200,8 @@ impl Inner {
         }
         Ok(())
     }
+}
+
+fn invalid(why: impl Into<String>) -> Rejection {
+    Rejection::Invalid(why.into())
 }

@@ -3,16 +3,20 @@
 
 use std::path::{Path, PathBuf};
 
-use horahora_ledger::apply::{
-    admission::pause,
-    requests::{find, is_local},
+use horahora_import::Found;
+use horahora_ledger::{
+    apply::{
+        admission::pause,
+        requests::{find, is_local},
+    },
+    catalogue::Transaction,
 };
-use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::Stand};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::Stand};
+use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{
-        BROUGHT, CAPTURES, CaptureRow, DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, OPEN_JOBS,
-        RequestRow, State, VIDEOS, VideoRow, open_job_key,
+        BROUGHT, DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -20,10 +24,19 @@ use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::{
-    Fetched, Found, IMPORTS, Inner, disk, enlist,
-    identify::link_of,
+    END_MISSING, IMPORTS,
+    car_copies::start_next_car_copy,
+    enlist,
     known::{FileVersion, versions_of},
-    name, relative,
+    link_of, name, relative,
+    same::note_name,
+};
+use crate::{
+    audience::Audience,
+    jobs::{
+        Deps, local_io,
+        rows::{end_before, video_row},
+    },
 };
 
 /// The copies that are still to be imported. The key is `video ‖ 0 ‖ hash of the first file's path`. The files of the
@@ -32,15 +45,15 @@ const COPIES: Table<WaitingCopy> = Table::named("import_copies");
 
 /// A copy of a video on this computer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct WaitingCopy {
-    pub(super) title: String,
+pub(in crate::jobs) struct WaitingCopy {
+    pub(in crate::jobs) title: String,
     files: Fetched,
     /// Metadata as JSON, if it does not come from an info.json.
-    pub(super) described: Option<String>,
+    pub(in crate::jobs) described: Option<String>,
     /// Versions of the media files when the folder was scanned.
-    pub(super) versions: Vec<FileVersion>,
+    pub(in crate::jobs) versions: Vec<FileVersion>,
     /// The request that the copy is for.
-    pub(super) request: Option<Cid>,
+    pub(in crate::jobs) request: Option<Cid>,
     /// Whether the import failed. It is retried when the folder is imported again.
     failed: bool,
 }
@@ -49,7 +62,7 @@ impl WaitingCopy {
     fn new(found: Found, request: Option<Cid>) -> Self {
         let Found { title, files, described, .. } = found;
         let versions = versions_of(&files.media);
-        let described = described.map(|words| words.to_string());
+        let described = described.map(|metadata| metadata.to_string());
         Self { title, files, described, versions, request, failed: false }
     }
 }
@@ -84,40 +97,50 @@ impl StartTime {
     }
 }
 
-impl Inner {
+/// The copies of videos that wait to be imported.
+#[derive(Debug)]
+pub(in crate::jobs) struct WaitingCopies {
+    store: Store,
+    me: NodeId,
+    audience: Audience,
+}
+
+impl WaitingCopies {
+    pub(in crate::jobs) fn new(deps: &Deps) -> Self {
+        let Deps { store, audience, .. } = deps.clone();
+        let me = deps.key.node_id();
+        Self { store, me, audience }
+    }
+
     /// Adds a local video to a group and a request. If the archive does not have these files yet, they are imported.
     /// Returns whether the video is new in the group.
-    pub(super) fn note_copy(
+    pub(in crate::jobs) fn add(
         &self,
         id: &VideoId,
         found: Found,
         is_archived: bool,
         (group, request): (&GroupId, Option<&mut RequestRow>),
-        batch: &mut Batch,
+        tx: &mut Transaction,
     ) -> Result<bool, Failure> {
         let first = found.files.media.first().cloned().unwrap_or_default();
         let url = found.url.clone().unwrap_or_else(|| format!("file:{}", name(&first)));
         let requested = request.as_ref().map(|row| row.id);
-        let (mut video, is_new_here) = enlist(self, id, (&found.title, url), group, request, batch)?;
-        self.note_name(id, found.id.as_ref(), batch);
+        let (mut video, is_new_here) =
+            enlist(&self.store, &self.audience, id, (&found.title, url), group, request, tx)?;
+        note_name(id, found.id.as_ref(), tx);
         if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
             link.clone_into(&mut video.url);
         }
         if !is_archived {
             let copy = WaitingCopy::new(found, requested);
-            self.plan_copy(&mut video, &copy, batch).map_err(disk)?;
+            self.plan(&mut video, &copy, tx)?;
         }
-        batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+        tx.put_video(&video);
         Ok(is_new_here)
     }
 
-    fn plan_copy(
-        &self,
-        video: &mut VideoRow,
-        copy: &WaitingCopy,
-        batch: &mut Batch,
-    ) -> Result<(), StoreError> {
-        let store = &self.deps.store;
+    fn plan(&self, video: &mut VideoRow, copy: &WaitingCopy, batch: &mut Batch) -> Result<(), StoreError> {
+        let store = &self.store;
         let place = place(&video.id, &copy.files.media);
         let before: Option<WaitingCopy> = store.get_after(batch, &COPIES, &place)?;
         let current: Option<Fetched> = store.get_after(batch, &IMPORTS, video.id.as_str().as_bytes())?;
@@ -125,14 +148,14 @@ impl Inner {
         let job: Option<JobRow> = store.get_after(batch, &JOBS, name.as_bytes())?;
         batch.put(&COPIES, &place, copy);
         match StartTime::of(copy, job.as_ref(), current.as_ref(), before.as_ref()) {
-            StartTime::Now { continues } => self.begin_copy(video, copy, job.as_ref(), continues, batch),
+            StartTime::Now { continues } => self.begin(video, copy, job.as_ref(), continues, batch),
             StartTime::Later => Ok(()),
         }
     }
 
     /// Starts the import of this copy with the video's capture job. Unless an earlier run continues, this becomes a
     /// separate capture, and the previous one stays.
-    fn begin_copy(
+    fn begin(
         &self,
         video: &mut VideoRow,
         copy: &WaitingCopy,
@@ -142,14 +165,14 @@ impl Inner {
     ) -> Result<(), StoreError> {
         let created = match before {
             Some(job) if continues => job.created,
-            Some(job) => self.end_before(video, job, batch)?,
+            Some(job) => end_before(&self.store, self.me, video, job, batch)?,
             None => clock::now(),
         };
         let first = copy.files.media.first().cloned().unwrap_or_default();
         let source = Url::from_file_path(&first).map_or_else(|()| "file:".to_owned(), String::from);
         let key = JobKey::Capture { video: video.id.clone() };
         let mut job = JobRow::queued(key, Some(video.id.clone()), source, copy.title.clone(), created);
-        if self.stand_of_copy(copy)? == Some(Stand::Paused) {
+        if self.request_status(copy)? == Some(Stand::Paused) {
             pause(&mut job);
         }
         (video.state, video.code, video.reason) = (job.state, job.code, job.reason.clone());
@@ -160,51 +183,23 @@ impl Inner {
         Ok(())
     }
 
-    fn stand_of_copy(&self, copy: &WaitingCopy) -> Result<Option<Stand>, StoreError> {
+    fn request_status(&self, copy: &WaitingCopy) -> Result<Option<Stand>, StoreError> {
         let Some(request) = &copy.request else { return Ok(None) };
-        Ok(find(&self.deps.store, request)?.map(|(_, row)| row.stand))
-    }
-
-    /// Ends a job of a video, so that the next one makes a separate capture. Returns the time at which that one is created.
-    pub(in crate::jobs) fn end_before(
-        &self,
-        video: &mut VideoRow,
-        job: &JobRow,
-        batch: &mut Batch,
-    ) -> Result<Timestamp, StoreError> {
-        batch.remove(&OPEN_JOBS, &open_job_key(job));
-        self.forget_unpublished(video, job, batch)?;
-        Ok(clock::now().max(job.created.plus_ms(1)))
-    }
-
-    /// Removes the record of a job's capture, unless it is published.
-    pub(super) fn forget_unpublished(
-        &self,
-        video: &mut VideoRow,
-        job: &JobRow,
-        batch: &mut Batch,
-    ) -> Result<(), StoreError> {
-        let capture = self.capture_id(job).0;
-        let row: Option<CaptureRow> = self.deps.store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
-        if row.is_some_and(|row| row.revisions.is_empty()) {
-            batch.remove(&CAPTURES, &capture.to_bytes());
-            video.capture = video.capture.filter(|shown| *shown != capture);
-        }
-        Ok(())
+        Ok(find(&self.store, request)?.map(|(_, row)| row.stand))
     }
 
     /// Adds the start of the next copy to the batch, after one was archived or given up. Returns whether there is a next
     /// copy.
-    pub(in crate::jobs) fn next_copy(
+    pub(in crate::jobs) fn start_next(
         &self,
         video: &mut VideoRow,
         ended: &JobRow,
         batch: &mut Batch,
     ) -> Result<bool, StoreError> {
-        if self.next_brought(video, ended, batch)? {
+        if start_next_car_copy(&self.store, self.me, video, ended, batch)? {
             return Ok(true);
         }
-        let (store, id) = (&self.deps.store, video.id.as_str().as_bytes().to_vec());
+        let (store, id) = (&self.store, video.id.as_str().as_bytes().to_vec());
         let copies = store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)?;
         if copies.is_empty() {
             return Ok(false);
@@ -214,7 +209,7 @@ impl Inner {
         let ended_place = files.map(|files| place(&video.id, &files.media));
         let mut next = None;
         for (key, copy) in copies {
-            let unwanted = copy.failed || self.stand_of_copy(&copy)? == Some(Stand::Removed);
+            let unwanted = copy.failed || self.request_status(&copy)? == Some(Stand::Removed);
             if unwanted || Some(&key) == ended_place.as_ref() {
                 batch.remove(&COPIES, &key);
             } else if next.is_none() {
@@ -222,38 +217,37 @@ impl Inner {
             }
         }
         let Some(copy) = next else { return Ok(false) };
-        self.begin_copy(video, &copy, Some(ended), false, batch)?;
+        self.begin(video, &copy, Some(ended), false, batch)?;
         Ok(true)
     }
 
     /// Starts waiting copies whose videos have no open job, for example after the database was rebuilt.
-    pub(in crate::jobs) fn resume_copies(&self) -> Result<(), StoreError> {
-        let _changing = self.deps.store.changing();
-        for (key, copy) in self.deps.store.readable(&COPIES)? {
+    pub(in crate::jobs) fn resume(&self) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.store);
+        for (key, copy) in self.store.readable(&COPIES)? {
             let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
-            let mut batch = Batch::default();
-            match self.deps.store.get(&VIDEOS, id)? {
-                None => batch.remove(&COPIES, &key),
-                Some(_) if self.stand_of_copy(&copy)? == Some(Stand::Removed) => batch.remove(&COPIES, &key),
+            match self.store.get(&VIDEOS, id)? {
+                None => tx.remove(&COPIES, &key),
+                Some(_) if self.request_status(&copy)? == Some(Stand::Removed) => tx.remove(&COPIES, &key),
                 Some(_) if copy.failed => continue,
                 Some(mut video) => {
                     let name = JobKey::Capture { video: video.id.clone() }.text();
-                    let job: Option<JobRow> = self.deps.store.get(&JOBS, name.as_bytes())?;
+                    let job: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
                     if job.as_ref().is_some_and(|job| !job.state.ended()) {
                         continue;
                     }
-                    self.begin_copy(&mut video, &copy, job.as_ref(), false, &mut batch)?;
-                    batch.put(&VIDEOS, id, &video);
+                    self.begin(&mut video, &copy, job.as_ref(), false, &mut tx)?;
+                    tx.put_video(&video);
                 }
             }
-            self.deps.store.write(batch)?;
+            tx.commit()?;
         }
         Ok(())
     }
 
     /// Lists a file as skipped on the request that it was imported for. Without `request`, all folders with the video
     /// list it.
-    pub(super) fn leave_out(
+    pub(in crate::jobs) fn leave_out(
         &self,
         video: &VideoRow,
         request: Option<Cid>,
@@ -263,47 +257,67 @@ impl Inner {
     ) -> Result<(), StoreError> {
         let requests = request.map_or_else(|| video.requests.clone(), |request| vec![request]);
         for request in requests {
-            let Some((_, row)) = find(&self.deps.store, &request)? else { continue };
+            let Some((_, row)) = find(&self.store, &request)? else { continue };
             let Some(dir) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else {
                 continue;
             };
-            let mut left =
-                self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
+            let mut left = self.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
             left.set(&relative(file, &dir), why);
             batch.put(&LEFT_OUT, &request.to_bytes(), &left);
         }
         Ok(())
     }
 
+    /// Names an imported file whose end is missing on its request, so that the user can look for a complete copy.
+    pub(in crate::jobs) fn report_missing_end(&self, video: &VideoId) -> Result<(), Failure> {
+        let row: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
+        let Some(files) = row else { return Ok(()) };
+        let request = self.copy_of(video, &files.media)?.and_then(|copy| copy.request);
+        let _changing = self.store.changing();
+        let (row, mut batch) = (video_row(&self.store, video)?, Batch::default());
+        for file in files.media.iter().take(1) {
+            self.leave_out(&row, request, file, END_MISSING, &mut batch)?;
+        }
+        self.store.write(batch).map_err(local_io)
+    }
+
     /// Returns the copy of a video with this first file. Jobs of older versions have none.
-    pub(super) fn copy_of(&self, video: &VideoId, media: &[PathBuf]) -> Result<Option<WaitingCopy>, Failure> {
-        self.deps.store.get(&COPIES, &place(video, media)).map_err(disk)
+    pub(in crate::jobs) fn copy_of(
+        &self,
+        video: &VideoId,
+        media: &[PathBuf],
+    ) -> Result<Option<WaitingCopy>, Failure> {
+        self.store.get(&COPIES, &place(video, media)).map_err(local_io)
     }
 
     /// Whether another copy of a video waits to be imported.
-    pub(super) fn other_copies_wait(&self, video: &VideoId, media: &[PathBuf]) -> Result<bool, Failure> {
+    pub(in crate::jobs) fn other_copies_wait(
+        &self,
+        video: &VideoId,
+        media: &[PathBuf],
+    ) -> Result<bool, Failure> {
         let place = place(video, media);
-        let copies = self.deps.store.scan(&COPIES, &prefix(video), None, usize::MAX).map_err(disk)?;
+        let copies = self.store.scan(&COPIES, &prefix(video), None, usize::MAX)?;
         Ok(copies.iter().any(|(key, copy)| *key != place && !copy.failed))
     }
 
     /// Keeps the record of a failed copy, so that it can be retried.
-    pub(super) fn keep_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
+    pub(in crate::jobs) fn mark_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
         let Some(copy) = self.copy_of(video, media)? else { return Ok(()) };
         let mut batch = Batch::default();
         batch.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy });
-        self.deps.store.write(batch).map_err(disk)
+        self.store.write(batch).map_err(local_io)
     }
 
     /// Adds to the batch that no further copies of a video are imported, and that requests no longer list its failed
     /// copies. `undo` restores everything.
-    pub(in crate::jobs) fn forget_copies(
+    pub(in crate::jobs) fn forget(
         &self,
         video: &VideoRow,
         batch: &mut Batch,
         undo: &mut Batch,
     ) -> Result<(), StoreError> {
-        let store = &self.deps.store;
+        let store = &self.store;
         for (key, copy) in store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)? {
             undo.put(&COPIES, &key, &copy);
             batch.remove(&COPIES, &key);
@@ -318,9 +332,9 @@ impl Inner {
     }
 }
 
-/// Prefix of every reason that concerns a single copy of a video. [`Inner::forget_copies`] finds stored reasons by this
+/// Prefix of every reason that concerns a single copy of a video. [`WaitingCopies::forget`] finds stored reasons by this
 /// text.
-pub(super) fn about(video: &VideoId) -> String {
+pub(in crate::jobs) fn about(video: &VideoId) -> String {
     format!("a copy of {video}: ")
 }
 
@@ -337,6 +351,8 @@ fn place(video: &VideoId, media: &[PathBuf]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use horahora_protocol::Timestamp;
 
     use super::*;
 

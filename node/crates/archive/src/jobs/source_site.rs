@@ -1,16 +1,21 @@
 //! Checks whether archived videos still exist on their original site. Videos that their source no longer lists, or lists
 //! again, are looked up one by one: a list alone is no evidence.
 
-use horahora_ledger::apply;
+use horahora_ledger::{apply, catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{
     Cid, VideoId,
     entry::{Body, Origin},
     group::GroupId,
 };
-use horahora_sources::{Kind, Lister};
-use horahora_storage::tables::{Code, Failure, VideoRow};
+use horahora_sources::{Ingest, Kind, Lister};
+use horahora_storage::{
+    db::Store,
+    tables::{Code, Failure, VideoRow},
+};
+use horahora_system::events::Events;
 
-use super::{Inner, disk};
+use super::{Deps, local_io, rows::video_row, step::Step};
+use crate::audience::Audience;
 
 /// Maximum number of videos to look up after one listing. The others follow after the next listings.
 const MAX_LOOKUPS: usize = 50;
@@ -24,9 +29,25 @@ pub(super) struct Missed {
     back: Vec<VideoRow>,
 }
 
-impl Inner {
+/// Looks up videos on their original site, and publishes which ones are gone.
+#[derive(Debug)]
+pub(super) struct SourceSite {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    audience: Audience,
+    ingest: Ingest,
+    events: Events,
+}
+
+impl SourceSite {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { store, feeds, catalogue, audience, ingest, events, .. } = deps.clone();
+        Self { store, feeds, catalogue, audience, ingest, events }
+    }
+
     /// Looks up the videos that are no longer listed or listed again, and reports to the group which ones are gone or back.
-    pub(super) async fn ask_for_missed(
+    pub(super) async fn look_up_missed(
         &self,
         Missed { lost, back }: Missed,
         group: &GroupId,
@@ -34,14 +55,13 @@ impl Inner {
     ) -> Result<(), Failure> {
         let total = lost.len() + back.len();
         for (number, video) in (1..).zip(lost.iter().chain(&back)) {
-            let doing = format!("asks for what is not listed any more, {number} of {total}");
-            self.deps.live.progress(job, 1.0, &doing);
-            match self.deps.ingest.ask(&video.url).await {
+            self.events.progress(job, 1.0, Step::LookUpMissed { done: number, total });
+            match self.ingest.ask(&video.url).await {
                 Err(failure) if failure.is_removal() && video.gone.is_none() => {
-                    self.publish_origin(group, video.id.clone(), true).await?;
+                    self.publish_availability(&[*group], video.id.clone(), true).await?;
                 }
                 Ok(Some(found)) if found.kind == Kind::Video && video.gone.is_some() => {
-                    self.publish_origin(group, video.id.clone(), false).await?;
+                    self.publish_availability(&[*group], video.id.clone(), false).await?;
                 }
                 // The site wants fewer requests. The next listing continues here.
                 Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
@@ -55,12 +75,11 @@ impl Inner {
     pub(super) fn find_missed(&self, request: &Cid, lister: &Lister<'_>) -> Result<Missed, Failure> {
         let (mut missed, mut after): (_, Option<Vec<u8>>) = (Missed::default(), None);
         loop {
-            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)
-                .map_err(disk)?;
+            let page = apply::requests::videos_of(&self.store, request, after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(missed) };
             after = Some(last.clone());
             for (_, id) in page {
-                let row = self.deps.catalogue.video(&id).map_err(disk)?;
+                let row = self.catalogue.video(&id)?;
                 let Some(row) = row.filter(|row| row.manifest.is_some()) else { continue };
                 match (lister.has_listed(&id), row.gone) {
                     (true, Some(_)) if missed.back.len() < MAX_LOOKUPS => missed.back.push(row),
@@ -71,12 +90,8 @@ impl Inner {
         }
     }
 
-    async fn publish_origin(&self, group: &GroupId, video: VideoId, gone: bool) -> Result<(), Failure> {
-        self.publish_origin_in(&[*group], video, gone).await
-    }
-
     /// Tells groups whether a video still exists on its original site. Groups that this node has left are skipped.
-    pub(super) async fn publish_origin_in(
+    pub(super) async fn publish_availability(
         &self,
         groups: &[GroupId],
         video: VideoId,
@@ -85,21 +100,21 @@ impl Inner {
         // The stored URL of a file from a paid feed lacks its key, so the site's refusal is no evidence.
         if gone
             && video.site() == "generic"
-            && !self.deps.audience.secret_links(&self.video(&video)?).map_err(disk)?.is_empty()
+            && !self.audience.secret_links(&video_row(&self.store, &video)?)?.is_empty()
         {
             return Ok(());
         }
-        let writable = self.deps.feeds.writable().await;
+        let writable = self.feeds.writable().await;
         let groups: Vec<_> = groups.iter().copied().filter(|group| writable.contains(group)).collect();
         tracing::info!(%video, gone, "video availability on the original site changed");
-        let said = Origin { v: 1, video, gone };
+        let origin = Origin { v: 1, video, gone };
         let mut learned = Ok(());
-        let body = Body::Origin(said.clone());
-        let publish = self.deps.feeds.publish(&groups, body, |entry, batch| {
+        let body = Body::Origin(origin.clone());
+        let publish = self.feeds.publish(&groups, body, |entry, tx| {
             let Some(entry) = entry else { return };
-            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &said, batch);
+            learned = self.catalogue.apply_origin((entry.at, entry.node), &origin, tx);
         });
-        publish.await.map_err(disk)?;
-        learned.map_err(disk)
+        publish.await.map_err(local_io)?;
+        learned.map_err(local_io)
     }
 }

@@ -11,10 +11,11 @@ use horahora_import::of_record;
 use horahora_media::probe;
 use horahora_protocol::VideoId;
 use horahora_sources::check_link;
+use horahora_storage::tables::Failure;
 use horahora_system::{damaged_json, read_text};
 use serde_json::{Map, Value, json};
 
-use super::{Failure, disk};
+use crate::jobs::local_io;
 
 /// Maximum size of an info.json.
 const INFO_BYTES: u64 = 256 << 20;
@@ -26,7 +27,7 @@ const SIGNED: [&str; 4] = ["url", "manifest_url", "fragment_base_url", "fragment
 const NO_SITE: [&str; 2] = ["upload", "generic"];
 
 /// Reads an info.json without its secrets, because archived data is public. An error explains why the file cannot be used.
-pub(super) fn clean(info: &Path) -> Result<Value, String> {
+pub(in crate::jobs) fn clean(info: &Path) -> Result<Value, String> {
     let bytes =
         read_text::read_bytes(info, INFO_BYTES).map_err(|error| format!("it cannot be read: {error}"))?;
     // Damaged fields were reported when the folder was scanned.
@@ -37,7 +38,7 @@ pub(super) fn clean(info: &Path) -> Result<Value, String> {
 }
 
 /// Adds fields that a damaged info.json lacks and that are known from other files.
-pub(super) fn complete(mut info: Value, described: Option<&Value>) -> Value {
+pub(in crate::jobs) fn complete(mut info: Value, described: Option<&Value>) -> Value {
     if let (Value::Object(fields), Some(Value::Object(others))) = (&mut info, described) {
         for (name, value) in others {
             fields.entry(name).or_insert_with(|| value.clone());
@@ -47,7 +48,7 @@ pub(super) fn complete(mut info: Value, described: Option<&Value>) -> Value {
 }
 
 /// Whether an info.json names the video.
-pub(super) fn has_title(fields: &Map<String, Value>) -> bool {
+pub(in crate::jobs) fn has_title(fields: &Map<String, Value>) -> bool {
     ["title", "fulltitle"].iter().any(|name| match fields.get(*name) {
         Some(Value::String(title)) => !title.trim().is_empty(),
         Some(Value::Number(_) | Value::Array(_)) => true,
@@ -73,12 +74,12 @@ fn remove_secrets(json: &mut Value, signed: bool) {
 
 /// Combines metadata and embedded tags in the format of an info.json. The metadata takes precedence. Returns `None` if
 /// nothing is known.
-pub(super) fn describe(described: Option<Value>, tags: &BTreeMap<String, String>) -> Option<Value> {
-    let mut words = of_tags(tags);
+pub(in crate::jobs) fn describe(described: Option<Value>, tags: &BTreeMap<String, String>) -> Option<Value> {
+    let mut metadata = of_tags(tags);
     if let Some(Value::Object(fields)) = described {
-        words.extend(fields.into_iter().filter(|(_, value)| !value.is_null()));
+        metadata.extend(fields.into_iter().filter(|(_, value)| !value.is_null()));
     }
-    (!words.is_empty()).then_some(Value::Object(words))
+    (!metadata.is_empty()).then_some(Value::Object(metadata))
 }
 
 /// Converts embedded tags, as written by `yt-dlp --embed-metadata` and others, to the fields of an info.json.
@@ -97,7 +98,7 @@ fn of_tags(tags: &BTreeMap<String, String>) -> Map<String, Value> {
     let is_day = |date: &String| date.len() == 8 && date.bytes().all(|digit| digit.is_ascii_digit());
     // Cameras and editors store titles such as "Untitled", which say less than the file's name.
     let title = first(&["title"]).filter(|_| link.is_some() || first(&["artist"]).is_some());
-    let words = [
+    let metadata = [
         ("title", title.map(str::to_owned)),
         ("uploader", first(&["artist"]).map(str::to_owned)),
         ("upload_date", date.filter(is_day)),
@@ -107,14 +108,14 @@ fn of_tags(tags: &BTreeMap<String, String>) -> Map<String, Value> {
         ),
         ("webpage_url", link.map(str::to_owned)),
     ];
-    let words = words.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
+    let metadata = metadata.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
     // Tube Archivist embeds all of its metadata as one record.
     let record = tags.get("ta").and_then(|record| of_record(record)).unwrap_or_default();
-    words.chain(record).collect()
+    metadata.chain(record).collect()
 }
 
 /// Writes an info.json into the folder of a job. Adds the video's id if it is missing.
-pub(super) fn write(mut info: Value, video: &VideoId, dir: &Path) -> Result<PathBuf, Failure> {
+pub(in crate::jobs) fn write(mut info: Value, video: &VideoId, dir: &Path) -> Result<PathBuf, Failure> {
     if let Value::Object(fields) = &mut info
         && !NO_SITE.contains(&video.site())
         && !fields.contains_key("id")
@@ -124,7 +125,7 @@ pub(super) fn write(mut info: Value, video: &VideoId, dir: &Path) -> Result<Path
         fields.entry("extractor_key").or_insert_with(|| json!(video.site()));
     }
     let file = dir.join("media.info.json");
-    fs::write(&file, serde_json::to_vec(&info).map_err(disk)?).map_err(disk)?;
+    fs::write(&file, serde_json::to_vec(&info).map_err(local_io)?).map_err(local_io)?;
     Ok(file)
 }
 
@@ -180,12 +181,12 @@ mod tests {
             ("synopsis", "About it"),
             ("encoder", "Lavf61"),
         ]);
-        let said = describe(Some(json!({ "title": "Told", "duration": null })), &mp4).unwrap();
+        let described = describe(Some(json!({ "title": "Told", "duration": null })), &mp4).unwrap();
         let expected = json!({
             "title": "Told", "uploader": "うさぎP", "upload_date": "20091114", "description": "About it",
             "webpage_url": "https://www.nicovideo.jp/watch/sm9",
         });
-        assert_eq!(said, expected);
+        assert_eq!(described, expected);
         let other =
             tags(&[("comment", "http is a protocol"), ("date", "2009-11-14T01:02:03"), ("purl", "x")]);
         let expected = json!({ "description": "http is a protocol", "upload_date": "20091114" });

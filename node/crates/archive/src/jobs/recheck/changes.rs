@@ -11,7 +11,7 @@ use horahora_storage::tables::Code;
 use horahora_subtitles::replies::with_earlier;
 use serde_json::Value;
 
-use super::later_files::has_content;
+use crate::jobs::{files::DANMAKU, later_files::has_content};
 
 /// Lengths that differ by less than this count as equal, because programs measure them differently.
 const SAME_MS: u64 = 2_000;
@@ -98,7 +98,7 @@ impl Archived {
             let subtitles = manifest.subtitles.iter().filter(|track| track.lang == text.0);
             let known = manifest.all_danmaku().map(|(_, track)| track).chain(subtitles);
             if !has_content(known.map(|track| &track.file), &text.2)? {
-                has_danmaku |= super::capture::DANMAKU.contains(&text.0.as_str());
+                has_danmaku |= DANMAKU.contains(&text.0.as_str());
                 texts.push(text.clone());
             }
         }

@@ -1,15 +1,26 @@
-//! The states of jobs: what happens after a failure, which jobs are retried, and which state a video gets from its jobs.
+//! The stored jobs: what happens after a failure, which jobs are retried, and which state a video gets from its jobs.
 
-use horahora_ledger::apply;
-use horahora_protocol::{Timestamp, VideoId};
-use horahora_storage::{
-    db::{Batch, StoreError, Table, if_readable},
-    tables::{Code, Failure, JOBS, JobKey, JobRow, Reaction, State, VIDEOS, VideoRow},
+use std::{collections::BTreeSet, sync::Arc};
+
+use horahora_ledger::{
+    apply,
+    catalogue::{Catalogue, Transaction},
 };
-use horahora_system::{clock, secrets, tasks::Tasks};
+use horahora_protocol::{Cid, Timestamp, VideoId};
+use horahora_sources::Ingest;
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table, if_readable},
+    tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
+};
+use horahora_system::{clock, disk::Disk, events::Events, secrets, tasks::Tasks, tools::Tools};
 use serde_json::json;
 
-use super::{Inner, Jobs, disk, scheduler::LOOK_AHEAD};
+use super::{
+    Deps,
+    disk_space::check_space,
+    rows::is_from_other_node,
+    scheduler::{LOOK_AHEAD, Scheduler},
+};
 
 /// Maximum delay between two attempts.
 const LONGEST_PAUSE_MS: u64 = 8 * 3600 * 1000;
@@ -21,17 +32,92 @@ const RETRIED_WITH_KEY: &[u8] = b"retried_with_ytdlp";
 /// Jobs per database read.
 const PAGE: usize = 1_000;
 
-impl Jobs {
+/// The stored jobs, and the changes of their states.
+#[derive(Debug)]
+pub(super) struct Queue {
+    store: Store,
+    disk: Disk,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    tools: Tools,
+    events: Events,
+    scheduler: Arc<Scheduler>,
+}
+
+impl Queue {
+    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>) -> Self {
+        let Deps { store, disk, catalogue, ingest, tools, events, .. } = deps.clone();
+        let scheduler = scheduler.clone();
+        Self { store, disk, catalogue, ingest, tools, events, scheduler }
+    }
+
+    /// Returns a job.
+    pub(super) fn get(&self, key: &JobKey) -> Result<Option<JobRow>, StoreError> {
+        self.named(&key.text())
+    }
+
+    /// Returns the job with this name.
+    pub(super) fn named(&self, name: &str) -> Result<Option<JobRow>, StoreError> {
+        self.store.get(&JOBS, name.as_bytes())
+    }
+
+    /// Returns jobs that have not ended: first the running ones, then the oldest of each kind.
+    pub(super) fn open_jobs(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
+        let mut jobs = Vec::new();
+        for name in self.scheduler.running() {
+            jobs.extend(self.named(&name)?);
+        }
+        let at_work: BTreeSet<_> = jobs.iter().map(|job: &JobRow| job.key.clone()).collect();
+        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, limit)? {
+            if !at_work.contains(&key) {
+                jobs.extend(if_readable(self.get(&key))?);
+            }
+        }
+        jobs.retain(|job| !job.state.ended());
+        jobs.truncate(limit);
+        Ok(jobs)
+    }
+
+    /// Whether the capture of a video is still to be made.
+    pub(super) fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let key = JobKey::Capture { video: video.clone() };
+        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        Ok(job.is_some_and(|job| !job.state.ended()))
+    }
+
+    /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not
+    /// count: any node with the video can make them.
+    pub(super) fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
+        let mut videos = BTreeSet::new();
+        for (_, job) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+            let Some(row) = if_readable(self.get(&job))? else { continue };
+            if row.state == State::Running || !matches!(row.key, JobKey::Rendition { .. }) {
+                videos.extend(row.video);
+            }
+        }
+        Ok(videos)
+    }
+
+    /// Returns the keys of all rendition jobs for this node's captures of a video, in any state.
+    pub(super) fn rendition_jobs(&self, video: &VideoRow) -> Result<Vec<JobKey>, StoreError> {
+        let jobs_of = |(capture, row): (Cid, CaptureRow)| {
+            row.rungs.into_iter().map(move |rung| JobKey::Rendition { capture, rung })
+        };
+        Ok(self.catalogue.own_captures(video)?.into_iter().flat_map(jobs_of).collect())
+    }
+
+    /// Makes idle workers check for new jobs.
+    pub(super) fn wake(&self) {
+        self.scheduler.wake();
+    }
+
     /// Retries an ended or waiting job now.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
+    pub(super) fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
         let Some(mut job) = self.get(key)? else { return Ok(()) };
         if matches!(job.state, State::Running | State::Done) {
             return Ok(());
         }
-        self.0.deps.ingest.reopen(&job.url);
+        self.ingest.reopen(&job.url);
         (job.state, job.code, job.reason) = (State::Queued, None, None);
         (job.attempts, job.not_before) = (0, Timestamp::default());
         self.set(job)?;
@@ -40,10 +126,7 @@ impl Jobs {
     }
 
     /// Immediately retries waiting jobs that failed for one of these reasons, because the cause may be gone.
-    ///
-    /// # Errors
-    /// If the database fails.
-    pub fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
+    pub(super) fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
         for mut job in self.open_jobs(LOOK_AHEAD)? {
             let waits = job.state == State::Waiting;
             if waits && job.code.is_some_and(|code| causes.contains(&code)) {
@@ -55,17 +138,31 @@ impl Jobs {
         Ok(())
     }
 
+    /// Retries jobs that wait for a node with a copy, because a node has connected.
+    pub(super) fn retry_waiting_copies(&self) -> Result<(), StoreError> {
+        let lane = [JobKey::KEEP_LANE];
+        for (_, key) in self.store.scan(&OPEN_JOBS, &lane, None, usize::MAX)? {
+            if self
+                .get(&key)?
+                .is_some_and(|job| job.state == State::Waiting && job.code == Some(Code::NoHolder))
+            {
+                self.retry(&key)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Immediately retries jobs that failed because of a tool, whenever the tools change.
-    pub(super) fn follow_tools(&self, tasks: &Tasks) {
-        let (jobs, mut changed) = (self.clone(), self.0.deps.tools.changed());
+    pub(super) fn follow_tools(self: &Arc<Self>, tasks: &Tasks) {
+        let (queue, mut changed) = (Arc::clone(self), self.tools.changed());
         tasks.spawn("tools-mended", async move {
             while changed.changed().await.is_ok() {
                 let Some(tools) = changed.borrow_and_update().clone() else { continue };
-                let (jobs, version) =
-                    (jobs.clone(), tools.versions.get("yt-dlp").cloned().unwrap_or_default());
+                let (queue, version) =
+                    (queue.clone(), tools.versions.get("yt-dlp").cloned().unwrap_or_default());
                 let retry = move || {
-                    jobs.try_again(&[Code::ToolBroken, Code::ExtractorBroken])?;
-                    jobs.retry_after_update(&version)
+                    queue.try_again(&[Code::ToolBroken, Code::ExtractorBroken])?;
+                    queue.retry_after_update(&version)
                 };
                 if let Ok(Err(error)) = tokio::task::spawn_blocking(retry).await {
                     tracing::error!("could not retry the jobs that wait for a tool: {error}");
@@ -76,24 +173,23 @@ impl Jobs {
 
     /// Gives each job that failed with another version of yt-dlp one more attempt, even if the job had ended.
     fn retry_after_update(&self, version: &String) -> Result<(), StoreError> {
-        let store = &self.0.deps.store;
+        let store = &self.store;
         if store.get(&RETRIED_WITH, RETRIED_WITH_KEY)?.as_ref() == Some(version) {
             return Ok(());
         }
         let mut names = store.keys(&JOBS, None, PAGE)?;
         while let Some(last) = names.last().cloned() {
             for name in names {
-                let _changing = store.changing();
+                let mut tx = Transaction::begin(store);
                 let is_stuck = |job: &JobRow| {
                     job.code == Some(Code::ExtractorBroken)
                         && matches!(job.state, State::Failed | State::Waiting)
                 };
                 let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
-                if self.0.is_still_needed(&job)? {
-                    let mut batch = Batch::default();
+                if self.is_still_needed(&job)? {
                     let job = JobRow { state: State::Queued, not_before: Timestamp::default(), ..job };
-                    self.0.put_job(&mut batch, job)?;
-                    store.write(batch)?;
+                    self.put_job(&mut tx, job)?;
+                    tx.commit()?;
                 }
             }
             names = store.keys(&JOBS, Some(&last), PAGE)?;
@@ -105,37 +201,45 @@ impl Jobs {
         Ok(())
     }
 
+    /// Queues the jobs again that were running when the node stopped.
+    pub(super) fn requeue_interrupted(&self) -> Result<(), StoreError> {
+        for mut job in self.open_jobs(usize::MAX)? {
+            if job.state == State::Running {
+                job.state = State::Queued;
+                // An unreadable video must not keep the node from starting.
+                if_readable(self.set(job).map(Some))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Stores the new state of a job, and updates its video.
     pub(super) fn set(&self, job: JobRow) -> Result<(), StoreError> {
-        let _changing = self.0.deps.store.changing();
-        let mut batch = Batch::default();
-        self.0.put_job(&mut batch, job)?;
-        self.0.deps.store.write(batch)
+        let mut tx = Transaction::begin(&self.store);
+        self.put_job(&mut tx, job)?;
+        tx.commit()
     }
 
     /// Stores the end of a job, unless a new job with the same name was requested meanwhile.
     pub(super) fn end(&self, job: &JobRow) -> Result<(), StoreError> {
-        let _changing = self.0.deps.store.changing();
+        let mut tx = Transaction::begin(&self.store);
         if self.get(&job.key)?.is_some_and(|known| known.created != job.created) {
             return Ok(());
         }
-        let mut batch = Batch::default();
-        self.0.put_job(&mut batch, job.clone())?;
-        self.0.deps.store.write(batch)
+        self.put_job(&mut tx, job.clone())?;
+        tx.commit()
     }
-}
 
-impl Inner {
     /// Handles the failure of a job: schedules the next attempt or gives the job up.
     pub(super) fn fail(&self, job: &mut JobRow, failure: &Failure) -> Result<(), StoreError> {
-        let _changing = self.deps.store.changing();
+        let mut tx = Transaction::begin(&self.store);
         let now = clock::now();
         // If the disk is full, report that instead of the failed write, because the solution is to free up space.
-        let full = self.has_room(0).err().filter(|_| failure.code == Code::LocalIo);
+        let full = check_space(&self.disk, 0).err().filter(|_| failure.code == Code::LocalIo);
         let failure = full.as_ref().unwrap_or(failure);
         match failure.code {
-            Code::ToolBroken => self.deps.tools.broken(),
-            Code::ExtractorBroken => self.deps.tools.outdated(),
+            Code::ToolBroken => self.tools.broken(),
+            Code::ExtractorBroken => self.tools.outdated(),
             _ => {}
         }
         tracing::warn!(job = job.key.text(), code = ?failure.code, "{failure}");
@@ -157,13 +261,13 @@ impl Inner {
             // The pause applies to the whole site, not only to this job.
             Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
                 job.attempts += u32::from(failure.code == Code::RateLimited);
-                let closed = self.deps.ingest.closed(&job.url).map(|closed| closed.until);
+                let closed = self.ingest.closed(&job.url).map(|closed| closed.until);
                 job.not_before = closed.unwrap_or_else(|| now.plus_ms(pause_ms));
                 State::Waiting
             }
-            // The job does not run again until there is enough space. See `room`.
+            // The job does not run again until there is enough space. See `disk_space`.
             Reaction::Retry { pause_ms, .. } if failure.code == Code::DiskFull => {
-                self.scheduler.wait_for_room(job, failure);
+                self.scheduler.wait_for_space(job, failure);
                 job.not_before = now.plus_ms(pause_ms);
                 State::Waiting
             }
@@ -177,15 +281,14 @@ impl Inner {
                 State::Waiting
             }
         };
-        let mut batch = Batch::default();
-        self.put_job(&mut batch, job.clone())?;
-        self.deps.store.write(batch)
+        self.put_job(&mut tx, job.clone())?;
+        tx.commit()
     }
 
     fn reaction(&self, job: &JobRow, failure: &Failure) -> Result<Reaction, StoreError> {
         // The next complete listing of a followed source is days away, and sites answer 404 by mistake.
         if let (JobKey::List { request, n }, Code::Gone) = (&job.key, failure.code)
-            && let Some((_, row)) = apply::requests::find(&self.deps.store, request)?
+            && let Some((_, row)) = apply::requests::find(&self.store, request)?
             && row.by_itself
             && *n < row.listings
         {
@@ -197,29 +300,29 @@ impl Inner {
     /// Whether neither a later listing nor a capture of another member has replaced a job.
     fn is_still_needed(&self, job: &JobRow) -> Result<bool, StoreError> {
         Ok(match &job.key {
-            JobKey::List { request, n } => apply::requests::find(&self.deps.store, request)?
+            JobKey::List { request, n } => apply::requests::find(&self.store, request)?
                 .is_some_and(|(_, row)| n.saturating_add(1) >= row.listings),
             JobKey::Capture { video } => {
-                let video = self.deps.catalogue.video(video)?;
+                let video = self.catalogue.video(video)?;
                 job.state == State::Waiting || video.is_some_and(|video| video.manifest.is_none())
             }
             _ => true,
         })
     }
 
-    /// Adds a job and the resulting state of its video to the batch, and updates open pages.
-    pub(super) fn put_job(&self, batch: &mut Batch, job: JobRow) -> Result<(), StoreError> {
-        let job = apply::admission::admit(&self.deps.store, self.deps.catalogue.approvals(), job)?;
-        job.put(batch);
+    /// Adds a job and the resulting state of its video to the transaction, and updates open pages.
+    pub(super) fn put_job(&self, tx: &mut Transaction, job: JobRow) -> Result<(), StoreError> {
+        let job = apply::admission::admit(&self.store, self.catalogue.approvals(), job)?;
+        job.put(tx);
         if let Some(id) = &job.video
             && !matches!(job.key, JobKey::Keep { .. } | JobKey::Look { .. })
-            && let Some(mut video) = self.deps.store.get(&VIDEOS, id.as_str().as_bytes())?
+            && let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())?
         {
             self.update_state(&mut video, &job)?;
-            batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
-            self.notify_pages(&video);
+            tx.put_video(&video);
+            self.catalogue.notify_pages(&video);
         }
-        self.deps.live.tell("job", json!({ "id": job.key.text(), "state": job.state, "video": job.video }));
+        self.events.tell("job", json!({ "id": job.key.text(), "state": job.state, "video": job.video }));
         Ok(())
     }
 
@@ -230,13 +333,16 @@ impl Inner {
             if *key == changed.key {
                 Ok(Some(changed.clone()))
             } else {
-                self.deps.store.get(&JOBS, key.text().as_bytes())
+                self.store.get(&JOBS, key.text().as_bytes())
             }
         };
         let Some(mut capture) = state_of(&capture_key)? else { return Ok(()) };
         // If another node made the shown capture, a failure of this node's own capture job does not matter.
-        let others =
-            video.capture.map(|shown| self.is_from_other_node(&shown)).transpose()?.unwrap_or_default();
+        let others = video
+            .capture
+            .map(|shown| is_from_other_node(&self.store, &shown))
+            .transpose()?
+            .unwrap_or_default();
         if others && capture.state.ended() && changed.key != capture_key {
             (capture.state, capture.code, capture.reason) = (State::Done, None, None);
         }
@@ -260,16 +366,6 @@ impl Inner {
             }
         }
         Ok(())
-    }
-
-    pub(super) fn notify_pages(&self, video: &VideoRow) {
-        let data = json!({ "id": video.id, "state": video.state, "manifest": video.manifest.map(|cid| cid.to_string()) });
-        self.deps.live.tell("video", data);
-    }
-
-    pub(super) fn video(&self, id: &VideoId) -> Result<VideoRow, Failure> {
-        let row = self.deps.store.get(&VIDEOS, id.as_str().as_bytes()).map_err(disk)?;
-        row.ok_or_else(|| Failure::new(Code::ToolBroken, "The database has no entry for this video."))
     }
 }
 

@@ -1,0 +1,288 @@
+//! Archives the original files of a video: makes the first renditions, stores the files as blobs, and publishes the manifest.
+//!
+//! Each step leaves a result from which a restarted job continues: the download leaves its files, a rendition its database row.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures::future::try_join_all;
+use horahora_ledger::{apply, catalogue::Catalogue, in_progress::CapturesInProgress};
+use horahora_media::{
+    ladder::{Plan, Rung},
+    pictures,
+};
+use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
+use horahora_sources::{Fetched, read_info};
+use horahora_storage::{
+    blobs::{Blobs, journal::Journal},
+    db::Store,
+    tables::{Code, Failure, JobRow, VideoRow},
+};
+use horahora_system::{
+    clock,
+    events::Events,
+    tools::{Tools, Toolset},
+};
+use tokio::sync::{Notify, oneshot};
+
+use super::{
+    Deps,
+    encode::Encoder,
+    files::{DANMAKU, store_bytes, store_file, store_files, store_text_track},
+    listed::ListedVideos,
+    local::{known::versions_of, prepare::LocalFiles},
+    part_retries::PartRetries,
+    publish::Publisher,
+    rows::{capture_id, video_row},
+    source_media::{Probed, SourceMedia},
+    step::Step,
+    work_folder::WorkFolders,
+};
+
+pub(super) mod download;
+mod privacy;
+
+use download::{DOWNLOAD, Downloader};
+use privacy::Privacy;
+
+const PACKAGE: f64 = 0.25;
+/// Maximum size of an info.json that is read for metadata. Larger ones are only stored.
+const INFO_READ: u64 = 256 << 20;
+
+/// Makes and publishes a new capture from original files.
+#[derive(Debug)]
+pub(super) struct Archiver {
+    store: Store,
+    blobs: Blobs,
+    me: NodeId,
+    catalogue: Catalogue,
+    in_progress: CapturesInProgress,
+    tools: Tools,
+    av1: bool,
+    events: Events,
+    folders: Arc<WorkFolders>,
+    encoder: Arc<Encoder>,
+    part_retries: Arc<PartRetries>,
+    publisher: Arc<Publisher>,
+    downloader: Downloader,
+    privacy: Privacy,
+}
+
+impl Archiver {
+    pub(super) fn new(
+        deps: &Deps,
+        folders: &Arc<WorkFolders>,
+        encoder: &Arc<Encoder>,
+        part_retries: &Arc<PartRetries>,
+        local_files: &Arc<LocalFiles>,
+        publisher: &Arc<Publisher>,
+        listed: &Arc<ListedVideos>,
+    ) -> Self {
+        let Deps { store, blobs, catalogue, in_progress, tools, av1, events, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let downloader = Downloader::new(deps, local_files, listed);
+        let privacy = Privacy::new(deps);
+        let (folders, encoder, part_retries) = (folders.clone(), encoder.clone(), part_retries.clone());
+        let publisher = publisher.clone();
+        Self {
+            store,
+            blobs,
+            me,
+            catalogue,
+            in_progress,
+            tools,
+            av1,
+            events,
+            folders,
+            encoder,
+            part_retries,
+            publisher,
+            downloader,
+            privacy,
+        }
+    }
+
+    pub(super) async fn capture(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+        let tools = self.tools.ready().await;
+        let (capture, start) = capture_id(self.me, job);
+        let (dir, journal) = self.folders.open(&capture)?;
+        let text = job.key.text();
+
+        let mut fetched = self.downloader.download(video, job, &dir).await?;
+        self.privacy.protect(video, job, &mut fetched, &dir).await?;
+        let before = versions_of(&fetched.media);
+        // Probing and storing read the same file. At the same time, it is read from the disk only once.
+        let (is_media, is_probed) = oneshot::channel();
+        let package = self.package((video, capture), &tools, &fetched, &journal, job, is_media);
+        let keep = async {
+            // Files that are not media are not stored. `package` then returns the reason.
+            if is_probed.await.is_err() {
+                std::future::pending::<()>().await;
+            }
+            store_files(&self.blobs, &fetched.media, &journal).await
+        };
+        let ((mut draft, plan), original) = tokio::try_join!(package, keep)?;
+        draft.original = original;
+        // Another program may still be writing to a local file.
+        if before != versions_of(&fetched.media) {
+            return Err(Failure::new(
+                Code::Transient,
+                "The file changed while it was read. The node retries automatically.",
+            ));
+        }
+        self.events.progress(&text, 0.98, Step::Publish);
+        self.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
+        self.part_retries.report(capture, &fetched.missing).await?;
+        self.publisher.publish_first(draft, &plan, &journal, job).await
+    }
+
+    /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, and the plan of all
+    /// renditions.
+    #[tracing::instrument(skip_all)]
+    async fn package(
+        &self,
+        (video, capture): (&VideoId, Cid),
+        tools: &Toolset,
+        fetched: &Fetched,
+        journal: &Journal,
+        job: &JobRow,
+        is_media: oneshot::Sender<()>,
+    ) -> Result<(Manifest, Plan), Failure> {
+        // If only details and comments are wanted, there are no media files.
+        let known = || {
+            // The receiver may be gone, which is fine.
+            let _ = is_media.send(());
+        };
+        let info = read_info_file(fetched);
+        let probed = Probed::of_files(tools, &fetched.media, known)
+            .await?
+            .with_info(&serde_json::from_slice(&info).unwrap_or_default());
+        let begun = Notify::new();
+        let (thumbnail, frame) = (fetched.thumbnail.as_deref(), probed.picture());
+        let poster = async {
+            let Some(jpeg) = pictures::poster(tools, thumbnail, frame).await else {
+                return Ok::<_, Failure>(None);
+            };
+            let poster = store_bytes(&self.blobs, "poster.jpg", "image/jpeg", jpeg, journal).await?;
+            begun.notified().await;
+            self.publisher.note_poster(&capture, &poster)?;
+            Ok(Some(poster))
+        };
+        let make = async {
+            let sources = probed.plan(self.av1);
+            let mut draft = new_draft(&video_row(&self.store, video)?, capture, &info);
+            if draft.chapters.is_empty() {
+                draft.chapters = sources.chapters();
+            }
+            let length_ms = (sources.duration * 1000.0) as u64;
+            // The site's chapters may belong to a longer version, or the length may be unknown.
+            draft.chapters.retain(|chapter| length_ms == 0 || chapter.at_ms < length_ms);
+            // The info.json of an imported file may belong to a longer version, for example before advertisements were cut out.
+            let is_measured = apply::requests::is_local(&job.url) && length_ms > 0;
+            if draft.meta.duration_ms == 0 || is_measured {
+                draft.meta.duration_ms = length_ms;
+            }
+            draft.tools.clone_from(&tools.versions);
+            self.store_small_files(fetched, &mut draft, journal).await?;
+            let draft = self.publisher.begin(draft)?;
+            let groups = self.catalogue.groups_of(&capture)?;
+            self.in_progress.begin(&draft, &groups);
+            begun.notify_one();
+            self.make_first(tools, capture, journal, &sources, &job.key.text()).await?;
+            Ok((draft, sources.plan))
+        };
+        let (poster, (mut draft, plan)) = tokio::try_join!(poster, make)?;
+        draft.poster = poster;
+        Ok((draft, plan))
+    }
+
+    /// Makes the first renditions, all at the same time. Copied ones take almost no time, and at most one video track
+    /// among them is encoded.
+    async fn make_first(
+        &self,
+        tools: &Toolset,
+        capture: Cid,
+        journal: &Journal,
+        sources: &SourceMedia,
+        job: &str,
+    ) -> Result<(), Failure> {
+        let rungs = &sources.plan.first;
+        let made = Mutex::new(vec![0.0; rungs.len()]);
+        let make = async |(index, rung): (usize, &Rung)| {
+            let report = |done: f64| {
+                let mut made = made.lock().unwrap_or_else(PoisonError::into_inner);
+                made[index] = done;
+                let done = made.iter().sum::<f64>() / rungs.len() as f64;
+                let fraction = DOWNLOAD + PACKAGE * done;
+                self.events.progress(job, fraction, Step::Package { done });
+                self.in_progress.progress(&capture, fraction);
+            };
+            self.encoder.make_rendition(tools, capture, journal, sources, rung, report).await.map(|_| ())
+        };
+        try_join_all(rungs.iter().enumerate().map(make)).await?;
+        self.events.progress(job, DOWNLOAD + PACKAGE, Step::StoreOriginals);
+        Ok(())
+    }
+
+    /// Stores the files that the watch page shows next to the player. They come before the large ones.
+    async fn store_small_files(
+        &self,
+        fetched: &Fetched,
+        draft: &mut Manifest,
+        journal: &Journal,
+    ) -> Result<(), Failure> {
+        if let Some(path) = &fetched.info {
+            draft.info = Some(store_file(&self.blobs, path, journal).await?);
+        }
+        if let Some(path) = &fetched.thumbnail {
+            draft.thumbnail = Some(store_file(&self.blobs, path, journal).await?);
+        }
+        for (lang, format, path) in &fetched.texts {
+            let track = store_text_track(&self.blobs, lang, format, path, journal).await?;
+            if DANMAKU.contains(&lang.as_str()) {
+                draft.danmaku.push(track);
+            } else {
+                draft.subtitles.push(track);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn read_info_file(fetched: &Fetched) -> Vec<u8> {
+    let info = fetched.info.as_ref().filter(|path| path.metadata().is_ok_and(|m| m.len() < INFO_READ));
+    info.and_then(|path| std::fs::read(path).ok()).unwrap_or_default()
+}
+
+/// Creates the draft of a manifest, before any rendition exists.
+fn new_draft(video: &VideoRow, capture: Cid, info: &[u8]) -> Manifest {
+    let (mut meta, chapters) = read_info(info);
+    // An RSS feed knows more about its files than their URLs show.
+    let is_bare_file = video.id.site() == "generic" && !video.title.is_empty();
+    if meta.title.is_empty() || is_bare_file {
+        meta.title.clone_from(&video.title);
+    }
+    if is_bare_file {
+        meta.published_at = video.published_at.or(meta.published_at);
+    }
+    Manifest {
+        v: 1,
+        capture,
+        previous: None,
+        video: video.id.clone(),
+        source_url: video.url.clone(),
+        fetched_at: clock::now(),
+        tools: std::collections::BTreeMap::new(),
+        meta,
+        original: Vec::new(),
+        info: None,
+        thumbnail: None,
+        poster: None,
+        subtitles: Vec::new(),
+        danmaku: Vec::new(),
+        renditions: Vec::new(),
+        adopted: None,
+        chapters,
+        storyboard: None,
+        looks: Vec::new(),
+    }
+}

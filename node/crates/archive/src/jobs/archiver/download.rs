@@ -1,0 +1,116 @@
+//! Gets the original files of a video into the folder of its capture.
+
+use std::{path::Path, sync::Arc};
+
+use horahora_ledger::{apply, catalogue::Catalogue};
+use horahora_protocol::VideoId;
+use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Ingest};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{Code, Failure, JobRow},
+};
+use horahora_system::{disk::Disk, events::Events};
+
+use crate::jobs::{
+    Deps,
+    disk_space::{check_space, check_space_for_files},
+    listed::ListedVideos,
+    local::prepare::LocalFiles,
+    rows::{video_row, wanted_quality},
+    step::Step,
+    work_folder::{load_fetched, save_fetched},
+};
+
+/// Share of the download in the progress of the job, then that of packaging.
+pub(in crate::jobs) const DOWNLOAD: f64 = 0.7;
+
+/// Gets the original files of a video from its site or from this computer.
+#[derive(Debug)]
+pub(in crate::jobs) struct Downloader {
+    store: Store,
+    blobs: Blobs,
+    disk: Disk,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    events: Events,
+    local_files: Arc<LocalFiles>,
+    listed: Arc<ListedVideos>,
+}
+
+impl Downloader {
+    pub(in crate::jobs) fn new(
+        deps: &Deps,
+        local_files: &Arc<LocalFiles>,
+        listed: &Arc<ListedVideos>,
+    ) -> Self {
+        let Deps { store, blobs, disk, catalogue, ingest, events, .. } = deps.clone();
+        let (local_files, listed) = (local_files.clone(), listed.clone());
+        Self { store, blobs, disk, catalogue, ingest, events, local_files, listed }
+    }
+
+    #[tracing::instrument(skip_all)]
+    pub(in crate::jobs) async fn download(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+        dir: &Path,
+    ) -> Result<Fetched, Failure> {
+        if let Some(fetched) = load_fetched(dir) {
+            return Ok(fetched);
+        }
+        if apply::requests::is_local(&job.url) {
+            let files = self.local_files.prepare(video, dir).await?;
+            check_space_for_files(&self.blobs, &self.disk, &files.media, dir)?;
+            return Ok(files);
+        }
+        let text = job.key.text();
+        self.events.progress(&text, 0.0, Step::ContactSite);
+        let quality = wanted_quality(&self.store, video)?;
+        let report = |at: Downloaded| {
+            if let Some(step) = Step::of_part(&at) {
+                self.events.progress(&text, DOWNLOAD, step);
+                return check_space(&self.disk, 0);
+            }
+            self.events.progress(
+                &text,
+                DOWNLOAD * at.fraction,
+                Step::Download { bytes: at.bytes, total: at.total },
+            );
+            if quality.max_bytes.is_some_and(|limit| at.bytes.max(at.total.unwrap_or(0)) > limit) {
+                return Err(Failure::new(
+                    Code::Unwanted,
+                    "Skipped: the video is larger than the size limit of its request.",
+                ));
+            }
+            // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
+            // the free space; it might never end.
+            if at.endless && check_space(&self.disk, 0).is_ok() && check_space(&self.disk, at.bytes).is_err()
+            {
+                let reason = "Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.";
+                return Err(Failure::new(Code::TooLarge, reason));
+            }
+            check_space(&self.disk, at.total.map_or(0, |total| total.saturating_sub(at.bytes)))
+        };
+        let known = |names: &[VideoId]| self.refuse_known(video, names);
+        let fetched = match self.ingest.fetch(&job.url, dir, quality, known, report).await? {
+            DownloadOutcome::Files(fetched) => *fetched,
+            DownloadOutcome::Parts(parts) => return Err(self.listed.add_parts(video, parts).await?),
+        };
+        save_fetched(dir, &fetched)?;
+        Ok(fetched)
+    }
+
+    /// Refuses to download a video that its groups already have under another id.
+    fn refuse_known(&self, video: &VideoId, names: &[VideoId]) -> Result<(), Failure> {
+        let wanted = video_row(&self.store, video)?.groups;
+        for name in names.iter().filter(|name| *name != video) {
+            let Some(other) = self.catalogue.video(name)? else { continue };
+            if self.catalogue.has_in_all(&other, &wanted)? {
+                let reason = format!("This is the same video as {name}, which is already archived.");
+                return Err(Failure::new(Code::Duplicate, reason));
+            }
+        }
+        Ok(())
+    }
+}

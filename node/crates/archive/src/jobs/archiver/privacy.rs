@@ -1,0 +1,125 @@
+//! Protects a download that was not public on its site, before any other node learns of its capture.
+
+use std::path::Path;
+
+use horahora_ledger::{
+    apply::requests::is_local,
+    catalogue::{Catalogue, Transaction},
+    feeds::Feeds,
+};
+use horahora_protocol::VideoId;
+use horahora_sources::{Fetched, Ingest};
+use horahora_storage::{
+    db::{Batch, Store},
+    tables::{Failure, JobRow, VideoRow},
+};
+use horahora_system::secrets::{KnownSecrets, Stripped};
+use serde_json::Value;
+
+use crate::{
+    audience::Audience,
+    jobs::{Deps, episodes::describe_episode, local_io},
+};
+
+/// Values of `availability` in the metadata of yt-dlp for videos that not everybody can find and watch.
+const RESTRICTED: [&str; 5] = ["private", "premium_only", "subscriber_only", "needs_auth", "unlisted"];
+/// Maximum size of an info.json that is read.
+const MAX_INFO_BYTES: u64 = 256 << 20;
+
+/// Keeps restricted videos out of the public group, and secrets out of their metadata.
+#[derive(Debug)]
+pub(super) struct Privacy {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    audience: Audience,
+    ingest: Ingest,
+}
+
+impl Privacy {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { store, feeds, catalogue, audience, ingest, .. } = deps.clone();
+        Self { store, feeds, catalogue, audience, ingest }
+    }
+
+    /// Sets the groups of a video after its download, and removes secrets from its link and its metadata. `dir` is the job's folder.
+    pub(super) async fn protect(
+        &self,
+        id: &VideoId,
+        job: &JobRow,
+        fetched: &mut Fetched,
+        dir: &Path,
+    ) -> Result<(), Failure> {
+        let Some(video) = self.catalogue.video(id)? else { return Ok(()) };
+        let (audience, home) = (&self.audience, self.feeds.home());
+        let (links, chosen) = (audience.secret_links(&video)?, audience.chosen_groups(&video)?);
+        // The details from a feed can contain secrets as well, so they are added first.
+        describe_episode(
+            &self.store,
+            &self.catalogue,
+            id,
+            fetched.info.as_deref().filter(|_| !is_local(&job.url)),
+        )?;
+        let mut info = read(fetched.info.as_deref());
+        let groups = audience.groups_for(&video, &[], true)?;
+        // An upload is in the public group only by the choice of a user.
+        let is_decided = chosen.contains(&home)
+            || video.requests.is_empty()
+            || !(groups.contains(&home) || groups.contains(&audience.local()))
+            || self.catalogue.has_in(&video, &home, &Batch::default())?;
+        if !is_decided
+            && (!links.is_empty() || self.is_restricted(job, &info, groups.contains(&home), dir).await)
+        {
+            tracing::info!(video = %id, "the video is not public on its site, so it stays out of this node's public group");
+            audience.withdraw(&home, std::slice::from_ref(id), &[]).await.map_err(local_io)?;
+        }
+        if links.is_empty() {
+            return Ok(());
+        }
+        let own = Stripped::of(&video.url, id.site() == "generic");
+        let stripped =
+            links.iter().chain([&job.url]).filter_map(|link| Stripped::of(link, id.site() == "generic"));
+        let known = KnownSecrets::of(stripped);
+        remove_secrets(&mut info, &known);
+        // The file of an import belongs to the user, and one that cannot be read may contain secrets.
+        let cleaned = dir.join("media.info.json");
+        fetched.info = (!info.is_null())
+            .then(|| std::fs::write(&cleaned, info.to_string()).map(|()| cleaned))
+            .transpose()
+            .map_err(local_io)?;
+
+        let mut tx = Transaction::begin(&self.store);
+        let Some(mut video): Option<VideoRow> = self.catalogue.video(id)? else { return Ok(()) };
+        video.url = own.map_or(video.url, |own| own.link);
+        video.title = known.hide(&video.title);
+        for group in chosen {
+            audience.add(&mut video, group)?;
+        }
+        tx.put_video(&video);
+        tx.commit().map_err(local_io)
+    }
+
+    /// Whether a video needed an account. Only a video that would become public is worth another request to its site.
+    async fn is_restricted(&self, job: &JobRow, info: &Value, may_ask: bool, dir: &Path) -> bool {
+        match info["availability"].as_str() {
+            Some(availability) if RESTRICTED.contains(&availability) => true,
+            Some("public") => false,
+            _ if is_local(&job.url) || !self.ingest.has_login(&job.url) => false,
+            _ => !may_ask || !self.ingest.works_without_login(&job.url, &dir.join("without-login")).await,
+        }
+    }
+}
+
+fn read(info: Option<&Path>) -> Value {
+    let info = info.filter(|path| path.metadata().is_ok_and(|found| found.len() < MAX_INFO_BYTES));
+    info.and_then(|path| serde_json::from_slice(&std::fs::read(path).ok()?).ok()).unwrap_or_default()
+}
+
+fn remove_secrets(value: &mut Value, known: &KnownSecrets) {
+    match value {
+        Value::String(text) => *text = known.hide(text),
+        Value::Array(values) => values.iter_mut().for_each(|value| remove_secrets(value, known)),
+        Value::Object(fields) => fields.values_mut().for_each(|value| remove_secrets(value, known)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}

@@ -1,0 +1,160 @@
+//! Handles captures of which no node has a complete copy any more. Another capture of the same video replaces them, or
+//! the video is downloaded again.
+
+use std::time::Duration;
+
+use horahora_ledger::catalogue::{Catalogue, Transaction};
+use horahora_net::fetch::Fetch;
+use horahora_protocol::{Cid, VideoId};
+use horahora_storage::{
+    db::{Store, StoreError},
+    tables::{CaptureRow, DROPPED, JobKey, JobRow, State, VideoRow},
+};
+use horahora_system::clock::{self, DAY_MS};
+use tokio::time::timeout;
+
+use super::{Deps, queue::Queue};
+use crate::safety::{Safety, VersionCopies};
+
+/// Time after which a failed download of a lost video is tried again automatically.
+const RETRY_MS: u64 = 30 * DAY_MS;
+/// Maximum time to wait for other nodes, because a page may be waiting for the result.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Finds out whether any node still has a complete copy of a capture.
+#[derive(Debug)]
+pub(super) struct Availability {
+    catalogue: Catalogue,
+    safety: Safety,
+    fetch: Fetch,
+}
+
+impl Availability {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { catalogue, safety, fetch, .. } = deps.clone();
+        Self { catalogue, safety, fetch }
+    }
+
+    /// Whether any of these videos was archived, but no node has a complete copy of it any more.
+    pub(super) fn lost_any(&self, videos: &[VideoId]) -> Result<bool, StoreError> {
+        for id in videos {
+            if let Some(video) = self.catalogue.video(id)?
+                && self.is_lost(&video)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether this node, or another one that was online recently, has a complete copy of a video.
+    pub(super) fn is_stored(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let row = self.catalogue.video(video)?.filter(|row| row.manifest.is_some());
+        row.map_or(Ok(false), |row| Ok(!self.is_lost(&row)?))
+    }
+
+    pub(super) async fn available_version(
+        &self,
+        video: VideoRow,
+        others: Vec<(Cid, CaptureRow)>,
+    ) -> Result<VideoRow, StoreError> {
+        let Some(shown) = video.manifest.filter(|_| !others.is_empty()) else { return Ok(video) };
+        let found = async {
+            if self.is_available(shown).await? {
+                return Ok(None);
+            }
+            for (capture, row) in others.iter().filter(|(_, row)| !row.disputed) {
+                if let Some(last) = row.revisions.last()
+                    && self.is_available(*last).await?
+                {
+                    return Ok(Some((*capture, *last)));
+                }
+            }
+            Ok::<_, StoreError>(None)
+        };
+        let Some((capture, manifest)) = timeout(TIMEOUT, found).await.unwrap_or(Ok(None))? else {
+            return Ok(video);
+        };
+        Ok(VideoRow { capture: Some(capture), manifest: Some(manifest), ..video })
+    }
+
+    /// Whether this node or a connected one has all blobs of a manifest.
+    pub(super) async fn is_available(&self, manifest: Cid) -> Result<bool, StoreError> {
+        if self.catalogue.holding(&manifest)?.is_whole() {
+            return Ok(true);
+        }
+        let Ok(named) = self.fetch.manifest(manifest).await else { return Ok(false) };
+        let of = named.blobs().len() as u64;
+        Ok(self.fetch.holders(manifest).await.iter().any(|(_, held)| held.blobs >= of))
+    }
+
+    /// Whether a request for an archived video needs a new download. Somebody who asks for a video does not want to wait for
+    /// members that are offline, so this is true sooner than the state `lost`.
+    pub(super) fn is_lost(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(self.safety.assess(video)?.is_some_and(|assessment| {
+            assessment.can_download_again()
+                || !assessment.versions.iter().any(|copies| self.is_at_hand(copies))
+        }))
+    }
+
+    /// Whether this node, or a member that was online recently, has a complete copy of a capture's version.
+    pub(super) fn has_copy_of(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
+        let versions = self.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
+        Ok(versions.iter().any(|copies| copies.version.has(capture) && self.is_at_hand(copies)))
+    }
+
+    fn is_at_hand(&self, copies: &VersionCopies) -> bool {
+        let me = self.catalogue.me();
+        copies.holders.iter().any(|node| *node == me || self.fetch.was_there_lately(node))
+    }
+}
+
+/// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
+/// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
+pub(super) fn download_again(
+    store: &Store,
+    catalogue: &Catalogue,
+    safety: &Safety,
+    queue: &Queue,
+    video: &VideoId,
+    is_requested: bool,
+) -> Result<bool, StoreError> {
+    let mut tx = Transaction::begin(store);
+    let (key, now) = (video.as_str().as_bytes(), clock::now());
+    let Some(mut row) = catalogue.video(video)?.filter(|row| row.url.starts_with("http")) else {
+        return Ok(false);
+    };
+    let Some(assessment) =
+        safety.assess(&row)?.filter(|found| found.can_download_again() || !found.has_any_copy())
+    else {
+        return Ok(false);
+    };
+    let job = JobKey::Capture { video: video.clone() };
+    let blocks = |known: &JobRow| {
+        let is_recent = known.state != State::Done && now.ms_since(known.updated) < RETRY_MS;
+        !known.state.ended() || (is_recent && !is_requested)
+    };
+    let joined = catalogue.groups().joined();
+    let groups = assessment.versions.iter().flat_map(|copies| &copies.version.groups);
+    let groups: Vec<_> = groups.filter(|group| joined.contains(group)).collect();
+    if groups.is_empty()
+        || queue.get(&job)?.as_ref().is_some_and(blocks)
+        || catalogue.is_taken_down(video)?
+        || (!is_requested && store.get(&DROPPED, key)?.is_some())
+    {
+        return Ok(false);
+    }
+    for group in groups {
+        if !row.groups.contains(group) {
+            row.groups.push(*group);
+        }
+    }
+    tx.put_video(&row);
+    tx.remove(&DROPPED, key);
+    tx.commit()?;
+    // This becomes a separate capture. The remains of the first one stay.
+    queue.put_job(&mut tx, JobRow::queued(job, Some(video.clone()), row.url, row.title, now))?;
+    tx.commit()?;
+    queue.wake();
+    Ok(true)
+}

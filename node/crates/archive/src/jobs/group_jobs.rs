@@ -1,0 +1,168 @@
+//! The jobs that members of a group divide among themselves. The claims task reads them here, and reports which of them
+//! this node has to do.
+
+use std::sync::Arc;
+
+use horahora_ledger::{apply, catalogue::Catalogue, feeds::Feeds, in_progress::CapturesInProgress};
+use horahora_net::claims::{Claims, Ended};
+use horahora_protocol::{NodeId, Timestamp, group::GroupId};
+use horahora_storage::{
+    db::{Store, StoreError, if_readable},
+    tables::{CAPTURES, CaptureRow, JobKey, JobRow, OPEN_JOBS, State, VIDEOS, VideoRow},
+};
+use horahora_system::clock;
+use tokio::sync::watch;
+
+use super::{
+    Deps,
+    priority::{PriorityClass, class_of, class_of_rung},
+    queue::Queue,
+    rows::capture_id,
+    scheduler::Scheduler,
+};
+
+/// The jobs that a group divides among its members, as the claims task and the workers use them.
+#[derive(Debug)]
+pub(crate) struct GroupJobs {
+    store: Store,
+    me: NodeId,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    in_progress: CapturesInProgress,
+    claims: Claims,
+    scheduler: Arc<Scheduler>,
+    queue: Arc<Queue>,
+}
+
+impl GroupJobs {
+    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>, queue: &Arc<Queue>) -> Self {
+        let Deps { store, feeds, catalogue, in_progress, claims, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let (scheduler, queue) = (scheduler.clone(), queue.clone());
+        Self { store, me, feeds, catalogue, in_progress, claims, scheduler, queue }
+    }
+
+    /// Returns a receiver that is notified when jobs are added or end.
+    pub(crate) fn woken(&self) -> watch::Receiver<()> {
+        self.scheduler.wakeups()
+    }
+
+    /// Returns open jobs of the kinds that a group divides among its members.
+    pub(crate) fn open(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
+        let mut jobs = Vec::new();
+        for kind in [0_u8, 1, 2] {
+            // Both ends of the queue are read, so that a new request does not wait behind a long list that is paused.
+            for (_, key) in self.store.ends(&OPEN_JOBS, &[kind], limit)? {
+                // Only this node can import local files. Renditions of them can be made by any node that has fetched the
+                // video.
+                let here = |job: &JobRow| kind < 2 && apply::requests::is_local(&job.url);
+                let open = |job: &JobRow| !job.state.ended() && !here(job);
+                if key.shared().is_some() {
+                    jobs.extend(if_readable(self.queue.get(&key))?.filter(open));
+                }
+            }
+        }
+        Ok(jobs)
+    }
+
+    /// Returns the groups that a job is for, and its priority class.
+    pub(crate) fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
+        let home = self.feeds.home();
+        let (groups, class) = match &job.key {
+            JobKey::List { request, .. } => {
+                let row = apply::requests::find(&self.store, request)?;
+                (vec![row.and_then(|(_, row)| row.group).unwrap_or(home)], PriorityClass::DEFAULT)
+            }
+            JobKey::Capture { video } => {
+                let row: Option<VideoRow> = self.store.get(&VIDEOS, video.as_str().as_bytes())?;
+                let class = row.as_ref().map(|row| class_of(&self.store, row)).transpose()?;
+                (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::DEFAULT))
+            }
+            JobKey::Rendition { capture, rung } => (self.catalogue.groups_of(capture)?, class_of_rung(rung)),
+            JobKey::Keep { .. } | JobKey::Look { .. } => (Vec::new(), PriorityClass::DEFAULT),
+        };
+        Ok((if groups.is_empty() { vec![home] } else { groups }, class))
+    }
+
+    /// Starts a rendition job whose result another member reported, to check that result on this node. Returns whether the job
+    /// is of this kind.
+    pub(crate) fn check_reported_result(&self, job: &JobRow) -> Result<bool, StoreError> {
+        let JobKey::Rendition { capture, rung } = &job.key else { return Ok(false) };
+        if self.catalogue.rendered(capture, rung)?.is_none() {
+            return Ok(false);
+        }
+        let name = job.key.text();
+        if job.not_before <= clock::now() && self.scheduler.assign(name) {
+            self.queue.wake();
+        }
+        Ok(true)
+    }
+
+    /// The earliest time at which a job may start. It depends on the job's own delay and, if it needs its site, on the
+    /// pause of the site.
+    pub(crate) fn earliest_start(&self, job: &JobRow) -> Timestamp {
+        self.scheduler.earliest_start(job)
+    }
+
+    /// Assigns a job to this node, as the group agreed.
+    pub(crate) fn assign(&self, job: &JobRow) -> Result<(), StoreError> {
+        if job.state.ended() {
+            // The job was reported as done, but the result was missing or invalid.
+            let again = JobRow { state: State::Queued, code: None, reason: None, attempts: 0, ..job.clone() };
+            self.queue.set(again)?;
+        }
+        self.scheduler.assign(job.key.text());
+        self.queue.wake();
+        Ok(())
+    }
+
+    /// Stops a job that now belongs to another member. The garbage collector deletes its partial results.
+    pub(crate) fn revoke(&self, name: &str) {
+        self.scheduler.revoke(name);
+    }
+
+    /// Stores the state of a withdrawn job. It waits for the result of the other node.
+    pub(super) fn leave_to_other(&self, mut job: JobRow) -> Result<(), StoreError> {
+        tracing::info!(job = job.key.text(), "job left to another node");
+        if matches!(job.key, JobKey::Capture { .. }) {
+            self.in_progress.end(&capture_id(self.me, &job).0);
+        }
+        let done = match (&job.key, &job.video) {
+            // The node that made the capture still has to check the rendition of the other node.
+            (JobKey::Rendition { capture, rung }, _) => {
+                let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+                let made = self.catalogue.rendered(capture, rung)?.is_some();
+                row.is_none_or(|row| row.by.is_some() && (made || !row.rungs.contains(rung)))
+            }
+            (_, Some(video)) => {
+                let captured: Option<VideoRow> = self.store.get(&VIDEOS, video.as_str().as_bytes())?;
+                captured.is_some_and(|video| video.manifest.is_some())
+            }
+            _ => false,
+        };
+        job.state = if done { State::Done } else { State::Queued };
+        self.queue.set(job)
+    }
+
+    /// Reports the result of a job to the group.
+    pub(super) async fn report_to_claims(&self, job: &JobRow) {
+        let name = job.key.text();
+        if !self.scheduler.unassign(&name) {
+            return;
+        }
+        let failure = job.code.map(horahora_storage::tables::Code::name).zip(job.reason.clone());
+        let not_before = self.scheduler.earliest_start(job);
+        self.claims.ended(Ended { job: name, state: job.state, failure, not_before }).await;
+    }
+
+    /// Ends the claim for a check, and leaves the listing of the same name to the group.
+    pub(super) async fn give_back_check(&self, job: &JobRow) {
+        let name = job.key.text();
+        if self.scheduler.unassign(&name) {
+            // Blocks the job on this node until the next check or listing adds it again.
+            let not_before = clock::now().plus_ms(365 * clock::DAY_MS);
+            let ended = Ended { job: name, state: State::Waiting, failure: None, not_before };
+            self.claims.ended(ended).await;
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Imports a file that a user uploaded.
+
+use std::sync::Arc;
+
+use horahora_import::Found;
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    feeds::FeedsError,
+};
+use horahora_protocol::{VideoId, group::GroupId};
+use horahora_sources::Fetched;
+use horahora_storage::{
+    db::Store,
+    tables::{Code, Failure},
+};
+use horahora_system::events::Events;
+
+use crate::{
+    audience::Audience,
+    jobs::{
+        Deps,
+        local::{
+            copies::WaitingCopies,
+            known::{self, KnownFiles},
+        },
+        local_io,
+        parts::Shared,
+        publish::Publisher,
+        queue::Queue,
+    },
+};
+
+/// Queues the import of uploaded files.
+#[derive(Debug)]
+pub(in crate::jobs) struct UploadImporter {
+    store: Store,
+    catalogue: Catalogue,
+    audience: Audience,
+    events: Events,
+    queue: Arc<Queue>,
+    copies: Arc<WaitingCopies>,
+    known_files: Arc<KnownFiles>,
+    publisher: Arc<Publisher>,
+}
+
+impl UploadImporter {
+    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, catalogue, audience, events, .. } = deps.clone();
+        let Shared { queue, copies, known_files, publisher, .. } = shared.clone();
+        Self { store, catalogue, audience, events, queue, copies, known_files, publisher }
+    }
+
+    /// Imports an uploaded file. Without a group, it stays on this node. Returns the id of the video.
+    pub(in crate::jobs) async fn import(
+        &self,
+        title: &str,
+        files: Fetched,
+        group: Option<GroupId>,
+    ) -> Result<VideoId, Failure> {
+        let audience = &self.audience;
+        let placement = audience.place("", group).await.map_err(|error| match error {
+            FeedsError::NotAMember => Failure::new(
+                Code::Unsupported,
+                "This node is not a member of that group, so it cannot add videos to it.",
+            ),
+            error => local_io(error),
+        })?;
+        let id = known::hashed(&files.media.first().cloned().unwrap_or_default()).await?;
+        let group = placement.group_for(audience, &id, "");
+        let found = Found { id: None, title: title.to_owned(), url: None, files, described: None };
+        let is_new_here = {
+            let mut tx = Transaction::begin(&self.store);
+            // The id is a hash of the content, so the files are equal.
+            let is_archived = match self.catalogue.video(&id)? {
+                Some(row) => !self.known_files.captures_at_hand(&row, &[group])?.is_empty(),
+                None => false,
+            };
+            let is_new = self.copies.add(&id, found, is_archived, (&group, None), &mut tx)?;
+            tx.commit()?;
+            is_new
+        };
+        if is_new_here {
+            self.publisher.share(std::slice::from_ref(&id)).await?;
+        }
+        self.store.durable().await?;
+        self.queue.wake();
+        self.events.tell("video", serde_json::json!({ "id": id }));
+        Ok(id)
+    }
+}

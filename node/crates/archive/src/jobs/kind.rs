@@ -1,0 +1,57 @@
+//! The kinds of jobs. Stored keys name some of them as renditions with a special rung.
+
+use horahora_ledger::apply::requests::find;
+use horahora_protocol::{Cid, VideoId};
+use horahora_storage::{
+    db::{Store, StoreError},
+    tables::JobKey,
+};
+
+/// Stored name of the job that makes the extras of a capture.
+pub const EXTRAS: &str = "extras";
+/// Name of the job that publishes changed details. It is stored as one of the rendition jobs of a capture.
+pub(super) const DETAILS: &str = "details";
+/// Stored name of the job that finds outdated renditions.
+pub const REDO: &str = "redo";
+
+/// The work that a job does.
+#[derive(Debug)]
+pub(super) enum JobKind<'a> {
+    /// Lists the videos of a source or a folder.
+    Listing { request: Cid, n: u32 },
+    /// Gets a video and makes it playable.
+    Capture { video: &'a VideoId },
+    /// Encodes one more rendition.
+    Rendition { capture: Cid, rung: &'a str },
+    /// Makes the storyboard, measures the loudness and converts subtitles.
+    Extras { capture: Cid },
+    /// Finds outdated renditions and creates their jobs.
+    Redo { capture: Cid },
+    /// Fetches a copy from other nodes.
+    Keep { video: &'a VideoId },
+    /// Checks for changes on the original site.
+    Recheck { video: &'a VideoId },
+}
+
+impl<'a> JobKind<'a> {
+    /// Decodes the key of a job.
+    pub(super) fn of(key: &'a JobKey) -> Self {
+        match key {
+            JobKey::List { request, n } => Self::Listing { request: *request, n: *n },
+            JobKey::Capture { video } => Self::Capture { video },
+            JobKey::Rendition { capture, rung } => match rung.as_str() {
+                EXTRAS => Self::Extras { capture: *capture },
+                REDO => Self::Redo { capture: *capture },
+                rung => Self::Rendition { capture: *capture, rung },
+            },
+            JobKey::Keep { video } => Self::Keep { video },
+            JobKey::Look { video } => Self::Recheck { video },
+        }
+    }
+}
+
+/// Whether a job is a quick check. The listing with its number has not begun.
+pub(super) fn is_quick_check(store: &Store, key: &JobKey) -> Result<bool, StoreError> {
+    let JobKey::List { request, n } = key else { return Ok(false) };
+    Ok(find(store, request)?.is_some_and(|(_, row)| row.listings == *n))
+}

@@ -1,0 +1,327 @@
+//! Stores the videos that a listing found, and publishes them in the group.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use horahora_ledger::{
+    apply,
+    catalogue::{Catalogue, Transaction, introduce},
+    feeds::Feeds,
+};
+use horahora_protocol::{
+    Cid, VideoId, codec,
+    entry::{Body, Listed, Listing},
+    group::GroupId,
+    limits,
+    request::Stand,
+};
+use horahora_sources::Item;
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{
+        Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VIDEOS_BY_AGE,
+        VideoRow, aged_key,
+    },
+};
+use horahora_system::clock;
+
+use super::{
+    Deps, availability::Availability, local::same::Matcher, local_io, publish::Publisher, queue::Queue,
+    rows::video_row,
+};
+use crate::audience::Audience;
+
+/// When a followed list is listed automatically, failed videos are retried only after this time. New ones have their own
+/// schedule: see `requests::new_videos`.
+const FAILED_RETRY_MS: u64 = 30 * clock::DAY_MS;
+/// Maximum size of one part of a listing, in bytes. It leaves some room in the body of an entry.
+const PART_BYTES: usize = 48 << 10;
+
+/// The reason for listing a source.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ListingReason {
+    /// Somebody requested this single video.
+    Video,
+    /// Somebody requested the list.
+    List,
+    /// Nobody asked: the list is followed.
+    Nobody,
+}
+
+/// Progress of a listing.
+pub(super) struct Reached<'a> {
+    pub(super) title: &'a Option<String>,
+    pub(super) list: bool,
+    /// Number of videos listed so far, from the start of the source.
+    pub(super) videos: u64,
+}
+
+/// Splits a listing into the parts that are sent to the other members.
+pub(super) struct ListingParts {
+    pub(super) part: Listing,
+    bytes: usize,
+}
+
+impl ListingParts {
+    pub(super) fn new(request: Cid, n: u32) -> Self {
+        let part = Listing { v: 1, request, n, title: None, items: Vec::new(), last: false };
+        Self { part, bytes: 0 }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.part.items.is_empty()
+    }
+
+    /// Adds a video. Returns the previous part if that is full.
+    pub(super) fn add(&mut self, item: &Item) -> Option<Listing> {
+        let title = item
+            .title
+            .as_ref()
+            .map(|title| title[..title.floor_char_boundary(limits::NAME_BYTES)].to_owned());
+        let listed = Listed { video: item.id.clone(), url: item.url.clone(), title, about: item.about() };
+        let size = codec::encode(&listed).len();
+        let full = self.part.items.len() >= limits::LISTED || self.bytes + size > PART_BYTES;
+        let previous = full.then(|| {
+            self.bytes = 0;
+            let items = std::mem::take(&mut self.part.items);
+            Listing { items, ..self.part.clone() }
+        });
+        self.bytes += size;
+        self.part.items.push(listed);
+        previous
+    }
+}
+
+/// Adds listed videos to their requests, and creates their capture jobs.
+#[derive(Debug)]
+pub(super) struct ListedVideos {
+    store: Store,
+    feeds: Feeds,
+    catalogue: Catalogue,
+    audience: Audience,
+    queue: Arc<Queue>,
+    availability: Arc<Availability>,
+    matcher: Arc<Matcher>,
+    publisher: Arc<Publisher>,
+}
+
+impl ListedVideos {
+    pub(super) fn new(
+        deps: &Deps,
+        queue: &Arc<Queue>,
+        availability: &Arc<Availability>,
+        matcher: &Arc<Matcher>,
+        publisher: &Arc<Publisher>,
+    ) -> Self {
+        let Deps { store, feeds, catalogue, audience, .. } = deps.clone();
+        let (queue, availability, matcher) = (queue.clone(), availability.clone(), matcher.clone());
+        let publisher = publisher.clone();
+        Self { store, feeds, catalogue, audience, queue, availability, matcher, publisher }
+    }
+
+    /// Adds listed videos to a request and makes sure that each of them gets captured.
+    pub(super) async fn add(
+        &self,
+        key: &[u8],
+        items: &[Item],
+        group: &GroupId,
+        now: Option<&Reached<'_>>,
+    ) -> Result<(), Failure> {
+        let shared = {
+            let mut tx = Transaction::begin(&self.store);
+            let row: Option<RequestRow> = self.store.get(&REQUESTS, key)?;
+            let Some(mut row) = row.filter(|row| row.stand != Stand::Removed) else { return Ok(()) };
+            let (mut shared, before) = (Vec::new(), row.count);
+            let list = row.is_list() || now.is_some_and(|now| now.list);
+            let listing_reason = match (list, row.by_itself) {
+                (false, _) => ListingReason::Video,
+                (true, false) => ListingReason::List,
+                (true, true) => ListingReason::Nobody,
+            };
+            // A list can contain a video twice.
+            let mut seen = BTreeSet::new();
+            for item in items.iter().filter(|item| seen.insert(&item.id)) {
+                self.want_capture(&mut tx, item, group, listing_reason)?;
+                if self.add_to_request(&mut tx, &mut row, item, *group)? {
+                    shared.push(item.id.clone());
+                }
+                // This request may pause the video, or end its pause.
+                let approvals = self.catalogue.approvals();
+                apply::admission::update_video(&self.store, approvals, &mut tx, Some(&row), &item.id)?;
+            }
+            row.news |= row.count > before;
+            if let Some(now) = now {
+                row.title.clone_from(now.title);
+                (row.list, row.reached) = (row.list || now.list, now.videos);
+            }
+            apply::requests::put(&mut tx, key, &row);
+            tx.commit()?;
+            shared
+        };
+        self.queue.wake();
+        self.publisher.share(&shared).await
+    }
+
+    /// Adds videos that were found apart from a complete listing, and publishes them in the group.
+    pub(super) async fn add_found(
+        &self,
+        key: &[u8],
+        row: &RequestRow,
+        items: &[Item],
+    ) -> Result<(), Failure> {
+        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        self.add(key, items, &group, None).await?;
+        // Stored first, so that the group never waits for videos that this node has forgotten.
+        self.store.durable().await?;
+        let mut listing = ListingParts::new(row.id, row.listings - 1);
+        listing.part.title.clone_from(&row.title);
+        let full: Vec<_> = items.iter().filter_map(|item| listing.add(item)).collect();
+        for part in full.into_iter().chain([listing.part]) {
+            self.publish_listing(&group, part).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the parts of something that was listed as a single video, and makes sure that they get captured. Returns the
+    /// failure for the single video.
+    pub(super) async fn add_parts(&self, video: &VideoId, mut parts: Vec<Item>) -> Result<Failure, Failure> {
+        parts.retain(|part| part.id != *video);
+        if parts.is_empty() {
+            return Ok(Failure::new(Code::Unsupported, "This is a list, not a video."));
+        }
+        for part in &mut parts {
+            self.matcher.use_known_id(part)?;
+        }
+        for request in video_row(&self.store, video)?.requests {
+            let Some((key, row)) = apply::requests::find(&self.store, &request)? else {
+                continue;
+            };
+            self.add_found(&key, &row, &parts).await?;
+        }
+        let reason = format!("This video has {} parts, which are archived as separate videos.", parts.len());
+        Ok(Failure::new(Code::Parts, reason))
+    }
+
+    pub(super) async fn publish_listing(&self, group: &GroupId, mut part: Listing) -> Result<(), Failure> {
+        // Some sites use the whole description as the title.
+        if let Some(title) = &mut part.title {
+            title.truncate(title.floor_char_boundary(limits::NAME_BYTES));
+        }
+        if self.catalogue.members(group) > 1 {
+            self.feeds.publish(&[*group], Body::Listing(part), |_, _| ()).await.map_err(local_io)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a video to a request and to a group. Returns whether it is new in the group.
+    fn add_to_request(
+        &self,
+        tx: &mut Transaction,
+        row: &mut RequestRow,
+        item: &Item,
+        group: GroupId,
+    ) -> Result<bool, StoreError> {
+        let id = item.id.as_str().as_bytes();
+        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, id)?;
+        let Some(mut video) = known else { return Ok(false) };
+        let listed = apply::requests::add_video(row, &mut video, tx);
+        let introduced = self.introduce(&mut video, item, tx)?;
+        let news = self.audience.add(&mut video, group)?;
+        if listed || news || introduced {
+            tx.put_video(&video);
+        }
+        Ok(news)
+    }
+
+    fn introduce(&self, video: &mut VideoRow, item: &Item, batch: &mut Batch) -> Result<bool, StoreError> {
+        introduce(&self.store, video, item.title.as_deref(), item.about().as_ref(), batch)
+    }
+
+    /// Whether a group needs no capture of its own. For this node's own groups, the copy of a followed node is enough. For
+    /// other groups it is not, because their members do not see that copy.
+    fn is_captured(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
+        let row: Option<VideoRow> = self.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
+        let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
+        let is_own = [self.feeds.home(), self.audience.local()].contains(group);
+        Ok(is_own || self.catalogue.has_in(&video, group, batch)?)
+    }
+
+    /// Whether the video is captured for a group, or was captured by this node, which can then share it.
+    fn is_here(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
+        let own = match self.catalogue.video(&item.id)? {
+            Some(video) => !self.catalogue.own_captures(&video)?.is_empty(),
+            None => false,
+        };
+        Ok(own || self.is_captured(batch, item, group)?)
+    }
+
+    /// Makes sure that a video has a capture job. There is only one per video, however often it is requested. A failed
+    /// job is retried.
+    fn want_capture(
+        &self,
+        tx: &mut Transaction,
+        item: &Item,
+        group: &GroupId,
+        listing_reason: ListingReason,
+    ) -> Result<(), Failure> {
+        let key = JobKey::Capture { video: item.id.clone() };
+        let now = clock::now();
+        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        // Only a request for this single video captures a lost video again. Lists are checked again automatically.
+        let video =
+            if listing_reason == ListingReason::Video { self.catalogue.video(&item.id)? } else { None };
+        let lost = video.map(|video| self.availability.is_lost(&video)).transpose()? == Some(true);
+        let job = match known {
+            Some(job) if !job.state.ended() => return Ok(()),
+            // This becomes a separate capture. The remains of the first one stay.
+            _ if lost => {
+                tx.remove(&DROPPED, item.id.as_str().as_bytes());
+                let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
+                JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
+            }
+            // Failed videos are retried automatically, but not each time their list is checked.
+            Some(job)
+                if listing_reason == ListingReason::Nobody
+                    && job.state != State::Done
+                    && now.ms_since(job.updated) < FAILED_RETRY_MS =>
+            {
+                return Ok(());
+            }
+            // If only another group has the video, it still has to be captured for this one.
+            Some(job) if job.state == State::Done && self.is_here(tx, item, group)? => {
+                return self.want_renditions(tx, item);
+            }
+            Some(job) => {
+                JobRow { state: State::Queued, code: None, reason: None, attempts: 0, not_before: now, ..job }
+            }
+            // Another node already captured it, so it can be watched and kept from there.
+            None if self.is_captured(tx, item, group)? => return Ok(()),
+            None => {
+                let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
+                JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
+            }
+        };
+        if self.store.get(&VIDEOS, item.id.as_str().as_bytes())?.is_none() {
+            let mut video = VideoRow::queued(item.id.clone(), job.title.clone(), item.url.clone(), now);
+            self.introduce(&mut video, item, tx)?;
+            tx.put_video(&video);
+            tx.put(&VIDEOS_BY_AGE, &aged_key(now, item.id.as_str().as_bytes()), &item.id);
+            job.put(tx);
+            self.catalogue.notify_pages(&video);
+            return Ok(());
+        }
+        self.queue.put_job(tx, job).map_err(local_io)
+    }
+
+    /// Retries failed renditions when somebody requests the video again.
+    fn want_renditions(&self, tx: &mut Transaction, item: &Item) -> Result<(), Failure> {
+        let video = video_row(&self.store, &item.id)?;
+        for key in self.queue.rendition_jobs(&video)? {
+            let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+            if let Some(mut job) = job.filter(|job| job.state.ended() && job.state != State::Done) {
+                (job.state, job.code, job.reason, job.attempts) = (State::Queued, None, None, 0);
+                self.queue.put_job(tx, job)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,143 @@
+//! Prepares the local files of a video for its capture.
+
+use std::{
+    fs,
+    io::{self, Seek, SeekFrom},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use horahora_import::{are_parts, are_title, padding};
+use horahora_media::{chain::chain, probe};
+use horahora_protocol::VideoId;
+use horahora_sources::Fetched;
+use horahora_storage::{
+    db::{Batch, Store},
+    tables::Failure,
+};
+use horahora_system::{disk::Disk, tools::Tools};
+use serde_json::Value;
+use tokio::task::spawn_blocking;
+
+use super::{IMPORTS, check_files_exist, copies::WaitingCopies, info, name};
+use crate::jobs::{Deps, disk_space::check_space, local_io, rows::video_row};
+
+/// Reads and repairs the files of the copy that is being imported.
+#[derive(Debug)]
+pub(in crate::jobs) struct LocalFiles {
+    store: Store,
+    disk: Disk,
+    tools: Tools,
+    copies: Arc<WaitingCopies>,
+}
+
+impl LocalFiles {
+    pub(in crate::jobs) fn new(deps: &Deps, copies: &Arc<WaitingCopies>) -> Self {
+        let Deps { store, disk, tools, .. } = deps.clone();
+        let copies = copies.clone();
+        Self { store, disk, tools, copies }
+    }
+
+    /// Returns the files of a video as if they had just been downloaded. They stay where they are.
+    pub(in crate::jobs) async fn prepare(&self, video: &VideoId, dir: &Path) -> Result<Fetched, Failure> {
+        let row: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
+        let mut files = row.ok_or_else(|| local_io("the list of the video's files is missing"))?;
+        check_files_exist(&files.media)?;
+        let copy = self.copies.copy_of(video, &files.media)?;
+        let mut left = Vec::new();
+        let mut is_readable = |file: &PathBuf| {
+            let opened = fs::File::open(file);
+            left.extend(
+                opened.as_ref().err().map(|error| (file.clone(), format!("it cannot be read: {error}"))),
+            );
+            opened.is_ok()
+        };
+        files.thumbnail = files.thumbnail.filter(&mut is_readable);
+        files.texts.retain(|(.., file)| is_readable(file));
+        let mut metadata = None;
+        let described = copy.as_ref().and_then(|copy| serde_json::from_str(copy.described.as_ref()?).ok());
+        if let Some(info) = files.info.take() {
+            match info::clean(&info) {
+                Ok(json) => metadata = Some(info::complete(json, described.as_ref())),
+                Err(why) => left.push((info, why)),
+            }
+        }
+        if metadata.is_none() {
+            let tools = self.tools.ready().await;
+            let first = files.media.first().cloned().unwrap_or_default();
+            metadata = info::describe(described, &probe::tags(&tools, &first).await);
+        }
+        if let Some(Value::Object(fields)) = &mut metadata
+            && !info::has_title(fields)
+        {
+            // The default title is the file name, unless that is only the id.
+            let name = copy.as_ref().map(|copy| &copy.title).filter(|name| *name != video.site_id());
+            let title = match name {
+                Some(name) => name.clone(),
+                None => video_row(&self.store, video)?.title,
+            };
+            fields.insert("title".to_owned(), title.into());
+        }
+        files.info = metadata.map(|metadata| info::write(metadata, video, dir)).transpose()?;
+        if !left.is_empty() {
+            let request = copy.and_then(|copy| copy.request);
+            let _changing = self.store.changing();
+            let (row, mut batch) = (video_row(&self.store, video)?, Batch::default());
+            for (file, why) in left {
+                self.copies.leave_out(&row, request, &file, &why, &mut batch)?;
+            }
+            self.store.write(batch)?;
+        }
+        files.media = self.joined(self.without_padding(files.media, dir).await?, dir).await?;
+        Ok(files)
+    }
+
+    /// Copies media files without the bytes that Bilibili's program writes in front of them.
+    async fn without_padding(&self, media: Vec<PathBuf>, dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+        let (mut clean, mut copies) = (Vec::new(), Vec::new());
+        for file in media {
+            let padding = padding(&file);
+            if padding == 0 {
+                clean.push(file);
+                continue;
+            }
+            let copy = dir.join(name(&file));
+            clean.push(copy.clone());
+            copies.push((file, copy, padding));
+        }
+        let sizes = copies.iter().filter_map(|(file, ..)| file.metadata().ok()).map(|found| found.len());
+        check_space(&self.disk, sizes.sum())?;
+        let write = move || {
+            copies.into_iter().try_for_each(|(file, copy, padding)| {
+                let mut file = fs::File::open(file)?;
+                file.seek(SeekFrom::Start(padding))?;
+                io::copy(&mut file, &mut fs::File::create(copy)?).map(|_| ())
+            })
+        };
+        spawn_blocking(write).await.map_err(local_io)?.map_err(Failure::local)?;
+        Ok(clean)
+    }
+
+    /// Joins the files of a video if they are consecutive parts of it.
+    async fn joined(&self, media: Vec<PathBuf>, dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+        let is_title = are_title(&media);
+        if !is_title && !are_parts(&media) {
+            return Ok(media);
+        }
+        let sizes = media.iter().filter_map(|part| part.metadata().ok()).map(|found| found.len());
+        check_space(&self.disk, sizes.sum())?;
+        if !is_title {
+            let whole = dir.join("whole.mkv");
+            chain(&*self.tools.ready().await, &media, &whole).await?;
+            return Ok(vec![whole]);
+        }
+        let whole = dir.join("whole.vob");
+        let path = whole.clone();
+        let join = move || {
+            let mut into = fs::File::create(path)?;
+            media.iter().try_for_each(|part| io::copy(&mut fs::File::open(part)?, &mut into).map(|_| ()))
+        };
+        spawn_blocking(join).await.map_err(local_io)?.map_err(Failure::local)?;
+        Ok(vec![whole])
+    }
+}

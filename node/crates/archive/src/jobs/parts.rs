@@ -1,0 +1,160 @@
+//! Creates the parts that jobs consist of, and connects them.
+
+use std::sync::Arc;
+
+use super::{
+    Deps,
+    archiver::Archiver,
+    availability::Availability,
+    car::CarImporter,
+    delete::Deleter,
+    details::DetailsEditor,
+    encode::Encoder,
+    fetch_blobs::BlobFetcher,
+    group_jobs::GroupJobs,
+    import::{identify::Identifier, preview::Previewer, upload::UploadImporter},
+    listed::ListedVideos,
+    listing::{approval_details::ApprovalDetails, selection::Selection},
+    local::{copies::WaitingCopies, known::KnownFiles, prepare::LocalFiles, same::Matcher},
+    part_retries::PartRetries,
+    pins::Pins,
+    publish::Publisher,
+    queue::Queue,
+    recheck::schedule::RecheckSchedule,
+    revisions::Revisions,
+    scheduler::Scheduler,
+    source_checks::SourceChecks,
+    source_site::SourceSite,
+    work_folder::WorkFolders,
+    worker::Workers,
+};
+use crate::gc::GarbageCollector;
+
+/// The parts behind [`Jobs`](super::Jobs).
+#[derive(Debug)]
+pub(super) struct Parts {
+    pub(super) deps: Deps,
+    pub(super) shared: Shared,
+    pub(super) previewer: Previewer,
+    pub(super) uploads: UploadImporter,
+    pub(super) revisions: Arc<Revisions>,
+    pub(super) rechecks: Arc<RecheckSchedule>,
+    pub(super) source_checks: SourceChecks,
+    pub(super) details: DetailsEditor,
+    pub(super) deleter: Arc<Deleter>,
+    pub(super) car_importer: CarImporter,
+    pub(super) workers: Arc<Workers>,
+}
+
+impl Parts {
+    pub(super) fn new(deps: Deps) -> Self {
+        let shared = Shared::new(&deps);
+        Self {
+            previewer: Previewer::new(&deps, &shared),
+            uploads: UploadImporter::new(&deps, &shared),
+            revisions: Arc::new(Revisions::new(&deps, &shared)),
+            rechecks: Arc::new(RecheckSchedule::new(&deps, &shared)),
+            source_checks: SourceChecks::new(&deps, &shared),
+            details: DetailsEditor::new(&deps, &shared),
+            deleter: Arc::new(Deleter::new(&deps, &shared)),
+            car_importer: CarImporter::new(&deps, &shared),
+            workers: Arc::new(Workers::new(&deps, &shared)),
+            deps,
+            shared,
+        }
+    }
+}
+
+/// The parts that several others use. Each one uses only those above it.
+#[derive(Debug, Clone)]
+pub(super) struct Shared {
+    pub(super) scheduler: Arc<Scheduler>,
+    pub(super) garbage: Arc<GarbageCollector>,
+    pub(super) queue: Arc<Queue>,
+    pub(super) folders: Arc<WorkFolders>,
+    pub(super) availability: Arc<Availability>,
+    pub(super) copies: Arc<WaitingCopies>,
+    pub(super) part_retries: Arc<PartRetries>,
+    pub(super) publisher: Arc<Publisher>,
+    pub(super) known_files: Arc<KnownFiles>,
+    pub(super) matcher: Arc<Matcher>,
+    pub(super) identifier: Arc<Identifier>,
+    pub(super) pins: Arc<Pins>,
+    pub(super) group_jobs: Arc<GroupJobs>,
+    pub(super) listed: Arc<ListedVideos>,
+    pub(super) source_site: Arc<SourceSite>,
+    pub(super) selection: Arc<Selection>,
+    pub(super) approval_details: Arc<ApprovalDetails>,
+    pub(super) encoder: Arc<Encoder>,
+    pub(super) local_files: Arc<LocalFiles>,
+    pub(super) archiver: Arc<Archiver>,
+    pub(super) fetcher: Arc<BlobFetcher>,
+}
+
+impl Shared {
+    fn new(deps: &Deps) -> Self {
+        let scheduler = Arc::new(Scheduler::new(
+            deps.store.clone(),
+            deps.ingest.clone(),
+            deps.quiet_hours.clone(),
+            deps.disk.clone(),
+        ));
+        let garbage = Arc::new(GarbageCollector::new(
+            deps.store.clone(),
+            deps.blobs.clone(),
+            deps.feeds.clone(),
+            deps.catalogue.clone(),
+            deps.dir.clone(),
+        ));
+        let queue = Arc::new(Queue::new(deps, &scheduler));
+        let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
+        let availability = Arc::new(Availability::new(deps));
+        let copies = Arc::new(WaitingCopies::new(deps));
+        let part_retries = Arc::new(PartRetries::new(deps));
+        let publisher = Arc::new(Publisher::new(deps, &garbage, &queue, &part_retries, &copies));
+        let known_files = Arc::new(KnownFiles::new(deps, &availability));
+        let matcher = Arc::new(Matcher::new(deps, &availability, &known_files));
+        let identifier = Arc::new(Identifier::new(deps, &availability, &known_files, &matcher));
+        let pins = Arc::new(Pins::new(deps, &queue));
+        let group_jobs = Arc::new(GroupJobs::new(deps, &scheduler, &queue));
+        let listed = Arc::new(ListedVideos::new(deps, &queue, &availability, &matcher, &publisher));
+        let source_site = Arc::new(SourceSite::new(deps));
+        let selection = Arc::new(Selection::new(deps, &queue, &matcher));
+        let approval_details = Arc::new(ApprovalDetails::new(deps, &queue, &listed));
+        let encoder = Arc::new(Encoder::new(deps));
+        let local_files = Arc::new(LocalFiles::new(deps, &copies));
+        let archiver = Arc::new(Archiver::new(
+            deps,
+            &folders,
+            &encoder,
+            &part_retries,
+            &local_files,
+            &publisher,
+            &listed,
+        ));
+        let fetcher = Arc::new(BlobFetcher::new(deps));
+        Self {
+            scheduler,
+            garbage,
+            queue,
+            folders,
+            availability,
+            copies,
+            part_retries,
+            publisher,
+            known_files,
+            matcher,
+            identifier,
+            pins,
+            group_jobs,
+            listed,
+            source_site,
+            selection,
+            approval_details,
+            encoder,
+            local_files,
+            archiver,
+            fetcher,
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! The `look` job checks archived videos for changes on their original site. New comments, subtitles and details are stored
+//! next to the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
+//! captured.
+
+use std::sync::Arc;
+
+use horahora_ledger::catalogue::{Catalogue, Transaction};
+use horahora_protocol::{
+    Cid, NodeId, VideoId, limits,
+    manifest::{File, Look, Manifest},
+};
+use horahora_sources::{DownloadOutcome, Downloaded, Ingest};
+use horahora_storage::{
+    blobs::{Blobs, journal::Journal},
+    db::{Batch, Store},
+    tables::{CAPTURES, Code, Failure, JobRow, OPEN_JOBS, Reaction, VideoRow, open_job_key},
+};
+use horahora_system::{clock, disk::Disk, events::Events, tools::Tools};
+
+use super::{
+    Deps,
+    archiver::Archiver,
+    disk_space::check_space,
+    episodes::describe_episode,
+    files::{last_manifest, read_json, store_file},
+    later_files::store_later_files,
+    local_io,
+    part_retries::{PartRetries, unmark_retry},
+    parts::Shared,
+    publish::Publisher,
+    recheck_times::plan_recheck,
+    rows::{capture_id, capture_row, video_row, wanted_quality},
+    source_site::SourceSite,
+    step::Step,
+    work_folder::WorkFolders,
+};
+use crate::audience::Audience;
+
+mod changes;
+pub(super) mod schedule;
+
+use changes::{Archived, Changes, Offered};
+
+/// Runs the checks for changes.
+#[derive(Debug)]
+pub(super) struct RecheckJob {
+    store: Store,
+    blobs: Blobs,
+    disk: Disk,
+    me: NodeId,
+    catalogue: Catalogue,
+    audience: Audience,
+    ingest: Ingest,
+    tools: Tools,
+    events: Events,
+    folders: Arc<WorkFolders>,
+    part_retries: Arc<PartRetries>,
+    publisher: Arc<Publisher>,
+    source_site: Arc<SourceSite>,
+    archiver: Arc<Archiver>,
+}
+
+impl RecheckJob {
+    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, blobs, disk, catalogue, audience, ingest, tools, events, .. } = deps.clone();
+        let me = deps.key.node_id();
+        let Shared { folders, part_retries, publisher, source_site, archiver, .. } = shared.clone();
+        Self {
+            store,
+            blobs,
+            disk,
+            me,
+            catalogue,
+            audience,
+            ingest,
+            tools,
+            events,
+            folders,
+            part_retries,
+            publisher,
+            source_site,
+            archiver,
+        }
+    }
+
+    /// Checks a video that this node captured for changes on its original site.
+    pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+        let row = video_row(&self.store, video)?;
+        let Some(capture) = self.last_capture(&row)? else { return Ok(()) };
+
+        let is_retry = self.part_retries.is_retry(video, job)?;
+        let checked = self.recheck(&row, capture, is_retry, job).await;
+        let again = match checked.as_ref().map_err(Failure::reaction) {
+            // The job is retried automatically until then.
+            Err(Reaction::Retry { tries, .. }) => job.attempts + 1 >= tries,
+            Ok(_) | Err(Reaction::Stop(_)) => true,
+        };
+        // If the video was captured again, the new capture has its own schedule.
+        if again && self.last_capture(&video_row(&self.store, video)?)? == Some(capture) {
+            self.plan_next(&row, &capture, is_retry, job).await?;
+            if checked.is_ok() {
+                self.part_retries.schedule(&row, &capture, job)?;
+            }
+        }
+        let groups = capture_row(&self.store, &capture)?.groups;
+        match checked {
+            Err(failure) if failure.is_removal() => {
+                if row.gone.is_none() {
+                    self.source_site.publish_availability(&groups, video.clone(), true).await?;
+                }
+                Ok(())
+            }
+            Ok(true) if row.gone.is_some() => {
+                self.source_site.publish_availability(&groups, video.clone(), false).await
+            }
+            done => done.map(|_| ()),
+        }
+    }
+
+    /// Plans the next full check after a job.
+    async fn plan_next(
+        &self,
+        video: &VideoRow,
+        capture: &Cid,
+        was_retry: bool,
+        job: &JobRow,
+    ) -> Result<(), Failure> {
+        let fetched = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?.fetched_at;
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        if !was_retry {
+            plan_recheck(&mut batch, capture, fetched, clock::now());
+        } else if !self.part_retries.is_retry(&video.id, job)? {
+            // A full check was requested while the retry ran.
+            batch.remove(&OPEN_JOBS, &open_job_key(job));
+            JobRow::queued(
+                job.key.clone(),
+                job.video.clone(),
+                video.url.clone(),
+                video.title.clone(),
+                clock::now(),
+            )
+            .put(&mut batch);
+        }
+        unmark_retry(&video.id, &mut batch);
+        self.store.write(batch).map_err(local_io)
+    }
+
+    /// Returns the latest capture that this node made of a video.
+    fn last_capture(&self, video: &VideoRow) -> Result<Option<Cid>, Failure> {
+        let own = self.catalogue.own_captures(video)?;
+        Ok(own.into_iter().max_by_key(|(_, row)| row.started).map(|(capture, _)| capture))
+    }
+
+    /// Adds the site's news to a capture. Returns whether the site clearly has the video.
+    async fn recheck(
+        &self,
+        row: &VideoRow,
+        capture: Cid,
+        is_retry: bool,
+        job: &JobRow,
+    ) -> Result<bool, Failure> {
+        let text = job.key.text();
+        self.events.progress(&text, 0.0, Step::CheckSite);
+        let (making, _) = capture_id(self.me, job);
+        // An earlier run started to capture a better version, so continue with that.
+        if self.store.get(&CAPTURES, &making.to_bytes())?.is_some() {
+            return self.archiver.capture(&row.id, job).await.map(|()| true);
+        }
+        let (dir, journal) = self.folders.open(&making)?;
+        let dir = dir.join("look");
+        std::fs::create_dir_all(&dir).map_err(local_io)?;
+        let archived = self.archived(&capture, Manifest::last_info).await?;
+        let (quality, wanted) = (wanted_quality(&self.store, &row.id)?, archived.wanted_parts(is_retry));
+        let report = |at: Downloaded| {
+            if let Some(step) = Step::of_part(&at) {
+                self.events.progress(&text, 0.4, step);
+            }
+            check_space(&self.disk, 0)
+        };
+        let offered = match self.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
+            DownloadOutcome::Files(fetched) => {
+                describe_episode(&self.store, &self.catalogue, &row.id, fetched.info.as_deref())?;
+                Offered::read(*fetched)
+            }
+            DownloadOutcome::Parts(_) => return self.give_up_pending(capture, archived).await,
+        };
+        if archived.is_placeholder(&offered) {
+            tracing::info!(video = %row.id, "the original site sent no details, so the archived ones stay");
+            return self.give_up_pending(capture, archived).await;
+        }
+        if quality.media && self.is_better_than_all(row, &offered).await? {
+            tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
+            self.want_in_groups_of(&row.id, &capture)?;
+            return self.archiver.capture(&row.id, job).await.map(|()| true);
+        }
+        self.events.progress(&text, 0.8, Step::StoreChanges);
+        let changes = archived.changes(&offered).map_err(local_io)?;
+        self.publish_changes(changes, &archived.manifest, &journal, job).await?;
+        self.part_retries.report(capture, &archived.still_missing(&wanted, &offered)).await?;
+        Ok(offered.has_media())
+    }
+
+    /// Makes the next capture of a video go to the groups of an earlier one. After a rebuild, only the capture has them.
+    fn want_in_groups_of(&self, video: &VideoId, capture: &Cid) -> Result<(), Failure> {
+        let mut tx = Transaction::begin(&self.store);
+        let mut video = video_row(&self.store, video)?;
+        for group in capture_row(&self.store, capture)?.groups {
+            self.audience.add(&mut video, group)?;
+        }
+        tx.put_video(&video);
+        tx.commit().map_err(local_io)
+    }
+
+    /// Counts a useless response as a failed attempt, so that the next one waits.
+    async fn give_up_pending(&self, capture: Cid, mut archived: Archived) -> Result<bool, Failure> {
+        for part in &mut archived.missing {
+            part.code.get_or_insert_with(|| Code::Transient.name());
+        }
+        self.part_retries.report(capture, &archived.missing).await.map(|()| false)
+    }
+
+    async fn archived(
+        &self,
+        capture: &Cid,
+        info_of: fn(&Manifest) -> Option<&File>,
+    ) -> Result<Archived, Failure> {
+        let manifest = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
+        let info = read_json(&self.blobs, info_of(&manifest)).await;
+        Ok(Archived { manifest, info, missing: self.part_retries.missing(capture)? })
+    }
+
+    /// Whether the site offers a better version than every copy of this node. Some copies may have been imported from a
+    /// folder.
+    async fn is_better_than_all(&self, video: &VideoRow, offered: &Offered) -> Result<bool, Failure> {
+        for (capture, _) in self.catalogue.own_captures(video)? {
+            if !self.archived(&capture, |manifest| manifest.info.as_ref()).await?.is_surpassed_by(offered) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Publishes a further revision of `last`, unless nothing has changed.
+    async fn publish_changes(
+        &self,
+        changes: Changes,
+        last: &Manifest,
+        journal: &Journal,
+        job: &JobRow,
+    ) -> Result<(), Failure> {
+        let Changes { meta, chapters, info, thumbnail, texts } = changes;
+        let mut files =
+            store_later_files(&self.blobs, &self.tools, last, thumbnail.as_deref(), &texts, journal).await?;
+        if files.is_empty() && info.is_none() {
+            return Ok(());
+        }
+        let mut look = Look { at: clock::now(), info: None, danmaku: std::mem::take(&mut files.danmaku) };
+        if let Some(info) = info {
+            let path = self.folders.path(&capture_id(self.me, job).0).join("media.info.json");
+            std::fs::write(&path, info.to_string()).map_err(local_io)?;
+            look.info = Some(store_file(&self.blobs, &path, journal).await?);
+            // A later capture in this folder would take the file for its own.
+            std::fs::remove_file(&path).map_err(local_io)?;
+        }
+        self.events.progress(&job.key.text(), 0.9, Step::Publish);
+        let change = |manifest: &mut Manifest| {
+            (manifest.meta, manifest.chapters) = (meta, chapters);
+            files.add_to(manifest);
+            // The new info.json has all comments of the one before.
+            if manifest.looks.len() >= limits::LOOKS
+                && let Some(replaced) = manifest.looks.pop()
+            {
+                look.info = look.info.or(replaced.info);
+                look.danmaku.splice(..0, replaced.danmaku);
+            }
+            manifest.looks.push(look);
+        };
+        self.publisher.publish_changed(&last.capture, journal, job, change).await
+    }
+}

@@ -1,0 +1,101 @@
+//! Starts the checks for changes that are due or requested.
+
+use std::{sync::Arc, time::Duration};
+
+use horahora_ledger::catalogue::Catalogue;
+use horahora_protocol::Timestamp;
+use horahora_sources::Ingest;
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{CAPTURES, CaptureRow, DROPPED, JOBS, JobKey, JobRow, LOOKS, VIDEOS, VideoRow, due_of},
+};
+use horahora_system::{clock, tasks::Tasks};
+
+use crate::jobs::{Deps, part_retries::unmark_retry, parts::Shared, queue::Queue};
+
+/// Time between two searches for videos that are due for a check.
+const TICK: Duration = Duration::from_secs(60);
+/// Maximum number of jobs to create per search. The other videos stay due.
+const AT_ONCE: usize = 100;
+
+/// Creates the jobs that check archived videos for changes.
+#[derive(Debug)]
+pub(in crate::jobs) struct RecheckSchedule {
+    store: Store,
+    catalogue: Catalogue,
+    ingest: Ingest,
+    queue: Arc<Queue>,
+}
+
+impl RecheckSchedule {
+    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
+        let Deps { store, catalogue, ingest, .. } = deps.clone();
+        let Shared { queue, .. } = shared.clone();
+        Self { store, catalogue, ingest, queue }
+    }
+
+    /// Regularly creates jobs for videos that are due for a check.
+    pub(in crate::jobs) fn follow(self: &Arc<Self>, tasks: &Tasks) {
+        let rechecks = Arc::clone(self);
+        tasks.spawn("looks", async move {
+            let mut ticks = tokio::time::interval(TICK);
+            loop {
+                ticks.tick().await;
+                if let Err(error) = rechecks.queue_due(clock::now()) {
+                    tracing::error!("could not read which archived videos to check for changes: {error}");
+                }
+            }
+        });
+    }
+
+    fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
+        let due: Vec<_> = self.store.scan(&LOOKS, b"", None, AT_ONCE)?;
+        for (key, _) in due {
+            let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
+            let _changing = self.store.changing();
+            let mut batch = Batch::default();
+            batch.remove(&LOOKS, &key);
+            let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+            if let Some(row) = row.filter(|row| row.by.is_none())
+                && let Some(video) = self.store.get(&VIDEOS, row.video.as_str().as_bytes())?
+                && self.store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none()
+            {
+                tracing::debug!(video = %row.video, due = at.0, "archived video is due for a check on its original site");
+                self.put_recheck_job(&video, &mut batch)?;
+            }
+            self.store.write(batch)?;
+        }
+        self.queue.wake();
+        Ok(())
+    }
+
+    /// Checks an archived video for changes now. Returns false if this node did not download it.
+    pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        if self.catalogue.own_captures(video)?.is_empty()
+            || horahora_ledger::apply::requests::is_local(&video.url)
+        {
+            return Ok(false);
+        }
+        self.ingest.reopen(&video.url);
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        self.put_recheck_job(video, &mut batch)?;
+        self.store.write(batch)?;
+        self.queue.wake();
+        Ok(true)
+    }
+
+    fn put_recheck_job(&self, video: &VideoRow, batch: &mut Batch) -> Result<(), StoreError> {
+        let key = JobKey::Look { video: video.id.clone() };
+        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let mut job =
+            JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), clock::now());
+        if let Some(known) = known.filter(|known| !known.state.ended()) {
+            // A job that waits for a retry continues with the capture that it started.
+            job.created = known.created;
+        }
+        unmark_retry(&video.id, batch);
+        job.put(batch);
+        Ok(())
+    }
+}

@@ -1,0 +1,40 @@
+//! The times at which a capture is checked for changes on its original site.
+
+use horahora_protocol::{Cid, Timestamp};
+use horahora_storage::{
+    db::Batch,
+    tables::{LOOKS, due_key},
+};
+
+const DAY_MS: u64 = 24 * 3_600_000;
+/// Longest time between two checks of a video: half a year.
+const LONGEST_MS: u64 = 182 * DAY_MS;
+
+/// Returns the time of the next check: one day after the capture at `fetched`, then each time its age has doubled.
+fn next_recheck(fetched: Timestamp, now: Timestamp) -> Timestamp {
+    // A capture time in the future means that the clock was wrong at that time.
+    let age = if fetched > now.plus_ms(DAY_MS) { LONGEST_MS } else { now.ms_since(fetched) };
+    now.plus_ms(age.clamp(DAY_MS, LONGEST_MS))
+}
+
+/// Adds the time of a capture's next check to the batch.
+pub(super) fn plan_recheck(batch: &mut Batch, capture: &Cid, fetched: Timestamp, now: Timestamp) {
+    batch.put(&LOOKS, &due_key(next_recheck(fetched, now), capture), &fetched);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_happen_when_the_age_has_doubled_and_later_twice_a_year() {
+        let fetched = Timestamp(1_000_000);
+        let mut days = Vec::new();
+        let mut now = fetched;
+        for _ in 0..10 {
+            now = next_recheck(fetched, now);
+            days.push(now.ms_since(fetched) / DAY_MS);
+        }
+        assert_eq!(days, [1, 2, 4, 8, 16, 32, 64, 128, 256, 438]);
+    }
+}

@@ -1,0 +1,64 @@
+//! The only way to change videos. A transaction holds the database lock from the first read until it is dropped, so no
+//! other task can overwrite its changes.
+
+use std::{
+    ops::{Deref, DerefMut},
+    sync::MutexGuard,
+};
+
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key},
+};
+
+/// Changes of videos, and of other rows that must be written with them. Changes that are not committed are discarded.
+#[derive(Debug)]
+#[must_use]
+pub struct Transaction<'a> {
+    store: &'a Store,
+    batch: Batch,
+    _changing: MutexGuard<'a, ()>,
+}
+
+impl<'a> Transaction<'a> {
+    /// Waits for the lock of [`Store::changing`]. The caller must not hold it already.
+    pub fn begin(store: &'a Store) -> Self {
+        Self::begin_with(store, Batch::default())
+    }
+
+    /// Begins with changes that were prepared without the lock.
+    pub(crate) fn begin_with(store: &'a Store, batch: Batch) -> Self {
+        Self { store, batch, _changing: store.changing() }
+    }
+
+    /// Sets the row of a video.
+    pub fn put_video(&mut self, video: &VideoRow) {
+        self.batch.put(&VIDEOS, video.id.as_str().as_bytes(), video);
+    }
+
+    /// Removes a video, and its place in the list by age.
+    pub(crate) fn remove_video(&mut self, video: &VideoRow) {
+        let key = video.id.as_str().as_bytes();
+        self.batch.remove(&VIDEOS, key);
+        self.batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, key));
+    }
+
+    /// Writes the changes so far, all or none. The lock stays held.
+    pub fn commit(&mut self) -> Result<(), StoreError> {
+        self.store.write(std::mem::take(&mut self.batch))
+    }
+}
+
+impl Deref for Transaction<'_> {
+    type Target = Batch;
+
+    fn deref(&self) -> &Batch {
+        &self.batch
+    }
+}
+
+impl DerefMut for Transaction<'_> {
+    fn deref_mut(&mut self) -> &mut Batch {
+        &mut self.batch
+    }
+}
