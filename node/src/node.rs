@@ -20,7 +20,7 @@ use horahora_archive::{
     safety::Safety,
     sharing::Sharing,
 };
-use horahora_http::{AppState, Auth, Popular, Replies, Services, Withheld};
+use horahora_http::{AppState, Auth, NodeParts, Popular, Replies};
 use horahora_ledger::{
     announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
     in_progress::CapturesInProgress,
@@ -139,7 +139,7 @@ pub async fn run(
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
     let recovery = recovery(&sync_deps, &jobs, &config);
     let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
-    let state = AppState::new(Services {
+    let state = AppState::new(NodeParts {
         key,
         sharing,
         handovers,
@@ -170,13 +170,12 @@ pub async fn run(
         notify: Notify::default(),
         uploads,
         people,
-        auth,
+        auth: Arc::new(auth),
         name: config.name.clone(),
         history,
         deposits,
         popular: Popular::default(),
         replies: Replies::default(),
-        withheld: Withheld::default(),
         logs,
         config: config.clone(),
         again: CancellationToken::new(),
@@ -381,7 +380,7 @@ async fn serve_web_interface(
     let login = format!("{page}/login?key={}", state.auth.login_key());
     let stop = tasks.stopping();
     let state = Arc::new(state);
-    horahora_http::notify(&state, tasks);
+    state.start_tasks(tasks);
     let serve = horahora_http::serve(listener, state, stop.clone());
     let file = dir.join(ADDRESS_FILE);
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;

@@ -7,4 +7,5 @@ pub mod history_import;
 pub mod interest;
 pub mod moderation;
 pub mod rebuild;
+pub mod services;
 pub mod uploads;

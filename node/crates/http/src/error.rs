@@ -29,7 +29,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::{
-    format::{capital, reason_text, translated},
+    format::{capital, duration, reason_text, translated},
     setting_names::page_error,
 };
 
@@ -53,9 +53,9 @@ impl From<DeleteError> for ApiError {
         match error {
             DeleteError::Reason => Self::bad("reason-needed", message),
             DeleteError::Last(versions) => {
-                let named = versions.iter().map(|version| {
-                    format!("{} ({})", version.id(), crate::format::duration(version.duration_ms))
-                });
+                let named = versions
+                    .iter()
+                    .map(|version| format!("{} ({})", version.id(), duration(version.duration_ms)));
                 let named = named.collect::<Vec<_>>().join(", ");
                 let message = format!(
                     "No other connected member has a complete copy of these versions: {named}. To delete them anyway, name them in `versions`."

@@ -1,7 +1,7 @@
 //! The part of the Jellyfin API that its apps need, so that they can play this node's videos.
 //!
-//! `paths` recognises their requests and changes them to one form below `/jellyfin`. After that they pass the same checks as all
-//! other requests. Tokens are ordinary API tokens, and IDs are hashes of the node's own IDs.
+//! `apps::paths` recognises their requests and changes them to one form below `/jellyfin`. After that they pass the same checks
+//! as all other requests. Tokens are ordinary API tokens, and IDs are hashes of the node's own IDs.
 
 use std::sync::Arc;
 
@@ -13,10 +13,8 @@ mod access;
 pub(crate) mod asker;
 pub(crate) mod body;
 mod creators;
-mod device;
 pub(super) mod discovery;
 mod found;
-pub(crate) mod ids;
 mod images;
 mod item;
 mod items;
@@ -24,11 +22,9 @@ mod library_changes;
 mod listing;
 mod login;
 mod marks;
-pub(super) mod paths;
 mod playback;
 mod playlists;
 mod preferences;
-pub(crate) mod query;
 pub(super) mod quick_connect;
 mod selection;
 mod sessions;

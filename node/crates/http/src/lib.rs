@@ -20,30 +20,37 @@ use tokio_util::sync::CancellationToken;
 use tower::{Service as _, service_fn};
 use tower_http::compression::{CompressionLayer, CompressionLevel};
 
+use crate::{
+    apps::{paths, quick_connect::QuickConnect},
+    state::Stop,
+};
+
 mod api;
+mod apps;
 mod auth;
 pub mod check_names;
-mod cleanup;
 mod error;
 mod format;
 mod jellyfin;
 mod media;
-mod notices;
+mod oembed;
 mod outside;
 mod pages;
+mod params;
+mod queries;
+mod services;
 mod setting_names;
 mod state;
 
 pub use format::doing;
-pub use notices::notify;
-pub use state::{AppState, Services, auth::Auth, popular::Popular, replies::Replies, withheld::Withheld};
+pub use state::{AppState, NodeParts, auth::Auth, popular::Popular, replies::Replies};
 
 /// Maximum size of an exported account, with full favourites, history and lists.
 const ACCOUNT_BYTES: usize = 8 << 20;
 
 /// Runs the HTTP server until `stop`. Open requests are completed.
 pub async fn serve(listener: TcpListener, state: Arc<AppState>, stop: CancellationToken) {
-    if let Err(error) = state.begin_feed_ids() {
+    if let Err(error) = pages::share::begin_feed_ids(&state) {
         tracing::error!("could not save the start of the feed IDs: {error}");
     }
     jellyfin::discovery::answer_apps(&state, &listener);
@@ -85,10 +92,10 @@ fn entrance(router: Router, outside: outside::ProxyPaths) -> Handler {
                 Ok(base) => base,
                 Err(error) => return Ok(error.into_response()),
             };
-            let is_app = jellyfin::paths::enter(&mut request);
+            let is_app = paths::enter(&mut request);
             let mut answer = router.call(request).await?;
             if is_app {
-                jellyfin::paths::leave(answer.headers_mut());
+                paths::leave(answer.headers_mut());
             }
             outside.leave(&base, answer.headers_mut());
             Ok(answer)
@@ -130,8 +137,8 @@ fn router(state: Arc<AppState>, stop: &CancellationToken) -> Router {
         .layer(middleware::from_fn(auth::language::set_language))
         .layer(middleware::from_fn(outside::links::rewrite))
         .layer(CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_text))
-        .layer(axum::Extension(api::events::Stop(stop.clone())))
-        .layer(axum::Extension(jellyfin::quick_connect::QuickConnect::default()))
+        .layer(axum::Extension(Stop(stop.clone())))
+        .layer(axum::Extension(QuickConnect::default()))
         .merge(bytes)
         .merge(downloads)
         .with_state(state)

@@ -8,9 +8,9 @@ use horahora_protocol::NodeId;
 use url::{Url, form_urlencoded};
 
 use crate::{
+    apps::paths::is_app_path,
     auth::client::PREFIX,
     error::ApiError,
-    jellyfin::paths::is_app_path,
     state::auth::{COOKIE, cookie},
 };
 

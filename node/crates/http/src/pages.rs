@@ -121,13 +121,11 @@ fn watch_path(video: &VideoRow) -> String {
     format!("/watch/{}", video.id.in_path())
 }
 
-impl AppState {
-    /// Name and ID of a group. None for the node's own groups, which pages do not mention.
-    fn group_mark(&self, group: &GroupId) -> Option<GroupMark> {
-        let view = self
-            .groups
-            .get(group)
-            .filter(|view| ![self.feeds.home(), self.groups.local()].contains(&view.id))?;
-        Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
-    }
+/// Name and ID of a group. None for the node's own groups, which pages do not mention.
+fn group_mark(state: &AppState, group: &GroupId) -> Option<GroupMark> {
+    let view = state
+        .groups
+        .get(group)
+        .filter(|view| ![state.feeds.home(), state.groups.local()].contains(&view.id))?;
+    Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
 }

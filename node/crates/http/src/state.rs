@@ -1,4 +1,4 @@
-//! State that all request handlers share: a handle to each part of the node.
+//! State that all request handlers share: the services, and a handle to each part of the node.
 
 use std::{ops::Deref, sync::Arc};
 
@@ -7,6 +7,7 @@ use horahora_app::{
     comments::Community,
     config::Config,
     moderation::{Measures, Moderation},
+    services::{names::Names, peers::Peers, visibility::VisibilityRules, visible_comments::VisibleComments},
     uploads::Uploads,
 };
 use horahora_archive::{jobs::Jobs, requests::Requests, sharing::Sharing};
@@ -22,60 +23,145 @@ use horahora_replication::{
 };
 use horahora_search::Search;
 use horahora_storage::{blobs::Blobs, db::Store};
-use horahora_system::{events::Events, logs::Logs, notify::Notify, opaque::Opaque, tools::Tools};
+use horahora_system::{
+    events::Events, logs::Logs, notify::Notify, opaque::Opaque, tasks::Tasks, tools::Tools,
+};
 use tokio_util::sync::CancellationToken;
 
-use self::{
-    auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes, popular::Popular,
-    replies::Replies, withheld::Withheld,
+use crate::{
+    media::download::DownloadFolder,
+    services::{
+        accounts::Accounts, approvals::Approvals, archiving::Archiving, cleaner::Cleaner, comments::Comments,
+        copies::Copies, creators::Creators, decisions::Decisions, following::Following, health::Health,
+        hidden_blobs::HiddenBlobs, job_status::JobStatus, media_files::MediaFiles, memberships::Memberships,
+        notifier::Notifier, publishing::Publishing, reports::Reports, settings::Settings,
+        user_uploads::UserUploads, videos::Videos,
+    },
+    state::{
+        auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
+        popular::Popular, replies::Replies,
+    },
 };
 
 pub(super) mod auth;
 pub(super) mod conversions;
 pub(super) mod frame;
 mod history_imports;
-pub(super) mod lookup;
 pub(super) mod passes;
 pub(super) mod popular;
 pub(super) mod replies;
 pub(super) mod viewer;
-pub(super) mod withheld;
 
-/// The state of the web interface. It also has the fields of [`Services`].
+/// The services and caches that handlers use. It also has the fields of [`NodeParts`].
 #[derive(Debug)]
 pub struct AppState {
-    services: Opaque<Services>,
-    pub(crate) conversions: Conversions,
+    parts: Opaque<NodeParts>,
+    pub(crate) conversions: Arc<Conversions>,
     pub(crate) history_imports: HistoryImports,
     pub(crate) passes: Passes,
+    pub(crate) accounts: Accounts,
+    pub(crate) approvals: Approvals,
+    pub(crate) archiving: Archiving,
+    pub(crate) cleaner: Cleaner,
+    pub(crate) comments: Comments,
+    pub(crate) copies: Copies,
+    pub(crate) creators: Creators,
+    pub(crate) decisions: Decisions,
+    pub(crate) download_folder: DownloadFolder,
+    pub(crate) following: Following,
+    pub(crate) health: Health,
+    pub(crate) hidden_blobs: HiddenBlobs,
+    pub(crate) job_status: JobStatus,
+    pub(crate) media: MediaFiles,
+    pub(crate) memberships: Memberships,
+    pub(crate) names: Names,
+    pub(crate) notifier: Notifier,
+    pub(crate) peers: Peers,
+    pub(crate) publishing: Publishing,
+    pub(crate) reports: Reports,
+    pub(crate) settings: Settings,
+    pub(crate) user_uploads: UserUploads,
+    pub(crate) videos: Videos,
+    pub(crate) visibility: VisibilityRules,
+    pub(crate) visible_comments: VisibleComments,
 }
 
 impl AppState {
     /// Puts the parts of a node together.
     #[must_use]
-    pub fn new(services: Services) -> Self {
-        let conversions = Conversions::open(services.config.data_dir.join(conversions::FOLDER));
-        let passes = Passes::new(&services.key);
+    pub fn new(parts: NodeParts) -> Self {
+        let conversions = Arc::new(Conversions::open(parts.config.data_dir.join(conversions::FOLDER)));
+        let passes = Passes::new(&parts.key);
+        let visibility =
+            VisibilityRules::new(&parts.catalogue, &parts.feeds, &parts.groups, &parts.jobs, &parts.store);
+        let names = Names::new(&parts.catalogue, &parts.key, &parts.name, &parts.net, &parts.sync);
+        let visible_comments =
+            VisibleComments::new(&parts.catalogue, &parts.community, &parts.groups, &visibility);
+        let videos = Videos::new(&parts, &names, &visibility);
+        let memberships = Memberships::new(&parts);
+        let copies = Copies::new(&parts, &memberships, &names, &videos, &visibility);
+        let health = Health::new(&parts, &copies, &names);
+        let settings = Settings::new(&parts);
+        let download_folder = DownloadFolder::new(&parts, &videos);
         Self {
-            services: Opaque::new(services),
+            accounts: Accounts::new(&parts),
+            approvals: Approvals::new(&parts, &names),
+            archiving: Archiving::new(&parts, &visibility),
+            cleaner: Cleaner::new(&parts, &conversions, &download_folder, &videos),
+            comments: Comments::new(&parts, &videos, &visible_comments),
+            creators: Creators::new(&parts, &memberships, &visibility),
+            decisions: Decisions::new(&parts, &names, &videos),
+            following: Following::new(&parts, &videos, &visibility),
+            hidden_blobs: HiddenBlobs::new(&parts, &visibility),
+            job_status: JobStatus::new(&parts, &visibility),
+            media: MediaFiles::new(&parts, &videos),
+            notifier: Notifier::new(&parts, &health),
+            peers: Peers::new(
+                &parts.catalogue,
+                &parts.feeds,
+                &parts.groups,
+                &parts.key,
+                &parts.net,
+                &parts.sync,
+                &names,
+            ),
+            publishing: Publishing::new(&parts, &memberships, &settings, &videos),
+            reports: Reports::new(&parts, &videos),
+            user_uploads: UserUploads::new(&parts, &memberships),
+            visibility,
+            names,
+            visible_comments,
+            videos,
+            memberships,
+            copies,
+            health,
+            settings,
+            download_folder,
+            parts: Opaque::new(parts),
             conversions,
             passes,
             history_imports: HistoryImports::default(),
         }
     }
-}
 
-impl Deref for AppState {
-    type Target = Services;
-
-    fn deref(&self) -> &Services {
-        &self.services
+    /// Starts the background tasks of the services: clean-up and notifications.
+    pub fn start_tasks(&self, tasks: &Tasks) {
+        self.cleaner.start(tasks);
+        self.notifier.start(tasks);
     }
 }
 
-/// Everything that request handlers need.
+impl Deref for AppState {
+    type Target = NodeParts;
+
+    fn deref(&self) -> &NodeParts {
+        &self.parts
+    }
+}
+
+/// A handle to each part of the running node.
 #[derive(Debug)]
-pub struct Services {
+pub struct NodeParts {
     /// The node's key.
     pub key: Arc<NodeKey>,
     /// The database.
@@ -133,7 +219,7 @@ pub struct Services {
     /// Accounts on this node.
     pub people: People,
     /// Authentication of requests.
-    pub auth: Auth,
+    pub auth: Arc<Auth>,
     /// The node's name.
     pub name: String,
     /// Health figures over time.
@@ -150,8 +236,6 @@ pub struct Services {
     pub logs: Logs,
     /// Cached comments from original sites.
     pub replies: Replies,
-    /// Blobs of hidden videos.
-    pub withheld: Withheld,
     /// Configuration.
     pub config: Config,
     /// Cancelled to restart the node.
@@ -160,3 +244,7 @@ pub struct Services {
 
 /// The state as handlers receive it.
 pub(super) type Shared = axum::extract::State<Arc<AppState>>;
+
+/// Ends open event streams when the node stops.
+#[derive(Debug, Clone)]
+pub(crate) struct Stop(pub(crate) CancellationToken);

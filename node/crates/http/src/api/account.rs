@@ -8,14 +8,18 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use horahora_accounts::{PeopleError, PersonRow, SessionView};
+use horahora_accounts::{PersonRow, SessionView};
 use serde::Deserialize;
 
 use crate::{
-    api::types::people::{Account, Export, LoginLink, Person, Session},
+    api::{
+        library::shelves,
+        lists::lists_of,
+        types::people::{Account, Export, LoginLink, Person, Session},
+    },
     auth::{client, session::session_cookie, sign_up::Credentials},
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 
 /// `POST /api/v1/session`
@@ -25,13 +29,13 @@ pub(crate) async fn api_log_in(
     headers: HeaderMap,
     Json(typed): Json<Credentials>,
 ) -> Result<Response, ApiError> {
-    let (person, cookie) = state.enter(&typed, &from, &headers).await?;
+    let (person, cookie) = state.accounts.log_in(&typed, &from, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
 /// `DELETE /api/v1/account/session`
 pub(crate) async fn api_log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let cookie = state.end_session(&headers).await?;
+    let cookie = state.accounts.end_session(&headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
@@ -41,13 +45,13 @@ pub(crate) async fn api_sign_up(
     headers: HeaderMap,
     Json(typed): Json<Credentials>,
 ) -> Result<Response, ApiError> {
-    let (person, cookie) = state.create_account(&typed, &headers).await?;
+    let (person, cookie) = state.accounts.create(&typed, &headers).await?;
     Ok((StatusCode::CREATED, [(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
 /// `GET /api/v1/account`
 pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Account>, ApiError> {
-    let person = state.me(&headers)?;
+    let person = state.auth.me(&headers)?;
     let sessions = state.people.sessions_of(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
     let session = |view: SessionView| Session {
@@ -75,12 +79,12 @@ pub(crate) async fn api_password(
     headers: HeaderMap,
     Json(typed): Json<Passwords>,
 ) -> Result<Response, ApiError> {
-    let person = state.me(&headers)?;
+    let person = state.auth.me(&headers)?;
     state
         .people
         .change_password(&person.id, &typed.old, &typed.new, &client::client(from.ip(), &headers).to_string())
         .await?;
-    let cookie = state.restart_session(&person, &headers).await?;
+    let cookie = state.accounts.restart_session(&person, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
@@ -90,16 +94,16 @@ pub(crate) async fn end_session(
     Path(session): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.people.end_session_of(&state.me(&headers)?.id, &session).await?;
+    state.people.end_session_of(&state.auth.me(&headers)?.id, &session).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `GET /api/v1/account/export`
 pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<Json<Export>, ApiError> {
-    let person = state.in_person(&headers)?;
+    let person = state.auth.in_person(&headers)?;
     let secret_key =
         person.key().map(|key| key.secret().iter().map(|byte| format!("{byte:02x}")).collect::<String>());
-    let (shelves, lists) = (state.shelves(&person)?, state.lists_of(&person)?);
+    let (shelves, lists) = (shelves(&state, &person)?, lists_of(&state, &person)?);
     let app_settings = state.people.all_app_settings(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
     Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings }))
@@ -112,8 +116,8 @@ pub(crate) async fn remove(
     headers: HeaderMap,
     Json(typed): Json<Passwords>,
 ) -> Result<Response, ApiError> {
-    let person = state.me(&headers)?;
-    state.remove_account(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
+    let person = state.auth.me(&headers)?;
+    state.accounts.remove(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
     Ok(([(header::SET_COOKIE, session_cookie("", &headers))], StatusCode::NO_CONTENT).into_response())
 }
 
@@ -127,18 +131,6 @@ impl From<&PersonRow> for Person {
             since: row.since.0,
             locked: row.banned.clone(),
         }
-    }
-}
-
-impl AppState {
-    pub(crate) async fn remove_account(
-        &self,
-        person: &PersonRow,
-        password: &str,
-        from: &str,
-    ) -> Result<(), PeopleError> {
-        self.people.log_in(&person.name, password, from).await?;
-        self.people.remove(&person.id).await
     }
 }
 

@@ -1,24 +1,19 @@
 //! Approval of videos, and the rules of a group.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 use axum::{
     Json,
     extract::{Path, Query, State},
 };
 use bytes::Bytes;
-use horahora_archive::requests::{Filter, ruling};
-use horahora_ledger::{approval::VerdictRow, groups::View};
+use horahora_ledger::approval::VerdictRow;
 use horahora_protocol::{
-    approval::{Approve, Category, Ruling, Step, Subject, Verdict},
+    approval::{Approve, Category, Ruling},
     community::Talk,
-    copying::{Exception, NoException},
-    group::GroupId,
-    limits,
 };
 use horahora_storage::tables::VideoRow;
-use horahora_web::tr;
-use serde::Deserialize;
+use serde::Deserialize as _;
 
 use crate::{
     api::{
@@ -28,59 +23,19 @@ use crate::{
             approvals::{CreatorCount, Judged, NameCount, Standing, TagCount, Waiting},
         },
     },
-    auth::audit::{ActionText, why},
+    auth::audit::ActionText,
     error::ApiError,
-    state::{AppState, Shared},
+    services::approvals::{self, ApprovalsQuery, Judgement, STANDING, exceptions},
+    state::Shared,
 };
-
-/// Default number of videos in the queue. One decision can cover twice as many.
-pub(crate) const SHOWN: usize = 100;
-/// Maximum number of decisions returned.
-pub(crate) const STANDING: usize = 100;
-/// Number of subjects that an entry of the moderation log names.
-const NAMED: usize = 3;
-
-/// Filters for the queue.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct ApprovalsQuery {
-    #[serde(default)]
-    pub(crate) group: String,
-    pub(crate) category: Option<String>,
-    #[serde(default)]
-    pub(crate) q: String,
-    pub(crate) limit: Option<usize>,
-    /// Approval step: `fetch` or `show`.
-    #[serde(default)]
-    pub(crate) step: String,
-}
-
-/// Parses an approval step. The default is `fetch`.
-fn step(name: &str) -> Result<Step, ApiError> {
-    match name {
-        "" | "fetch" => Ok(Step::Fetch),
-        "show" => Ok(Step::Show),
-        _ => Err(ApiError::bad("bad-verdict", "`step` must be fetch or show.")),
-    }
-}
-
-impl ApprovalsQuery {
-    pub(crate) fn step(&self) -> Result<Step, ApiError> {
-        step(&self.step)
-    }
-
-    pub(crate) fn filter(&self) -> Filter {
-        let category = self.category.clone().filter(|category| category != "*");
-        Filter { category, words: self.q.clone() }
-    }
-}
 
 /// `GET /api/v1/approvals`
 pub(crate) async fn queue(
     State(state): Shared,
     Query(asked): Query<ApprovalsQuery>,
 ) -> Result<Json<types::approvals::Queue>, ApiError> {
-    let view = state.group_or_own(&asked.group)?;
-    let limit = asked.limit.unwrap_or(SHOWN).clamp(1, 1_000);
+    let view = state.memberships.group_or_own(&asked.group)?;
+    let limit = asked.limit.unwrap_or(approvals::SHOWN).clamp(1, 1_000);
     let step = asked.step()?;
     let queue = state.requests.waiting(&view.id, step, &asked.filter(), limit)?;
     let approvals = state.requests.approvals();
@@ -139,32 +94,6 @@ impl From<VerdictRow> for Standing {
     }
 }
 
-/// A decision about videos, creators or tags.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Judgement {
-    #[serde(default)]
-    pub(crate) group: String,
-    pub(crate) ruling: String,
-    #[serde(default)]
-    pub(crate) videos: Vec<String>,
-    #[serde(default)]
-    pub(crate) creators: Vec<CreatorName>,
-    #[serde(default)]
-    pub(crate) tags: Vec<String>,
-    #[serde(default)]
-    pub(crate) reason: String,
-    #[serde(default)]
-    pub(crate) step: String,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct CreatorName {
-    pub(crate) site: String,
-    pub(crate) id: String,
-}
-
 /// `POST /api/v1/approvals`
 pub(crate) async fn judge(
     State(state): Shared,
@@ -174,8 +103,8 @@ pub(crate) async fn judge(
         let example = r#"{"ruling": "approved", "videos": ["niconico:sm9"]}"#;
         ApiError::bad("bad-verdict", format!("Send JSON such as {example}: {error}."))
     })?;
-    let view = state.group_or_own(&said.group)?;
-    let (subjects, done) = state.say(&view.id, said).await?;
+    let view = state.memberships.group_or_own(&said.group)?;
+    let (subjects, done) = state.approvals.judge(&view.id, said).await?;
     Ok((axum::Extension(done), Json(Judged { subjects: subjects as u64 })))
 }
 
@@ -184,7 +113,7 @@ pub(crate) async fn rules(
     State(state): Shared,
     Path(group): Path<String>,
 ) -> Result<Json<types::groups::Rules>, ApiError> {
-    Ok(Json(state.group(&group)?.group.rules.clone().into()))
+    Ok(Json(state.memberships.group(&group)?.group.rules.clone().into()))
 }
 
 /// `POST /api/v1/groups/{group}/rules`
@@ -193,7 +122,7 @@ pub(crate) async fn set_rules(
     Path(group): Path<String>,
     body: Bytes,
 ) -> Result<Json<types::groups::Rules>, ApiError> {
-    let view = state.group(&group)?;
+    let view = state.memberships.group(&group)?;
     let asked = read(&body)?;
     let mut rules = view.group.rules.clone();
     let bad = |error: serde_json::Error| {
@@ -229,73 +158,4 @@ pub(crate) async fn set_rules(
     }
     state.feeds.set_rules(&view.id, rules.clone()).await?;
     Ok(Json(rules.into()))
-}
-
-/// Parses exceptions from a group's number of copies, such as `3 tag:piano`.
-pub(crate) fn exceptions<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<Exception>, ApiError> {
-    let texts = texts.filter(|text| !text.trim().is_empty());
-    let read: Vec<Exception> = texts
-        .map(|text| {
-            text.parse().map_err(|error: NoException| ApiError::bad("bad-rules", format!("{error}.")))
-        })
-        .collect::<Result<_, _>>()?;
-    if read.len() > limits::EXCEPTIONS {
-        let message = format!("A group can have at most {} exceptions.", limits::EXCEPTIONS);
-        return Err(ApiError::bad("bad-rules", message));
-    }
-    Ok(read)
-}
-
-impl AppState {
-    /// The group with this id, or the node's own group if the id is empty.
-    pub(crate) fn group_or_own(&self, id: &str) -> Result<Arc<View>, ApiError> {
-        if id.is_empty() { self.group(&self.feeds.home().to_string()) } else { self.group(id) }
-    }
-
-    pub(crate) async fn say(
-        &self,
-        group: &GroupId,
-        said: Judgement,
-    ) -> Result<(usize, ActionText), ApiError> {
-        let Some(ruling) = ruling(&said.ruling) else {
-            return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
-        };
-        let mut subjects = Vec::new();
-        for id in &said.videos {
-            let id = id
-                .parse()
-                .map_err(|error| ApiError::bad("bad-verdict", format!("{id} is not a video ID: {error}.")))?;
-            subjects.push(Subject::Video(id));
-        }
-        let creators =
-            said.creators.into_iter().map(|CreatorName { site, id }| Subject::Creator { site, id });
-        subjects.extend(creators);
-        subjects.extend(said.tags.iter().map(|tag| Subject::tag(tag)));
-        let count = subjects.len();
-        let (reason, step) = (said.reason.trim().to_owned(), step(&said.step)?);
-        let key = match ruling {
-            Ruling::Approved => "did-approve",
-            Ruling::Refused => "did-refuse",
-            Ruling::Open => "did-reopen",
-        };
-        let done = ActionText::new(|| {
-            tr(key).with("what", self.subjects_in_words(&subjects)).with("why", why(&reason))
-        });
-        self.requests.judge(*group, Verdict { v: 1, subjects, ruling, reason, step }).await?;
-        Ok((count, done))
-    }
-
-    fn subjects_in_words(&self, subjects: &[Subject]) -> String {
-        let name = |subject: &Subject| match subject {
-            Subject::Video(id) => self.video_title(id),
-            Subject::Creator { site, id } => format!("{site}/{id}"),
-            Subject::Tag(tag) => format!("#{tag}"),
-        };
-        let names: Vec<_> = subjects.iter().take(NAMED).map(name).collect();
-        let names = names.join(", ");
-        match subjects.len().saturating_sub(NAMED) {
-            0 => names,
-            more => tr("did-more").with("names", names).with("n", more as u64).to_string(),
-        }
-    }
 }

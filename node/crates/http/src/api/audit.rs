@@ -7,11 +7,9 @@ use axum::{
 use horahora_storage::tables::ActionRow;
 
 use crate::{
-    api::{
-        self, Paging,
-        types::{Page, people::Action},
-    },
+    api::types::{Page, people::Action},
     error::ApiError,
+    params::{Paging, cursor_text},
     state::Shared,
 };
 
@@ -22,7 +20,7 @@ pub(crate) async fn list(
 ) -> Result<Json<Page<Action>>, ApiError> {
     let (after, limit) = query.read()?;
     let rows = state.moderation.log(after.as_deref(), limit)?;
-    let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| api::cursor_text(key))).flatten();
+    let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| cursor_text(key))).flatten();
     let item = |(_, row): &(Vec<u8>, ActionRow)| Action {
         at: row.at.0,
         who: row.who.clone(),

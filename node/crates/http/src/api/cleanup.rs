@@ -9,14 +9,14 @@ use horahora_app::cleanup::{Protected, Rules};
 
 use crate::{
     api::types::cleanup::{CleanupProtected, CleanupRules, CleanupVideo, NewCleanup},
-    cleanup::cleanup_reason,
     error::ApiError,
+    services::cleaner::cleanup_reason,
     state::{AppState, Shared},
 };
 
 /// `GET /api/v1/settings/cleanup`
 pub(crate) async fn show(State(state): Shared) -> Result<Json<CleanupRules>, ApiError> {
-    Ok(Json(state.cleanup_rules(state.cleanup().rules()?).await?))
+    Ok(Json(cleanup_rules(&state, state.cleaner.cleanup().rules()?).await?))
 }
 
 /// `POST /api/v1/settings/cleanup` `{watched_days?, newest?, unwatched_days?, last_copies?, gone?, preview?}`
@@ -28,36 +28,34 @@ pub(crate) async fn set(State(state): Shared, Json(new): Json<NewCleanup>) -> Re
         return Err(ApiError::bad("bad-change", message));
     }
     let rules = Rules { watched_days, newest, unwatched_days, last_copies, gone };
-    let mut answer = Json(state.cleanup_rules(rules).await?).into_response();
+    let mut answer = Json(cleanup_rules(&state, rules).await?).into_response();
     if !preview {
-        answer.extensions_mut().insert(state.set_cleanup(rules).await?);
+        answer.extensions_mut().insert(state.cleaner.set_rules(rules).await?);
     }
     Ok(answer)
 }
 
-impl AppState {
-    async fn cleanup_rules(&self, rules: Rules) -> Result<CleanupRules, ApiError> {
-        let plan = self.cleanup_plan(rules).await?;
-        let Rules { watched_days, newest, unwatched_days, last_copies, gone } = rules;
-        let Protected { wanted, group, last, gone: gone_videos } = plan.protected;
-        Ok(CleanupRules {
-            watched_days,
-            newest,
-            unwatched_days,
-            last_copies,
-            gone,
-            bytes: plan.bytes(),
-            protected: CleanupProtected { wanted, group, last, gone: gone_videos },
-            videos: plan
-                .removals
-                .into_iter()
-                .map(|removal| CleanupVideo {
-                    id: removal.video.id.to_string(),
-                    title: removal.video.title,
-                    bytes: removal.bytes,
-                    reason: cleanup_reason(&removal.why).into(),
-                })
-                .collect(),
-        })
-    }
+async fn cleanup_rules(state: &AppState, rules: Rules) -> Result<CleanupRules, ApiError> {
+    let plan = state.cleaner.plan(rules).await?;
+    let Rules { watched_days, newest, unwatched_days, last_copies, gone } = rules;
+    let Protected { wanted, group, last, gone: gone_videos } = plan.protected;
+    Ok(CleanupRules {
+        watched_days,
+        newest,
+        unwatched_days,
+        last_copies,
+        gone,
+        bytes: plan.bytes(),
+        protected: CleanupProtected { wanted, group, last, gone: gone_videos },
+        videos: plan
+            .removals
+            .into_iter()
+            .map(|removal| CleanupVideo {
+                id: removal.video.id.to_string(),
+                title: removal.video.title,
+                bytes: removal.bytes,
+                reason: cleanup_reason(&removal.why).into(),
+            })
+            .collect(),
+    })
 }

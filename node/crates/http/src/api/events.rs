@@ -9,14 +9,10 @@ use axum::{
     response::sse::{Event, KeepAlive, Sse},
 };
 use futures::{Stream, StreamExt, stream};
+use horahora_app::services::visibility::Viewer;
 use tokio_stream::wrappers::BroadcastStream;
-use tokio_util::sync::CancellationToken;
 
-use crate::state::{Shared, passes::revoked, viewer::Viewer};
-
-/// Ends open event streams when the node stops.
-#[derive(Debug, Clone)]
-pub(crate) struct Stop(pub(crate) CancellationToken);
+use crate::state::{Shared, Stop, passes::revoked};
 
 pub(crate) async fn events(
     State(state): Shared,

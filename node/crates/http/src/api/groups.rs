@@ -1,7 +1,5 @@
 //! Groups, their members and tickets.
 
-use std::sync::Arc;
-
 use axum::{
     Json,
     body::Bytes,
@@ -10,45 +8,39 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_archive::sharing::Added;
-use horahora_ledger::{
-    feeds::{DEFAULT_EXTRA_COPIES, MembershipError},
-    groups::View,
-};
+use horahora_ledger::{feeds::DEFAULT_EXTRA_COPIES, groups::View};
 use horahora_net::Joining;
-use horahora_protocol::{
-    NodeId,
-    group::{GroupId, Role, fold::Gone},
-    message::Copies,
-};
-use horahora_system::clock;
+use horahora_protocol::{NodeId, group::Role, message::Copies};
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::{
     api::{
-        node_id, read,
+        members::member_for,
+        read,
         types::{
             Nothing,
             groups::{Brought, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Policy, Waits},
-            safety::{GroupSize, TicketPreview},
         },
     },
     error::ApiError,
-    state::{AppState, Shared, viewer::Viewer},
+    services::memberships::TicketPreview,
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
 
 /// Default validity of a ticket: one week.
 const EXPIRES_S: u64 = 7 * 24 * 3600;
 /// Maximum validity of a ticket: one year.
 const LONGEST_S: u64 = 366 * 24 * 3600;
-/// Number of other members whose addresses a ticket has. If this node is offline, new nodes can join through them.
-const MORE_NODES: usize = 3;
 
 /// `GET /api/v1/groups`
-pub(crate) async fn list(State(state): Shared, viewer: Viewer) -> Result<Json<Vec<GroupState>>, ApiError> {
+pub(crate) async fn list(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+) -> Result<Json<Vec<GroupState>>, ApiError> {
     let mut all = Vec::new();
-    for view in state.groups_for(viewer) {
-        let Group { id, name, role, private, members, since } = state.group_in_short(&view);
+    for view in state.visibility.groups_for(viewer) {
+        let Group { id, name, role, private, members, since } = group_in_short(&state, &view);
         let copies = state.catalogue.copies().digest(&view.id, |node| view.group.counts(node));
         all.push(GroupState {
             id,
@@ -102,11 +94,11 @@ pub(crate) async fn join(State(state): Shared, body: Bytes) -> Result<Response, 
 /// `GET /api/v1/groups/{group}/members`
 pub(crate) async fn members(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Path(group): Path<String>,
 ) -> Result<Json<Vec<Member>>, ApiError> {
-    let view = state.group(&group)?;
-    Ok(Json(state.members(&view).await?.iter().map(|member| member.shown_to(viewer)).collect()))
+    let view = state.memberships.group(&group)?;
+    Ok(Json(state.peers.members(&view).await?.iter().map(|member| member_for(member, viewer)).collect()))
 }
 
 #[derive(Debug, Deserialize)]
@@ -139,12 +131,12 @@ pub(crate) async fn invite(
             format!("Send JSON such as {{\"role\": \"member\", \"uses\": 1}}: {error}."),
         )
     })?;
-    let view = state.group(&group)?;
+    let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
     if expires_s == 0 || expires_s > LONGEST_S {
         return Err(ApiError::bad("bad-invitation", "A ticket must be valid for one second to one year."));
     }
-    let (ticket, expires) = state.ticket(&view.id, asked.role, expires_s, asked.uses)?;
+    let (ticket, expires) = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses)?;
     Ok((StatusCode::CREATED, Json(MadeTicket { ticket, expires_at: expires.0 })))
 }
 
@@ -156,7 +148,7 @@ pub(crate) async fn rule(
 ) -> Result<Json<Nothing>, ApiError> {
     let role = serde_json::from_value(read(&body)?["role"].clone())
         .map_err(|_| ApiError::bad("bad-role", "`role` must be admin, member or follower."))?;
-    state.set_role(&group, &node, role).await?;
+    state.memberships.set_role(&group, &node, role).await?;
     Ok(Json(Nothing {}))
 }
 
@@ -172,8 +164,9 @@ pub(crate) async fn bring(
     Path(group): Path<String>,
     Query(options): Query<BringOptions>,
 ) -> Result<(StatusCode, Json<Brought>), ApiError> {
-    let view = state.group(&group)?;
-    let Added { videos, requests, left_out } = state.bring(&view, options.keep_public).await?;
+    let view = state.memberships.group(&group)?;
+    let Added { videos, requests, left_out } =
+        state.memberships.add_own_videos(&view, options.keep_public).await?;
     Ok((
         StatusCode::ACCEPTED,
         Json(Brought { videos: videos as u64, requests: requests as u64, left_out: left_out as u64 }),
@@ -182,23 +175,7 @@ pub(crate) async fn bring(
 
 /// `POST /api/v1/groups/preview {"ticket"}`
 pub(crate) async fn preview(State(state): Shared, body: Bytes) -> Result<Json<TicketPreview>, ApiError> {
-    Ok(Json(preview_of(&state, read(&body)?["ticket"].as_str().unwrap_or_default()).await?))
-}
-
-/// The group of a ticket, without joining it.
-pub(crate) async fn preview_of(state: &AppState, ticket: &str) -> Result<TicketPreview, ApiError> {
-    let (ticket, preview) = state.sync.preview(ticket).await?;
-    let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
-    let group = preview.map(|preview| GroupSize {
-        private: preview.private,
-        members: preview.members.into(),
-        videos: preview.videos,
-        bytes: preview.bytes,
-        copies: preview.copies.into(),
-        share_bytes: if keeps_copies { preview.share_bytes() } else { 0 },
-        free_bytes: state.config.share.room(state.catalogue.totals().bytes),
-    });
-    Ok(TicketPreview { name: ticket.name, group })
+    Ok(Json(state.memberships.preview(read(&body)?["ticket"].as_str().unwrap_or_default()).await?))
 }
 
 /// `DELETE /api/v1/groups/{group}`: removes a group that this node is not in.
@@ -206,7 +183,7 @@ pub(crate) async fn forget(
     State(state): Shared,
     Path(group): Path<String>,
 ) -> Result<Json<Nothing>, ApiError> {
-    state.forget_group(&group).await?;
+    state.memberships.forget_group(&group).await?;
     Ok(Json(Nothing {}))
 }
 
@@ -215,7 +192,7 @@ pub(crate) async fn policy(
     State(state): Shared,
     Path(group): Path<String>,
 ) -> Result<Json<Policy>, ApiError> {
-    Ok(Json(Policy { members_invite: state.group(&group)?.group.members_invite }))
+    Ok(Json(Policy { members_invite: state.memberships.group(&group)?.group.members_invite }))
 }
 
 /// `POST /api/v1/groups/{group}/policy {"members_invite"}`
@@ -228,7 +205,7 @@ pub(crate) async fn set_policy(
     let Some(members_invite) = asked["members_invite"].as_bool() else {
         return Err(ApiError::bad("bad-policy", "Send {\"members_invite\": true} or false."));
     };
-    state.set_group_policy(&group, members_invite).await?;
+    state.memberships.set_policy(&group, members_invite).await?;
     Ok(Json(Policy { members_invite }))
 }
 
@@ -240,109 +217,19 @@ pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Resu
     let holders = state.sync.who(&id).await;
     let one = |(node, copies): &(NodeId, Copies)| Has {
         node: node.to_string(),
-        name: state.name_of(node),
+        name: state.names.node(node),
         copies: if *copies == Copies::Whole { "whole" } else { "part" }.to_owned(),
     };
     Ok(Json(holders.iter().map(one).collect()))
 }
 
-impl AppState {
-    /// Moves this node's own videos, follows and open requests to a group.
-    pub(crate) async fn bring(&self, view: &View, keep_public: bool) -> Result<Added, ApiError> {
-        Ok(self.sharing.add_all(view.id, keep_public).await.map_err(MembershipError::Feeds)?)
+pub(super) fn group_in_short(state: &AppState, view: &View) -> Group {
+    Group {
+        id: view.id.to_string(),
+        name: view.name.clone(),
+        role: state.memberships.role_in(view).to_owned(),
+        private: !view.group.public,
+        members: view.group.members.len() as u64,
+        since: state.memberships.joined_at(&view.id).map(|since| since.0),
     }
-
-    /// Sets the role of a node in a group.
-    pub(crate) async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
-        let (view, node) = (self.group(group)?, node_id(node)?);
-        Ok(self.feeds.rule(&view.id, &node, Some(role)).await?)
-    }
-
-    /// Sets whether members can invite nodes.
-    pub(crate) async fn set_group_policy(&self, group: &str, members_invite: bool) -> Result<(), ApiError> {
-        Ok(self.feeds.set_policy(&self.group(group)?.id, members_invite).await?)
-    }
-
-    /// Removes a group that this node is not in.
-    pub(crate) async fn forget_group(&self, group: &str) -> Result<(), ApiError> {
-        let view = self.group(group)?;
-        if self.groups.role(&view.id).is_some() {
-            let message = "This node is a member of the group. Leave the group first.";
-            return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
-        }
-        self.feeds.drop_group(&view.id).await?;
-        self.live.tell("video", json!({}));
-        Ok(())
-    }
-
-    /// This node's role in a group: `admin`, `member`, `follower`, `left` or `removed`. Public groups without a role count as
-    /// `follower`.
-    pub(crate) fn role_in(&self, view: &View) -> &'static str {
-        let me = self.key.node_id();
-        match (view.group.role(&me), view.group.gone.get(&me)) {
-            (Some(role), _) => role.name(),
-            (None, Some(Gone::Left)) => "left",
-            (None, Some(Gone::Removed)) => "removed",
-            (None, None) => "follower",
-        }
-    }
-
-    pub(super) fn group_in_short(&self, view: &View) -> Group {
-        Group {
-            id: view.id.to_string(),
-            name: view.name.clone(),
-            role: self.role_in(view).to_owned(),
-            private: !view.group.public,
-            members: view.group.members.len() as u64,
-            since: self.joined(&view.id).map(|since| since.0),
-        }
-    }
-
-    pub(crate) fn ticket(
-        &self,
-        group: &GroupId,
-        role: Role,
-        expires_s: u64,
-        uses: u32,
-    ) -> Result<(String, horahora_protocol::Timestamp), ApiError> {
-        let expires = clock::now().plus_ms(expires_s * 1000);
-        let mut addresses = for_others(self.net.addresses());
-        let view = self.groups.get(group).ok_or(MembershipError::UnknownGroup)?;
-        let peers = self.net.peers();
-        let fellows = view.group.members.keys().filter(|node| peers.contains_key(node)).take(MORE_NODES);
-        for node in fellows {
-            let known = self.net.book().get(node).unwrap_or_default();
-            let named = known.addresses.iter().take(2).map(|address| match address.contains("/p2p/") {
-                true if address.ends_with(&node.to_string()) => address.clone(),
-                _ => format!("{address}/p2p/{node}"),
-            });
-            addresses.extend(named);
-        }
-        addresses.truncate(horahora_protocol::limits::ADDRESSES);
-        let ticket = self.feeds.invite(group, role, expires, uses, addresses)?;
-        Ok((ticket.to_string(), expires))
-    }
-
-    /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
-    /// videos, because people who join a group want to archive with it.
-    pub(crate) async fn joined_groups(&self) -> Vec<Arc<View>> {
-        let own = [self.feeds.home(), self.groups.local()];
-        let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
-        let mut groups: Vec<_> = writable.filter_map(|id| self.groups.get(&id)).collect();
-        groups.sort_by_key(|view| self.joined(&view.id));
-        groups
-    }
-}
-
-/// Addresses for a ticket: no loopback addresses if there are others, and always a relayed one.
-fn for_others(all: Vec<String>) -> Vec<String> {
-    let (relayed, mut direct): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|address| address.contains("/p2p-circuit"));
-    let here = |address: &String| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/");
-    if !direct.iter().all(here) {
-        direct.retain(|address| !here(address));
-    }
-    direct.truncate(4);
-    direct.extend(relayed.into_iter().take(2));
-    direct
 }

@@ -38,67 +38,65 @@ pub(crate) async fn inspect(
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", message)
     };
     let found = found.ok_or_else(not_ready)?;
-    state.inspected(url, found).map(Json)
+    inspected(&state, url, found).map(Json)
 }
 
-impl AppState {
-    fn inspected(&self, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
-        let video = found.id.as_ref().and_then(|id| id.parse().ok());
-        let here = match video.filter(|_| found.kind == Kind::Video) {
-            Some(video) => self.catalogue.video(&video)?.filter(|row| row.manifest.is_some()),
-            None => None,
-        };
-        let (first, estimate) = (self.first_of(&found)?, self.estimate(&url, &found));
-        Ok(Inspected {
-            says: summary(&found, here.is_some(), first, estimate.as_ref()),
-            url,
-            extractor: found.extractor,
-            kind: found.kind,
-            id: found.id,
-            title: found.title,
-            count: found.count,
-            archived: here.is_some(),
-            first,
-            estimate,
-        })
-    }
+fn inspected(state: &AppState, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
+    let video = found.id.as_ref().and_then(|id| id.parse().ok());
+    let here = match video.filter(|_| found.kind == Kind::Video) {
+        Some(video) => state.catalogue.video(&video)?.filter(|row| row.manifest.is_some()),
+        None => None,
+    };
+    let (first, estimate) = (first_of(state, &found)?, estimate(state, &url, &found));
+    Ok(Inspected {
+        says: summary(&found, here.is_some(), first, estimate.as_ref()),
+        url,
+        extractor: found.extractor,
+        kind: found.kind,
+        id: found.id,
+        title: found.title,
+        count: found.count,
+        archived: here.is_some(),
+        first,
+        estimate,
+    })
+}
 
-    /// The number of archived videos among the first ones of a list.
-    fn first_of(&self, found: &LinkInfo) -> Result<Option<First>, ApiError> {
-        if found.kind != Kind::Playlist || found.first.is_empty() {
-            return Ok(None);
-        }
-        let mut archived = 0;
-        for item in &found.first {
-            let row = self.catalogue.video(&item.id)?;
-            archived += u64::from(row.is_some_and(|row| row.manifest.is_some()));
-        }
-        Ok(Some(First { listed: found.first.len() as u64, archived }))
+/// The number of archived videos among the first ones of a list.
+fn first_of(state: &AppState, found: &LinkInfo) -> Result<Option<First>, ApiError> {
+    if found.kind != Kind::Playlist || found.first.is_empty() {
+        return Ok(None);
     }
+    let mut archived = 0;
+    for item in &found.first {
+        let row = state.catalogue.video(&item.id)?;
+        archived += u64::from(row.is_some_and(|row| row.manifest.is_some()));
+    }
+    Ok(Some(First { listed: found.first.len() as u64, archived }))
+}
 
-    /// Estimates the disk space and time to archive a URL, from the video lengths in the listing or from the videos on this
-    /// node.
-    fn estimate(&self, url: &str, found: &LinkInfo) -> Option<Estimate> {
-        let count = match found.kind {
-            Kind::Playlist => found.count.unwrap_or(found.first.len() as u64),
-            Kind::Video => 1,
-            Kind::Unsupported => 0,
-        };
-        if count == 0 || found.first.is_empty() {
-            return None;
-        }
-        let lengths: Vec<f64> = found.first.iter().filter_map(|item| item.duration_s).collect();
-        let held = self.catalogue.totals();
-        let each = if lengths.is_empty() {
-            if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO }
-        } else {
-            (lengths.iter().sum::<f64>() / lengths.len() as f64 * BYTES_A_SECOND) as u64
-        };
-        let pace = self.requests.ingest().requests_per_minute(url);
-        let asking = pace.map_or(0, |pace| count * REQUESTS_A_VIDEO * 60 / u64::from(pace.max(1)));
-        let bytes = count * each;
-        Some(Estimate { bytes, seconds: asking.max(bytes / LINE_BYTES_A_SECOND) })
+/// Estimates the disk space and time to archive a URL, from the video lengths in the listing or from the videos on this
+/// node.
+fn estimate(state: &AppState, url: &str, found: &LinkInfo) -> Option<Estimate> {
+    let count = match found.kind {
+        Kind::Playlist => found.count.unwrap_or(found.first.len() as u64),
+        Kind::Video => 1,
+        Kind::Unsupported => 0,
+    };
+    if count == 0 || found.first.is_empty() {
+        return None;
     }
+    let lengths: Vec<f64> = found.first.iter().filter_map(|item| item.duration_s).collect();
+    let held = state.catalogue.totals();
+    let each = if lengths.is_empty() {
+        if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO }
+    } else {
+        (lengths.iter().sum::<f64>() / lengths.len() as f64 * BYTES_A_SECOND) as u64
+    };
+    let pace = state.requests.ingest().requests_per_minute(url);
+    let asking = pace.map_or(0, |pace| count * REQUESTS_A_VIDEO * 60 / u64::from(pace.max(1)));
+    let bytes = count * each;
+    Some(Estimate { bytes, seconds: asking.max(bytes / LINE_BYTES_A_SECOND) })
 }
 
 /// Number of stored videos from which their average size is used.

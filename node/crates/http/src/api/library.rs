@@ -16,25 +16,10 @@ use crate::{
         progress::Played,
     },
     error::ApiError,
-    state::{AppState, Shared, viewer::Viewer},
+    queries::library::ShelfQuery,
+    services::videos::{next_page, unknown_video},
+    state::{AppState, Shared},
 };
-
-/// Videos per page.
-pub(crate) const SHOWN: usize = 48;
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct ShelfQuery {
-    /// `history`, `later` or `unfinished`. Otherwise the favourites.
-    pub(crate) of: String,
-    /// Number of videos to skip.
-    pub(crate) from: usize,
-}
-
-/// Start of the next page, if there is one. `from` comes from the client, so the sum could overflow.
-pub(crate) fn next(from: usize, total: usize) -> Option<usize> {
-    from.checked_add(SHOWN).filter(|next| *next < total)
-}
 
 /// `GET /api/v1/account/favourites?from`
 pub(crate) async fn favourites(
@@ -42,7 +27,7 @@ pub(crate) async fn favourites(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    state.shelf(&headers, Shelf::Favourites, view.from)
+    shelf(&state, &headers, Shelf::Favourites, view.from)
 }
 
 /// `PUT /api/v1/account/favourites/{video}`
@@ -51,7 +36,7 @@ pub(crate) async fn keep_favourite(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    let (me, video) = (state.me(&headers)?.id, state.visible(&headers, &id)?.id);
+    let (me, video) = (state.auth.me(&headers)?.id, state.videos.visible(&headers, &id)?.id);
     state.people.put_on(&me, Shelf::Favourites, &video)?;
     state.people.tell_apps(&me, &video);
     Ok(StatusCode::NO_CONTENT)
@@ -63,7 +48,7 @@ pub(crate) async fn drop_favourite(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.off_shelf(&headers, Shelf::Favourites, &id)
+    off_shelf(&state, &headers, Shelf::Favourites, &id)
 }
 
 /// `GET /api/v1/account/later?from`
@@ -72,7 +57,7 @@ pub(crate) async fn later(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    state.shelf(&headers, Shelf::Later, view.from)
+    shelf(&state, &headers, Shelf::Later, view.from)
 }
 
 /// `PUT /api/v1/account/later/{video}`
@@ -81,8 +66,8 @@ pub(crate) async fn keep_for_later(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    let me = state.me(&headers)?.id;
-    state.people.put_on(&me, Shelf::Later, &state.visible(&headers, &id)?.id)?;
+    let me = state.auth.me(&headers)?.id;
+    state.people.put_on(&me, Shelf::Later, &state.videos.visible(&headers, &id)?.id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -92,7 +77,7 @@ pub(crate) async fn drop_later(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.off_shelf(&headers, Shelf::Later, &id)
+    off_shelf(&state, &headers, Shelf::Later, &id)
 }
 
 /// `GET /api/v1/account/history?from`
@@ -101,7 +86,7 @@ pub(crate) async fn history(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    state.shelf(&headers, Shelf::History, view.from)
+    shelf(&state, &headers, Shelf::History, view.from)
 }
 
 #[derive(Debug, Deserialize)]
@@ -115,13 +100,13 @@ pub(crate) async fn rest(
     headers: HeaderMap,
     Json(rest): Json<Rest>,
 ) -> Result<StatusCode, ApiError> {
-    state.people.set_paused(&state.me(&headers)?.id, rest.paused)?;
+    state.people.set_paused(&state.auth.me(&headers)?.id, rest.paused)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `DELETE /api/v1/account/history`
 pub(crate) async fn clear_history(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
-    state.people.take_off(&state.me(&headers)?.id, Shelf::History, None)?;
+    state.people.take_off(&state.auth.me(&headers)?.id, Shelf::History, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -131,87 +116,60 @@ pub(crate) async fn forget(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.off_shelf(&headers, Shelf::History, &id)
+    off_shelf(&state, &headers, Shelf::History, &id)
 }
 
-pub(crate) fn unknown() -> ApiError {
-    ApiError::not_found("unknown-video", "This node does not have this video.")
+fn off_shelf(state: &AppState, headers: &HeaderMap, shelf: Shelf, id: &str) -> Result<StatusCode, ApiError> {
+    let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
+    let me = state.auth.me(headers)?.id;
+    state.people.take_off(&me, shelf, Some(&video))?;
+    state.people.tell_apps(&me, &video);
+    Ok(StatusCode::NO_CONTENT)
 }
 
-impl AppState {
-    /// A video that the sender may see. Others are reported as unknown, so that nobody learns that they are here.
-    pub(crate) fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
-        let row = self.video_row(id)?;
-        if self.shows(self.viewer(headers), &row)? { Ok(row) } else { Err(unknown()) }
-    }
+fn shelf(
+    state: &AppState,
+    headers: &HeaderMap,
+    shelf: Shelf,
+    from: usize,
+) -> Result<Json<people::Shelf>, ApiError> {
+    let person = state.auth.me(headers)?;
+    let all = state.people.shelf(&person.id, shelf)?;
+    let (total, rows) = state.videos.page_of(state.auth.viewer(headers), all, from)?;
+    let item = |(video, at): (VideoRow, Timestamp)| Kept {
+        video: video.id.to_string(),
+        title: video.title,
+        at: at.0,
+    };
+    Ok(Json(people::Shelf {
+        items: rows.into_iter().map(item).collect(),
+        total: total as u64,
+        next: next_page(from, total).map(|next| next as u64),
+        paused: (shelf == Shelf::History).then(|| state.people.is_paused(&person.id)).transpose()?,
+    }))
+}
 
-    fn off_shelf(&self, headers: &HeaderMap, shelf: Shelf, id: &str) -> Result<StatusCode, ApiError> {
-        let video = id.parse::<VideoId>().map_err(|_| unknown())?;
-        let me = self.me(headers)?.id;
-        self.people.take_off(&me, shelf, Some(&video))?;
-        self.people.tell_apps(&me, &video);
-        Ok(StatusCode::NO_CONTENT)
-    }
-
-    /// The number of videos that the viewer may see, and those of one page. Each has a value, such as a time.
-    pub(crate) fn page_of<T>(
-        &self,
-        viewer: Viewer,
-        all: Vec<(VideoId, T)>,
-        from: usize,
-    ) -> Result<(usize, Vec<(VideoRow, T)>), ApiError> {
-        let mut there = Vec::new();
-        for (video, value) in all {
-            // Unknown videos stay in the list, and are shown again once the node knows them.
-            if let Some(row) = self.catalogue.video(&video)?
-                && self.shows(viewer, &row)?
-            {
-                there.push((row, value));
-            }
-        }
-        let total = there.len();
-        Ok((total, there.into_iter().skip(from).take(SHOWN).collect()))
-    }
-
-    fn shelf(&self, headers: &HeaderMap, shelf: Shelf, from: usize) -> Result<Json<people::Shelf>, ApiError> {
-        let person = self.me(headers)?;
-        let all = self.people.shelf(&person.id, shelf)?;
-        let (total, rows) = self.page_of(self.viewer(headers), all, from)?;
-        let item = |(video, at): (VideoRow, Timestamp)| Kept {
-            video: video.id.to_string(),
-            title: video.title,
-            at: at.0,
-        };
-        Ok(Json(people::Shelf {
-            items: rows.into_iter().map(item).collect(),
-            total: total as u64,
-            next: next(from, total).map(|next| next as u64),
-            paused: (shelf == Shelf::History).then(|| self.people.is_paused(&person.id)).transpose()?,
-        }))
-    }
-
-    /// Personal lists, playback positions and followed searches for an account export.
-    pub(super) fn shelves(&self, person: &PersonRow) -> Result<Shelves, ApiError> {
-        let all = |shelf| {
-            let rows = self.people.shelf(&person.id, shelf)?;
-            let item = |(video, at): (VideoId, Timestamp)| OnShelf { video: video.to_string(), at: at.0 };
-            Ok::<_, ApiError>(rows.into_iter().map(item).collect())
-        };
-        let searches = self.people.followed(&person.id)?;
-        let played = |(video, row): (VideoId, Progress)| Played {
-            video: video.to_string(),
-            position_ms: row.position_ms,
-            duration_ms: row.duration_ms,
-            watched: row.watched,
-            at: row.at.0,
-        };
-        Ok(Shelves {
-            favourites: all(Shelf::Favourites)?,
-            later: all(Shelf::Later)?,
-            history: all(Shelf::History)?,
-            history_paused: self.people.is_paused(&person.id)?,
-            progress: self.people.all_progress(&person.id)?.into_iter().map(played).collect(),
-            searches: searches.into_iter().map(|(search, _)| search).collect(),
-        })
-    }
+/// Personal lists, playback positions and followed searches for an account export.
+pub(super) fn shelves(state: &AppState, person: &PersonRow) -> Result<Shelves, ApiError> {
+    let all = |shelf| {
+        let rows = state.people.shelf(&person.id, shelf)?;
+        let item = |(video, at): (VideoId, Timestamp)| OnShelf { video: video.to_string(), at: at.0 };
+        Ok::<_, ApiError>(rows.into_iter().map(item).collect())
+    };
+    let searches = state.people.followed(&person.id)?;
+    let played = |(video, row): (VideoId, Progress)| Played {
+        video: video.to_string(),
+        position_ms: row.position_ms,
+        duration_ms: row.duration_ms,
+        watched: row.watched,
+        at: row.at.0,
+    };
+    Ok(Shelves {
+        favourites: all(Shelf::Favourites)?,
+        later: all(Shelf::Later)?,
+        history: all(Shelf::History)?,
+        history_paused: state.people.is_paused(&person.id)?,
+        progress: state.people.all_progress(&person.id)?.into_iter().map(played).collect(),
+        searches: searches.into_iter().map(|(search, _)| search).collect(),
+    })
 }

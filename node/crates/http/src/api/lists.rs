@@ -17,7 +17,7 @@ use crate::{
 
 /// `GET /api/v1/account/lists`
 pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<List>>, ApiError> {
-    Ok(Json(Items { items: state.lists_of(&state.me(&headers)?)? }))
+    Ok(Json(Items { items: lists_of(&state, &state.auth.me(&headers)?)? }))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -46,7 +46,7 @@ pub(crate) async fn api_make(
     headers: HeaderMap,
     Json(wanted): Json<Wanted>,
 ) -> Result<(StatusCode, Json<List>), ApiError> {
-    let me = state.me(&headers)?;
+    let me = state.auth.me(&headers)?;
     let id = state.people.make_list(&me, wanted.read()?).await?;
     let row = state.people.list(&id, Some(&me.id))?;
     Ok((StatusCode::CREATED, Json(list(id, row))))
@@ -70,7 +70,7 @@ pub(crate) async fn api_change(
     headers: HeaderMap,
     Json(wanted): Json<Wanted>,
 ) -> Result<Json<List>, ApiError> {
-    let row = state.people.change_list(&state.me(&headers)?.id, &id, wanted.read()?).await?;
+    let row = state.people.change_list(&state.auth.me(&headers)?.id, &id, wanted.read()?).await?;
     Ok(Json(list(id, row)))
 }
 
@@ -80,15 +80,13 @@ pub(crate) async fn remove(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.people.remove_list(&state.me(&headers)?.id, &id)?;
+    state.people.remove_list(&state.auth.me(&headers)?.id, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-impl AppState {
-    /// All lists of a user.
-    pub(super) fn lists_of(&self, person: &PersonRow) -> Result<Vec<List>, ApiError> {
-        Ok(self.people.lists(&person.id)?.into_iter().map(|(id, row)| list(id, row)).collect())
-    }
+/// All lists of a user.
+pub(super) fn lists_of(state: &AppState, person: &PersonRow) -> Result<Vec<List>, ApiError> {
+    Ok(state.people.lists(&person.id)?.into_iter().map(|(id, row)| list(id, row)).collect())
 }
 
 fn list(id: String, row: ListRow) -> List {

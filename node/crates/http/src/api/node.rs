@@ -18,12 +18,15 @@ use horahora_system::{
 use serde_json::Value;
 
 use crate::{
-    api::types::{
-        groups::{Announced, Disk, NodeInfo, ToolStatus},
-        requests::Report,
+    api::{
+        groups::group_in_short,
+        types::{
+            groups::{Announced, Disk, NodeInfo, ToolStatus},
+            requests::Report,
+        },
     },
     error::ApiError,
-    state::{Shared, viewer::Viewer},
+    state::{Shared, viewer::CurrentViewer},
 };
 
 /// `GET /healthz`. The header `x-horahora-life` has a random value that changes at each start.
@@ -33,7 +36,7 @@ pub(crate) async fn healthz() -> Response {
 }
 
 /// `GET /api/v1/node`
-pub(crate) async fn node(State(state): Shared, viewer: Viewer) -> Json<NodeInfo> {
+pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentViewer) -> Json<NodeInfo> {
     let found = state.tools.now();
     let version = |name: &&str| found.as_ref().and_then(|tools| tools.versions.get(*name).cloned());
     let (told, keys) = state.announcer.told();
@@ -52,7 +55,7 @@ pub(crate) async fn node(State(state): Shared, viewer: Viewer) -> Json<NodeInfo>
         addresses: state.net.addresses(),
         connected: state.net.peers().len() as u64,
         announced: Announced { keys: keys as u64, told: told as u64 },
-        groups: state.groups_for(viewer).iter().map(|view| state.group_in_short(view)).collect(),
+        groups: state.visibility.groups_for(viewer).iter().map(|view| group_in_short(&state, view)).collect(),
         disk: disk.map(|disk| Disk { free: disk.free, total: disk.total, keep_free: disk.keep_free }),
         confined: match Strength::here() {
             Strength::Whole => "whole",

@@ -20,6 +20,18 @@ use utoipa::{
     },
 };
 
+use crate::{
+    api::{
+        openapi::{
+            operation::{Op, SESSION, TOKEN},
+            texts::Texts,
+        },
+        types::SOMETIMES,
+    },
+    error::Problem,
+    state::{AppState, auth::COOKIE, frame::page_frame},
+};
+
 mod archive;
 mod groups;
 mod house;
@@ -28,10 +40,6 @@ mod operation;
 mod page;
 mod progress;
 mod texts;
-
-use crate::{api::types::SOMETIMES, error::Problem, state::AppState};
-use operation::{Op, SESSION, TOKEN};
-use texts::Texts;
 
 /// A tag with its operations, and the keys of its title and description in the locale files.
 struct Part {
@@ -83,7 +91,7 @@ pub(crate) async fn json() -> Response {
 
 /// `GET /api`: the document as a web page, in the viewer's language.
 pub(crate) async fn page(State(state): State<Arc<AppState>>, headers: HeaderMap) -> Html<String> {
-    Html(horahora_web::api(&page::view(&document(Texts(&api_text)), state.frame(&headers))))
+    Html(horahora_web::api(&page::view(&document(Texts(&api_text)), page_frame(&state, &headers))))
 }
 
 fn document(texts: Texts<'_>) -> OpenApi {
@@ -146,10 +154,7 @@ fn schemes(texts: Texts<'_>) -> [(&'static str, SecurityScheme); 2] {
     [
         (
             SESSION,
-            SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::with_description(
-                crate::state::auth::COOKIE,
-                session.as_str(),
-            ))),
+            SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::with_description(COOKIE, session.as_str()))),
         ),
         (
             TOKEN,

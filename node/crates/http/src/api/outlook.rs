@@ -5,15 +5,13 @@ use axum::{
     extract::{Path, Query, State},
     http::StatusCode,
 };
-use horahora_ledger::groups::View;
 use horahora_protocol::group::Role;
-use horahora_replication::mirror::Outlook;
 use serde::Deserialize;
 
 use crate::{
     api::types::groups::{self, Fetches, Spare},
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 
 #[derive(Debug, Deserialize)]
@@ -27,15 +25,15 @@ pub(crate) async fn api(
     Path(group): Path<String>,
     Query(asked): Query<OutlookQuery>,
 ) -> Result<Json<groups::Outlook>, ApiError> {
-    let view = state.group(&group)?;
+    let view = state.memberships.group(&group)?;
     if state.groups.role(&view.id) < Some(Role::Member) {
         let message = "This node is not a member of the group, so it has no list of the copies.";
         return Err(ApiError::new(StatusCode::FORBIDDEN, "not-a-member", message));
     }
-    let outlook = state.outlook(&view, asked.copies).await?;
+    let outlook = state.memberships.outlook(&view, asked.copies).await?;
     let fetched = outlook.fetched.iter().map(|part| Fetches {
         node: part.node.to_string(),
-        name: state.name_of(&part.node),
+        name: state.names.node(&part.node),
         videos: part.videos as u64,
         bytes: part.bytes,
     });
@@ -46,12 +44,4 @@ pub(crate) async fn api(
         lacking: outlook.lacking,
         spare: Spare { copies: outlook.spare, bytes: outlook.spare_bytes },
     }))
-}
-
-impl AppState {
-    pub(crate) async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
-        let (mirror, view) = (self.mirror.clone(), view.clone());
-        let looked = tokio::task::spawn_blocking(move || mirror.outlook(&view, copies)).await;
-        Ok(looked.map_err(ApiError::ours)??)
-    }
 }

@@ -5,8 +5,7 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{InvitationRow, PeopleError, Rank, RegistrationPolicy, SignUp, Uploaders};
-use horahora_protocol::NodeId;
+use horahora_accounts::{InvitationRow, PeopleError, RegistrationPolicy, SignUp, Uploaders};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -16,13 +15,9 @@ use crate::{
         people::{House, Invitation, MadeInvitation, Person},
     },
     error::ApiError,
-    state::{AppState, Shared},
+    services::accounts::{LOCK_REASON, person_id, read_rank},
+    state::Shared,
 };
-
-/// Maximum validity of an invitation in days, and maximum number of uses.
-const DAYS: u64 = 365;
-const USES: u32 = 1_000;
-pub(crate) const REASON: &str = "The node's admin locked this account.";
 
 /// `GET /api/v1/people`
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<Person>>, ApiError> {
@@ -50,7 +45,7 @@ pub(crate) async fn rule(
     }
     match &ruling.locked {
         Some(Value::String(reason)) => state.people.set_banned(&id, Some(reason.clone()))?,
-        Some(Value::Bool(locked)) => state.people.set_banned(&id, locked.then(|| REASON.to_owned()))?,
+        Some(Value::Bool(locked)) => state.people.set_banned(&id, locked.then(|| LOCK_REASON.to_owned()))?,
         _ => {}
     }
     if let Some(password) = &ruling.password {
@@ -114,38 +109,7 @@ pub(crate) async fn invite(
     Json(new): Json<NewInvitation>,
 ) -> Result<(StatusCode, Json<MadeInvitation>), ApiError> {
     let rank = new.rank.as_deref().unwrap_or("viewer");
-    let code = state.invite_somebody(&headers, rank, new.uses.unwrap_or(1), new.days.unwrap_or(7)).await?;
+    let code = state.accounts.invite(&headers, rank, new.uses.unwrap_or(1), new.days.unwrap_or(7)).await?;
     let path = format!("/sign-up?code={code}");
     Ok((StatusCode::CREATED, Json(MadeInvitation { code, path })))
-}
-
-pub(crate) fn person_id(text: &str) -> Result<NodeId, ApiError> {
-    text.parse().map_err(|_| PeopleError::Unknown.into())
-}
-
-pub(crate) fn read_rank(name: &str) -> Result<Rank, ApiError> {
-    Rank::of(name)
-        .ok_or_else(|| ApiError::bad("bad-rank", "The role must be viewer, trusted, moderator or admin."))
-}
-
-impl AppState {
-    pub(crate) async fn invite_somebody(
-        &self,
-        headers: &HeaderMap,
-        rank: &str,
-        uses: u32,
-        days: u64,
-    ) -> Result<String, ApiError> {
-        if !(1..=USES).contains(&uses) || !(1..=DAYS).contains(&days) {
-            return Err(bad_invitation());
-        }
-        let by = self.auth.who(headers).person.map(|person| person.id);
-        let code = self.people.invite(read_rank(rank)?, uses, days, by)?;
-        self.store.durable().await?;
-        Ok(code)
-    }
-}
-
-pub(crate) fn bad_invitation() -> ApiError {
-    ApiError::bad("bad-invitation", "An invitation can be valid for 1 to 365 days and for 1 to 1,000 people.")
 }

@@ -11,11 +11,10 @@ use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
 
 use crate::{
-    api::{
-        library::{ShelfQuery, next, unknown},
-        types::progress::{KeptPosition, KeptPositions, PlaybackReport, Position, Positions},
-    },
+    api::types::progress::{KeptPosition, KeptPositions, PlaybackReport, Position, Positions},
     error::ApiError,
+    queries::library::ShelfQuery,
+    services::videos::{next_page, unknown_video},
     state::{AppState, Shared},
 };
 
@@ -25,13 +24,13 @@ pub(crate) async fn list(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Positions>, ApiError> {
-    let person = state.me(&headers)?;
+    let person = state.auth.me(&headers)?;
     let all = state.people.unfinished(&person.id)?;
-    let (total, rows) = state.page_of(state.viewer(&headers), all, view.from)?;
+    let (total, rows) = state.videos.page_of(state.auth.viewer(&headers), all, view.from)?;
     Ok(Json(Positions {
         items: rows.into_iter().map(|(video, row)| position(video, row)).collect(),
         total: total as u64,
-        next: next(view.from, total).map(|next| next as u64),
+        next: next_page(view.from, total).map(|next| next as u64),
     }))
 }
 
@@ -41,19 +40,19 @@ pub(crate) async fn take_over(
     headers: HeaderMap,
     Json(kept): Json<KeptPositions>,
 ) -> Result<StatusCode, ApiError> {
-    let person = state.me(&headers)?;
+    let person = state.auth.me(&headers)?;
     // The browser may remember videos that were deleted or hidden.
     let played = kept.items.into_iter().filter_map(|KeptPosition { video, position_ms, duration_ms, at }| {
-        let video = state.visible(&headers, &video).ok()?;
+        let video = state.videos.visible(&headers, &video).ok()?;
         Some(playback(&video, position_ms, duration_ms, at))
     });
-    state.play(&person, &played.collect::<Vec<_>>())?;
+    play(&state, &person, &played.collect::<Vec<_>>())?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `DELETE /api/v1/account/progress`: forgets all positions and watched marks.
 pub(crate) async fn forget_all(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
-    state.people.forget_progress(&state.me(&headers)?.id, None)?;
+    state.people.forget_progress(&state.auth.me(&headers)?.id, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -63,8 +62,8 @@ pub(crate) async fn one(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Json<Position>, ApiError> {
-    let person = state.me(&headers)?;
-    state.position(&person, state.visible(&headers, &id)?)
+    let person = state.auth.me(&headers)?;
+    position_response(&state, &person, state.videos.visible(&headers, &id)?)
 }
 
 /// `PUT /api/v1/account/progress/{video}` `{"position_ms", "duration_ms", "watched", "at"}`
@@ -74,11 +73,11 @@ pub(crate) async fn report(
     headers: HeaderMap,
     Json(report): Json<PlaybackReport>,
 ) -> Result<Json<Position>, ApiError> {
-    let person = state.me(&headers)?;
-    let video = state.visible(&headers, &id)?;
+    let person = state.auth.me(&headers)?;
+    let video = state.videos.visible(&headers, &id)?;
     match (report.position_ms, report.watched) {
         (Some(position_ms), None) => {
-            state.play(&person, &[playback(&video, position_ms, report.duration_ms, report.at)])?;
+            play(&state, &person, &[playback(&video, position_ms, report.duration_ms, report.at)])?;
         }
         (None, Some(watched)) => {
             state.people.set_watched(&person.id, &video.id, watched)?;
@@ -86,7 +85,7 @@ pub(crate) async fn report(
         }
         _ => return Err(ApiError::bad("bad-request", "Send either `position_ms` or `watched`.")),
     }
-    state.position(&person, video)
+    position_response(&state, &person, video)
 }
 
 /// `DELETE /api/v1/account/progress/{video}`
@@ -95,8 +94,8 @@ pub(crate) async fn forget(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    let video = id.parse::<VideoId>().map_err(|_| unknown())?;
-    state.people.forget_progress(&state.me(&headers)?.id, Some(&video))?;
+    let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
+    state.people.forget_progress(&state.auth.me(&headers)?.id, Some(&video))?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -109,20 +108,22 @@ fn playback(video: &VideoRow, position_ms: u64, duration_ms: Option<u64>, at: Op
     }
 }
 
-impl AppState {
-    fn play(&self, person: &PersonRow, played: &[Playback]) -> Result<(), ApiError> {
-        if self.people.play(&person.id, played)? {
-            played.iter().for_each(|played| self.people.tell_apps(&person.id, &played.video));
-            return Ok(());
-        }
-        let message = "The position was not saved, because your watch history is paused. Resume it on the page /library?of=history.";
-        Err(ApiError::new(StatusCode::CONFLICT, "history-paused", message))
+fn play(state: &AppState, person: &PersonRow, played: &[Playback]) -> Result<(), ApiError> {
+    if state.people.play(&person.id, played)? {
+        played.iter().for_each(|played| state.people.tell_apps(&person.id, &played.video));
+        return Ok(());
     }
+    let message = "The position was not saved, because your watch history is paused. Resume it on the page /library?of=history.";
+    Err(ApiError::new(StatusCode::CONFLICT, "history-paused", message))
+}
 
-    fn position(&self, person: &PersonRow, video: VideoRow) -> Result<Json<Position>, ApiError> {
-        let row = self.people.progress(&person.id, &video.id)?;
-        Ok(Json(position(video, row.unwrap_or_default())))
-    }
+fn position_response(
+    state: &AppState,
+    person: &PersonRow,
+    video: VideoRow,
+) -> Result<Json<Position>, ApiError> {
+    let row = state.people.progress(&person.id, &video.id)?;
+    Ok(Json(position(video, row.unwrap_or_default())))
 }
 
 fn position(video: VideoRow, row: Progress) -> Position {

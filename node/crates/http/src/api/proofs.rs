@@ -39,35 +39,33 @@ pub(crate) async fn holders(
     State(state): Shared,
     Path(id): Path<String>,
 ) -> Result<Json<Vec<HolderState>>, ApiError> {
-    Ok(Json(state.all_holders(&state.video_row(&id)?).await?))
+    Ok(Json(all_holders(&state, &state.videos.get(&id)?).await?))
 }
 
-impl AppState {
-    /// Connected nodes with a copy, and offline members that had reported one.
-    async fn all_holders(&self, row: &VideoRow) -> Result<Vec<HolderState>, ApiError> {
-        let keepers = self.catalogue.keepers(row)?;
-        let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
-        if let Some(manifest) = row.manifest {
-            let of = self.catalogue.holding(&manifest)?;
-            if of.blobs > 0 {
-                whole.insert(self.key.node_id(), of.is_whole());
-            }
-            for (node, held) in self.fetch.holders(manifest).await {
-                let all = if of.of_blobs > 0 { held.blobs >= of.of_blobs } else { keepers.contains(&node) };
-                whole.insert(node, all);
-            }
+/// Connected nodes with a copy, and offline members that had reported one.
+async fn all_holders(state: &AppState, row: &VideoRow) -> Result<Vec<HolderState>, ApiError> {
+    let keepers = state.catalogue.keepers(row)?;
+    let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
+    if let Some(manifest) = row.manifest {
+        let of = state.catalogue.holding(&manifest)?;
+        if of.blobs > 0 {
+            whole.insert(state.key.node_id(), of.is_whole());
         }
-        let one = |(node, whole): (NodeId, bool)| {
-            let said = self.catalogue.reputation(&node);
-            HolderState {
-                node: node.to_string(),
-                name: self.name_of(&node),
-                whole,
-                counts: whole && keepers.contains(&node) && said.failing.is_none(),
-                audited_at: said.proven.map(|at| at.0),
-                failing_since: said.failing.map(|since| since.0),
-            }
-        };
-        Ok(whole.into_iter().map(one).collect())
+        for (node, held) in state.fetch.holders(manifest).await {
+            let all = if of.of_blobs > 0 { held.blobs >= of.of_blobs } else { keepers.contains(&node) };
+            whole.insert(node, all);
+        }
     }
+    let one = |(node, whole): (NodeId, bool)| {
+        let said = state.catalogue.reputation(&node);
+        HolderState {
+            node: node.to_string(),
+            name: state.names.node(&node),
+            whole,
+            counts: whole && keepers.contains(&node) && said.failing.is_none(),
+            audited_at: said.proven.map(|at| at.0),
+            failing_since: said.failing.map(|since| since.0),
+        }
+    };
+    Ok(whole.into_iter().map(one).collect())
 }

@@ -1,277 +1,33 @@
-//! Search parameters, as in the address of the search page, and search results.
+//! Search results.
 
 use axum::{
     Json,
     extract::{RawQuery, State},
 };
-use horahora_protocol::group::GroupId;
-use horahora_search::{Found, Length, Page, Query, Sort, query};
-use horahora_storage::tables::{VIDEOS, VideoRow};
-use url::form_urlencoded;
+use horahora_search::Length;
 
 use crate::{
-    api::{LARGEST_PAGE, types::videos},
+    api::{types::videos, videos::videos_for},
     error::ApiError,
-    state::{AppState, Shared, viewer::Viewer},
+    queries::search::SearchQuery,
+    state::{Shared, viewer::CurrentViewer},
 };
-
-const CARDS: usize = 20;
-/// Number of results that can be paged through. Beyond that, another keyword helps more.
-pub(crate) const DEEPEST: usize = 10_000;
-/// Maximum length of the search text in characters.
-const LONGEST: usize = 256;
-/// Maximum number of sites in the filter.
-const SITES: usize = 32;
-const DAY_MS: i64 = 86_400_000;
-
-/// Search parameters.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct SearchQuery {
-    pub(crate) text: String,
-    pub(crate) sites: Vec<String>,
-    pub(crate) by: Option<(String, String)>,
-    pub(crate) group: Option<String>,
-    pub(crate) length: Option<Length>,
-    pub(crate) from: Option<i16>,
-    pub(crate) to: Option<i16>,
-    pub(crate) gone: bool,
-    pub(crate) sort: Sort,
-    pub(crate) page: usize,
-    pub(crate) limit: usize,
-}
-
-impl SearchQuery {
-    pub(crate) fn read(raw: Option<&str>) -> Result<Self, ApiError> {
-        let mut asked = Self { page: 1, limit: CARDS, ..Self::default() };
-        for (name, value) in form_urlencoded::parse(raw.unwrap_or_default().as_bytes()) {
-            let value = value.trim();
-            match &*name {
-                _ if value.is_empty() => {}
-                "q" if value.chars().count() > LONGEST => return Err(bad("q", "at most 256 letters")),
-                "q" => value.clone_into(&mut asked.text),
-                "site" if asked.sites.len() >= SITES => {}
-                "site" if !asked.sites.iter().any(|site| site == value) => asked.sites.push(value.to_owned()),
-                "by" => {
-                    let parts = value.split_once('/').map(|(site, id)| (site.to_owned(), id.to_owned()));
-                    asked.by = Some(
-                        parts.ok_or_else(|| bad("by", "a site, a slash and the creator's id on the site"))?,
-                    );
-                }
-                "group" => asked.group = Some(value.to_owned()),
-                "length" if value == "any" => {}
-                "length" => asked.length = Some(named("length", value, &Length::ALL)?),
-                "from" => asked.from = Some(year("from", value)?),
-                "to" => asked.to = Some(year("to", value)?),
-                "gone" => asked.gone = matches!(value, "1" | "true"),
-                "sort" => asked.sort = named("sort", value, &Sort::ALL)?,
-                "page" => asked.page = number("page", value)?,
-                "limit" => asked.limit = number("limit", value)?.min(LARGEST_PAGE),
-                _ => {}
-            }
-        }
-        if asked.page.saturating_sub(1).saturating_mul(asked.limit) >= DEEPEST {
-            return Err(bad("page", "smaller: only the first 10,000 results are available"));
-        }
-        Ok(asked)
-    }
-
-    /// Returns an error for a group that the viewer may not see. Search results would reveal its videos.
-    pub(crate) fn check_group(&self, state: &AppState, viewer: Viewer) -> Result<(), ApiError> {
-        let group = self.group.as_ref().map(|group| group.parse::<GroupId>());
-        match group {
-            None => Ok(()),
-            Some(Ok(group)) if state.groups.get(&group).is_some() && state.shows_group(viewer, &group) => {
-                Ok(())
-            }
-            Some(_) => Err(bad("group", "the id of a group that this node knows")),
-        }
-    }
-
-    pub(crate) fn query(&self, viewer: Viewer) -> Query {
-        Query {
-            parts: query::parse(&self.text),
-            sites: self.sites.clone(),
-            creator: self.by.clone(),
-            group: self.group.clone(),
-            length: self.length,
-            published: (self.from.map(new_year), self.to.map(|year| new_year(year.saturating_add(1)))),
-            gone: self.gone,
-            sees: viewer.sees(),
-            sort: self.sort,
-            ..Query::default()
-        }
-    }
-
-    pub(crate) fn window(&self) -> Page {
-        Page { skip: (self.page - 1) * self.limit, limit: self.limit }
-    }
-
-    /// Address of the search page.
-    pub(crate) fn href(&self) -> String {
-        self.at("/search")
-    }
-
-    /// Address of the Atom feed.
-    pub(crate) fn feed_href(&self) -> String {
-        Self { page: 1, ..self.clone() }.at("/feeds/search.atom")
-    }
-
-    /// The same search without page, limit and sort order.
-    pub(crate) fn whole(self) -> Self {
-        Self { page: 1, limit: CARDS, sort: Sort::default(), ..self }
-    }
-
-    /// The search as a query string, or none if it has no keywords or filters.
-    pub(crate) fn followable(&self) -> Option<String> {
-        self.at("").strip_prefix('?').map(str::to_owned)
-    }
-
-    /// Site and id of the creator in the filter.
-    pub(crate) fn creator(&self) -> Option<(&str, &str)> {
-        self.by.as_ref().map(|(site, id)| (site.as_str(), id.as_str()))
-    }
-
-    /// Search for all videos of a creator.
-    pub(crate) fn of_creator(site: &str, id: &str) -> Self {
-        Self { by: Some((site.to_owned(), id.to_owned())), ..Self::default() }.whole()
-    }
-
-    fn at(&self, path: &str) -> String {
-        let mut address = form_urlencoded::Serializer::new(String::new());
-        let mut add = |name: &str, value: &str| _ = address.append_pair(name, value);
-        if !self.text.is_empty() {
-            add("q", &self.text);
-        }
-        self.sites.iter().for_each(|site| add("site", site));
-        if let Some((site, id)) = &self.by {
-            add("by", &format!("{site}/{id}"));
-        }
-        if let Some(group) = &self.group {
-            add("group", group);
-        }
-        if let Some(length) = self.length {
-            add("length", name_of(length, &Length::ALL));
-        }
-        for (name, year) in [("from", self.from), ("to", self.to)] {
-            year.iter().for_each(|year| add(name, &year.to_string()));
-        }
-        if self.gone {
-            add("gone", "1");
-        }
-        if self.sort != Sort::default() {
-            add("sort", name_of(self.sort, &Sort::ALL));
-        }
-        if self.page > 1 {
-            add("page", &self.page.to_string());
-        }
-        match address.finish() {
-            none if none.is_empty() => path.to_owned(),
-            some => format!("{path}?{some}"),
-        }
-    }
-
-    pub(crate) fn filters(&self) -> usize {
-        let set = [
-            self.length.is_some(),
-            self.from.is_some() || self.to.is_some(),
-            self.gone,
-            self.by.is_some(),
-            self.group.is_some(),
-        ];
-        self.sites.len() + set.into_iter().filter(|set| *set).count()
-    }
-}
-
-fn bad(name: &str, wanted: &str) -> ApiError {
-    ApiError::bad("bad-search", format!("`{name}` must be {wanted}."))
-}
-
-fn named<T: Copy>(name: &str, value: &str, all: &[(&'static str, T)]) -> Result<T, ApiError> {
-    let names: Vec<_> = all.iter().map(|(name, _)| *name).collect();
-    let found = all.iter().find(|(name, _)| *name == value).map(|(_, one)| *one);
-    found.ok_or_else(|| bad(name, &format!("one of {}", names.join(", "))))
-}
-
-fn name_of<T: Copy + PartialEq>(one: T, all: &[(&'static str, T)]) -> &'static str {
-    all.iter().find(|(_, other)| *other == one).map_or("", |(name, _)| name)
-}
-
-fn year(name: &str, value: &str) -> Result<i16, ApiError> {
-    value
-        .parse()
-        .ok()
-        .filter(|year| (1970..=9999).contains(year))
-        .ok_or_else(|| bad(name, "a year, such as 2009"))
-}
-
-fn number(name: &str, value: &str) -> Result<usize, ApiError> {
-    value.parse().ok().filter(|number| *number > 0).ok_or_else(|| bad(name, "a number from 1"))
-}
-
-/// Start of a year in UTC, in milliseconds since 1970.
-fn new_year(year: i16) -> u64 {
-    let day = jiff::civil::Date::new(year.min(9999), 1, 1).unwrap_or(jiff::civil::Date::MAX);
-    let days =
-        day.since(jiff::civil::Date::constant(1970, 1, 1)).map_or(0, |span| i64::from(span.get_days()));
-    u64::try_from(days * DAY_MS).unwrap_or(0)
-}
 
 /// `GET /api/v1/search`
 pub(crate) async fn list(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
 ) -> Result<Json<videos::Found>, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
-    asked.check_group(&state, viewer)?;
+    asked.check_group(&state.visibility, viewer)?;
     let found = state.search.find(asked.query(viewer), asked.window()).await?;
-    let rows = state.found_rows(viewer, &found)?;
+    let rows = state.videos.found_rows(viewer, &found)?;
     let lengths = Length::ALL.iter().zip(found.lengths).map(|((name, _), count)| ((*name).to_owned(), count));
     Ok(Json(videos::Found {
-        items: state.videos_for(viewer, &rows)?,
+        items: videos_for(&state, viewer, &rows)?,
         total: found.total,
         sites: found.sites,
         lengths: lengths.collect(),
     }))
-}
-
-impl AppState {
-    /// Current data of the videos found.
-    pub(crate) fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VideoRow>, ApiError> {
-        let mut rows = Vec::new();
-        for id in &found.ids {
-            let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
-            // The search index can be slightly outdated.
-            if let Some(row) = row
-                && self.shows(viewer, &row)?
-            {
-                rows.push(row);
-            }
-        }
-        Ok(rows)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn searches_survive_a_round_trip_through_their_address() {
-        let address = "/search?q=%E9%9F%B3MAD+-piano&site=niconico&site=bilibili&by=niconico%2F12&group=bafy&length=short&from=2008&gone=1&sort=newest&page=3";
-        let asked = SearchQuery::read(address.split_once('?').map(|(_, raw)| raw)).unwrap();
-        assert_eq!(asked.href(), address);
-        assert_eq!((asked.filters(), asked.window().skip), (7, 40));
-        for wrong in
-            ["length=huge", "from=12", "to=abc", "sort=luck", "page=0", "page=501", "by=niconico", "limit=-1"]
-        {
-            assert_eq!(SearchQuery::read(Some(wrong)).unwrap_err().code, "bad-search", "{wrong}");
-        }
-        assert_eq!(SearchQuery::read(None).unwrap().href(), "/search");
-    }
-
-    #[test]
-    fn years_begin_in_january() {
-        assert_eq!([1970, 1971, 2009].map(new_year), [0, 31_536_000_000, 1_230_768_000_000]);
-    }
 }

@@ -18,7 +18,7 @@ use crate::{
     },
     auth::audit::{ActionText, RestartAfterwards},
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 
 /// `GET /api/v1/settings`
@@ -51,7 +51,7 @@ pub(crate) async fn set(
         };
         (key, text)
     };
-    let done = state.set(&new.into_iter().map(text).collect())?;
+    let done = state.settings.set(&new.into_iter().map(text).collect())?;
     let waiting = state.config.waiting()?.into_iter().map(str::to_owned).collect();
     let mut answer = Json(Changed { changed: done.is_some(), waiting }).into_response();
     if let Some(done) = done {
@@ -64,26 +64,4 @@ pub(crate) async fn set(
 pub(crate) async fn restart() -> Response {
     let done = axum::Extension(ActionText::new(|| tr("did-again")));
     (StatusCode::ACCEPTED, done, axum::Extension(RestartAfterwards), Json(Nothing {})).into_response()
-}
-
-impl AppState {
-    pub(crate) fn set(&self, new: &BTreeMap<String, String>) -> Result<Option<ActionText>, ApiError> {
-        if let Some(fixed) = new.keys().find(|key| self.config.given.sets(key)) {
-            let message =
-                format!("{fixed} was set on the command line or in the environment. Change it there.");
-            return Err(ApiError::bad("bad-setting", message));
-        }
-        let before = settings::read(&self.config.data_dir)?;
-        let changed = settings::change(&self.config.data_dir, &self.config.given, new)?;
-        // The file may also have been edited by hand.
-        self.config.reload()?;
-        if !changed {
-            return Ok(None);
-        }
-        let after = settings::read(&self.config.data_dir)?;
-        let all = settings::all();
-        let changed: Vec<_> =
-            all.map(|setting| setting.key).filter(|key| before.get(key) != after.get(key)).collect();
-        Ok(Some(ActionText::new(|| tr("did-settings").with("keys", changed.join(", ")))))
-    }
 }

@@ -1,21 +1,19 @@
 //! The videos that strangers can see, and changes to who sees a video.
 
-use std::collections::BTreeMap;
-
 use axum::{
     Json,
     extract::{Path, State},
-    http::StatusCode,
 };
-use horahora_ledger::{feeds::MembershipError, groups::Visibility};
+use horahora_ledger::groups::Visibility;
 use horahora_storage::tables::VideoRow;
 
 use crate::{
     api::{
         safety::named,
-        types::safety::{Audience, NewAudience, PublicContent, Withdrawal, Withdrawn},
+        types::safety::{Audience, PublicContent, Withdrawal, Withdrawn},
     },
     error::ApiError,
+    services::publishing::NewAudience,
     state::{AppState, Shared},
 };
 
@@ -38,7 +36,7 @@ pub(crate) async fn withdraw(
     State(state): Shared,
     Json(body): Json<Withdrawal>,
 ) -> Result<Json<Withdrawn>, ApiError> {
-    Ok(Json(Withdrawn { videos: withdraw_all(&state, body.only_personal).await? as u64 }))
+    Ok(Json(Withdrawn { videos: state.publishing.withdraw_all(body.only_personal).await? as u64 }))
 }
 
 /// `POST /api/v1/videos/{video}/visibility {"group"}`
@@ -47,40 +45,13 @@ pub(crate) async fn set(
     Path(id): Path<String>,
     Json(body): Json<NewAudience>,
 ) -> Result<Json<Audience>, ApiError> {
-    change(&state, &state.video_row(&id)?, &body.group).await?;
-    Ok(Json(Audience { visibility: visibility_name(&state, &state.video_row(&id)?)?.to_owned() }))
-}
-
-/// Withdraws the node's public videos. Without `only_personal`, new videos stay private as well, unless the setting is fixed.
-pub(crate) async fn withdraw_all(state: &AppState, only_personal: bool) -> Result<usize, ApiError> {
-    if !only_personal && !state.config.given.sets("publish") {
-        state.set(&BTreeMap::from([("publish".to_owned(), "nothing".to_owned())]))?;
-    }
-    let videos = state.sharing.withdraw_all(only_personal).await.map_err(MembershipError::from)?;
-    state.sharing.mark_reviewed()?;
-    Ok(videos)
-}
-
-/// Withdraws a video from the public with `private`. Otherwise adds it to the named group.
-pub(crate) async fn change(state: &AppState, video: &VideoRow, group: &str) -> Result<(), ApiError> {
-    if state.catalogue.own_captures(video)?.is_empty() {
-        let message = "This node did not archive this video. Only the node that did can change who sees it.";
-        return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
-    }
-    match state.destination(group)?.ok_or(MembershipError::UnknownGroup)? {
-        group if group == state.groups.local() => {
-            Ok(state.sharing.withdraw(video).await.map_err(MembershipError::from)?)
-        }
-        group => {
-            state.check_taken_down(video)?;
-            Ok(state.sharing.add(std::slice::from_ref(&video.id), group).await?)
-        }
-    }
+    state.publishing.set_audience(&state.videos.get(&id)?, &body.group).await?;
+    Ok(Json(Audience { visibility: visibility_name(&state, &state.videos.get(&id)?)?.to_owned() }))
 }
 
 /// The audience of a video: `public`, `group` for the members of private groups, or `private` for only this node.
 pub(crate) fn visibility_name(state: &AppState, video: &VideoRow) -> Result<&'static str, ApiError> {
-    let is_in_group = state.groups_of(video)?.iter().any(|group| *group != state.groups.local());
+    let is_in_group = state.videos.groups_of(video)?.iter().any(|group| *group != state.groups.local());
     Ok(match state.catalogue.visibility(video)? {
         Visibility::Public => "public",
         _ if is_in_group => "group",

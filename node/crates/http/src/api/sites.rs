@@ -6,7 +6,7 @@ use axum::{
     http::StatusCode,
 };
 use bytes::Bytes;
-use horahora_sources::{COOKIES_BYTES, SiteView};
+use horahora_sources::SiteView;
 use serde_json::Value;
 
 use crate::{
@@ -15,7 +15,7 @@ use crate::{
         requests::{Site, SiteTest, SiteTestStep},
     },
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 
 /// `GET /api/v1/sites`
@@ -31,7 +31,7 @@ pub(crate) async fn keep_cookies(
 ) -> Result<StatusCode, ApiError> {
     let body: Value = serde_json::from_slice(&body)
         .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
-    state.keep_cookies(&site, body["cookies"].as_str().unwrap_or_default())?;
+    state.archiving.save_cookies(&site, body["cookies"].as_str().unwrap_or_default())?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -46,7 +46,7 @@ pub(crate) async fn forget_cookies(
 
 /// `POST /api/v1/sites/{site}/resume`: ends the pause of a site now.
 pub(crate) async fn resume(State(state): Shared, Path(site): Path<String>) -> Result<StatusCode, ApiError> {
-    state.resume(&site);
+    state.archiving.resume_site(&site);
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -87,20 +87,5 @@ impl From<SiteView> for Site {
             reason: view.reason,
             cookies: view.cookies,
         }
-    }
-}
-
-impl AppState {
-    pub(crate) fn keep_cookies(&self, site: &str, text: &str) -> Result<(), ApiError> {
-        if text.len() > COOKIES_BYTES {
-            let message = format!("A cookie file can have at most {} MiB.", COOKIES_BYTES >> 20);
-            return Err(ApiError::bad("bad-cookies", message));
-        }
-        Ok(self.requests.ingest().keep_cookies(site, text)?)
-    }
-
-    pub(crate) fn resume(&self, site: &str) {
-        self.requests.ingest().reopen(&format!("https://{site}"));
-        self.jobs.wake();
     }
 }

@@ -12,19 +12,18 @@ use axum::{
 };
 use data_encoding::BASE64;
 use horahora_accounts::Rank;
-use horahora_app::uploads::{LARGEST, PICTURE_BYTES, Sender, Upload, UploadError};
+use horahora_app::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError};
 use horahora_server::byte_range::{RequestedRange, parse};
 use horahora_storage::tables::{UploadStand, Words};
 use horahora_system::read_text;
-use horahora_web::tr;
 use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio_util::io::ReaderStream;
 
 use crate::{
     api::types::{Items, talk},
-    auth::audit::{ActionText, why},
     error::ApiError,
+    services::user_uploads::metadata_from_form,
     state::{AppState, Shared},
 };
 
@@ -61,12 +60,14 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
     let length = number(headers, &LENGTH)?;
     let told = metadata(headers)?;
     let text = |key: &str| told.get(key).cloned().unwrap_or_default();
-    let words = told.contains_key("title").then(|| said(&text("title"), &text("description"), &text("tags")));
-    let named = state.upload_group(text("group")).await;
-    let words = words.map(|words| state.in_group(words, &named)).transpose()?;
+    let words = told
+        .contains_key("title")
+        .then(|| metadata_from_form(&text("title"), &text("description"), &text("tags")));
+    let named = upload_group(state, text("group")).await;
+    let words = words.map(|words| state.user_uploads.in_group(words, &named)).transpose()?;
     let from_file = words.is_none() && text("details") == "file";
-    let group = if from_file { state.in_group(Words::default(), &named)?.group } else { None };
-    let id = state.uploads.begin(&state.sender(headers)?, &text("filename"), length).await?;
+    let group = if from_file { state.user_uploads.in_group(Words::default(), &named)?.group } else { None };
+    let id = state.uploads.begin(&state.user_uploads.sender(headers)?, &text("filename"), length).await?;
     if let Some(said) = headers.get(&METADATA).and_then(|said| said.to_str().ok()) {
         state.uploads.set_metadata(&id, said).await.map_err(UploadError::from)?;
     }
@@ -103,7 +104,7 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
 pub(crate) async fn head(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
     let stand = async {
         check_version(&headers)?;
-        let upload = state.upload(&headers, &id)?;
+        let upload = state.user_uploads.get(&headers, &id)?;
         let numbers = [(OFFSET, upload.offset.to_string()), (LENGTH, upload.row.bytes.to_string())];
         let mut response = (numbers, [(header::CACHE_CONTROL, "no-store")]).into_response();
         if let Some(said) = state.uploads.metadata(&id).await {
@@ -129,7 +130,7 @@ pub(crate) async fn append(
             return Err(ApiError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "piece-needed", message));
         }
         let offset = number(&headers, &OFFSET)?;
-        state.upload(&headers, &id)?;
+        state.user_uploads.get(&headers, &id)?;
         let here = state.uploads.append(&id, offset, body.into_data_stream()).await?;
         let mut response = (StatusCode::NO_CONTENT, [(OFFSET, here.to_string())]).into_response();
         set_expiry(&mut response, &state.uploads.get(&id)?);
@@ -142,7 +143,7 @@ pub(crate) async fn append(
 pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
     let removed = || {
         check_version(&headers)?;
-        state.upload(&headers, &id)?;
+        state.user_uploads.get(&headers, &id)?;
         state.uploads.remove(&id)?;
         Ok(StatusCode::NO_CONTENT.into_response())
     };
@@ -191,7 +192,7 @@ pub(crate) async fn list(
     headers: HeaderMap,
 ) -> Result<Json<Items<talk::Upload>>, ApiError> {
     let all = match which.of.as_str() {
-        "" => state.own_uploads(&headers)?,
+        "" => state.user_uploads.own(&headers)?,
         "waiting" if state.auth.who(&headers).rank >= Some(Rank::Moderator) => state.uploads.waiting()?,
         "waiting" => {
             return Err(ApiError::new(
@@ -211,7 +212,7 @@ pub(crate) async fn one(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Json<talk::Upload>, ApiError> {
-    Ok(Json(answer(state.upload(&headers, &id)?)))
+    Ok(Json(answer(state.user_uploads.get(&headers, &id)?)))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -246,10 +247,10 @@ async fn describe(
     headers: &HeaderMap,
     said: UploadFields,
 ) -> Result<Json<talk::Upload>, ApiError> {
-    state.upload(headers, id)?;
+    state.user_uploads.get(headers, id)?;
     let UploadFields { title, description, tags, group } = said;
-    let group = state.upload_group(group).await;
-    let words = state.in_group(Words { title, description, tags, group: None }, &group)?;
+    let group = upload_group(state, group).await;
+    let words = state.user_uploads.in_group(Words { title, description, tags, group: None }, &group)?;
     Ok(Json(answer(state.uploads.describe(id, words).await?)))
 }
 
@@ -260,7 +261,7 @@ pub(crate) async fn thumbnail(
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, ApiError> {
-    state.upload(&headers, &id)?;
+    state.user_uploads.get(&headers, &id)?;
     let bytes = to_bytes(body, PICTURE_BYTES).await.map_err(|_| UploadError::Picture)?;
     state.uploads.set_thumbnail(&id, &bytes).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -279,7 +280,7 @@ pub(crate) async fn judge(
     Path(id): Path<String>,
     Json(verdict): Json<Verdict>,
 ) -> Result<Response, ApiError> {
-    let (upload, done) = state.judge_upload(&id, verdict.approved, &verdict.reason).await?;
+    let (upload, done) = state.user_uploads.judge(&id, verdict.approved, &verdict.reason).await?;
     Ok((axum::Extension(done), Json(answer(upload))).into_response())
 }
 
@@ -289,7 +290,7 @@ pub(crate) async fn file(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let upload = state.upload(&headers, &id)?;
+    let upload = state.user_uploads.get(&headers, &id)?;
     let mut file =
         tokio::fs::File::open(state.uploads.file(&upload)).await.map_err(|_| UploadError::Unknown)?;
     let total = file.metadata().await.map_err(ApiError::ours)?.len();
@@ -321,68 +322,10 @@ pub(crate) async fn file(
     Ok(response)
 }
 
-impl AppState {
-    /// The sender of this request, with the permissions for uploads.
-    pub(crate) fn sender(&self, headers: &HeaderMap) -> Result<Sender, ApiError> {
-        let who = self.auth.who(headers);
-        let rank = who
-            .rank
-            .ok_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, "login-needed", "Log in first."))?;
-        // The admin may not have an account yet. The videos then belong to the node.
-        let name = who.person.as_ref().map_or_else(|| self.name.clone(), |person| person.name.clone());
-        Ok(Sender { id: who.person.map(|person| person.id), name, rank })
-    }
-
-    pub(crate) fn own_uploads(&self, headers: &HeaderMap) -> Result<Vec<Upload>, ApiError> {
-        Ok(self.uploads.of(self.sender(headers)?.id.as_ref())?)
-    }
-
-    /// An upload that the sender may see: their own, or any for moderators. Others are reported as unknown.
-    pub(crate) fn upload(&self, headers: &HeaderMap, id: &str) -> Result<Upload, ApiError> {
-        let (upload, who) = (self.uploads.get(id)?, self.sender(headers)?);
-        if upload.row.by == who.id || who.rank >= Rank::Moderator {
-            return Ok(upload);
-        }
-        Err(UploadError::Unknown.into())
-    }
-
-    pub(crate) fn in_group(self: &Arc<Self>, words: Words, group: &str) -> Result<Words, ApiError> {
-        let group = self.destination(group)?;
-        Ok(Words { group, ..words })
-    }
-
-    /// The named group, or else the first joined group if it is private, so that the upload gets its copies.
-    async fn upload_group(&self, named: String) -> String {
-        let first = self.joined_groups().await.into_iter().next();
-        first.filter(|view| named.is_empty() && !view.group.public).map_or(named, |view| view.id.to_string())
-    }
-
-    pub(crate) async fn judge_upload(
-        &self,
-        id: &str,
-        approved: bool,
-        reason: &str,
-    ) -> Result<(Upload, ActionText), ApiError> {
-        let reason = reason.trim();
-        if !approved && reason.is_empty() {
-            return Err(ApiError::bad(
-                "reason-needed",
-                "Enter a reason. The user who uploaded the file will see it.",
-            ));
-        }
-        let upload = self.uploads.judge(id, (!approved).then_some(reason)).await?;
-        let title = upload.row.words.as_ref().map_or("", |words| words.title.as_str());
-        let key = if approved { "did-upload-take" } else { "did-upload-refuse" };
-        let words = || tr(key).with("title", title).with("name", &upload.row.by_name);
-        let done = ActionText::new(|| words().with("why", why(reason)));
-        Ok((upload, done))
-    }
-}
-
-/// Details from the text fields of a form. Tags are separated by commas.
-pub(crate) fn said(title: &str, description: &str, tags: &str) -> Words {
-    let tags = tags.split([',', '、', '\n']).map(str::to_owned).collect();
-    Words { title: title.to_owned(), description: description.to_owned(), tags, group: None }
+/// The named group, or else the first joined group if it is private, so that the upload gets its copies.
+async fn upload_group(state: &AppState, named: String) -> String {
+    let first = state.memberships.joined_groups().await.into_iter().next();
+    first.filter(|view| named.is_empty() && !view.group.public).map_or(named, |view| view.id.to_string())
 }
 
 fn answer(upload: Upload) -> talk::Upload {

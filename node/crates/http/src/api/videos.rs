@@ -1,28 +1,26 @@
 //! Videos: details, copies on this node, checks of the original site, and re-encoding.
 
-use std::time::Duration;
-
 use axum::{
     Json,
     extract::{Path, Query, State},
     http::StatusCode,
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{
     Cid,
     manifest::{self, Manifest, MediaKind},
     missing,
 };
-use horahora_storage::tables::{CAPTURES, CaptureRow, VIDEOS, VIDEOS_BY_AGE, VideoRow};
+use horahora_storage::tables::{CaptureRow, VideoRow};
 use horahora_subtitles::texts;
 use horahora_system::secrets;
 
 use crate::{
-    Arc,
     api::{
-        Paging, cursor_text,
-        missing_parts::{Missing, reason},
-        safety::{self, SafetyFilter},
+        holders::{held, holders_for},
+        jobs::job_response,
+        safety::SafetyFilter,
         sharing::visibility_name,
         types::{
             Id, Page,
@@ -34,54 +32,53 @@ use crate::{
     },
     error::ApiError,
     format::without_folders,
-    state::{AppState, Shared, viewer::Viewer},
+    params::{Paging, cursor_text},
+    services::missing_parts::{Missing, reason},
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
-
-/// Time limit for a manifest from another node, so that the page does not wait longer.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 pub(crate) async fn videos(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(query): Query<Paging>,
     Query(filter): Query<SafetyFilter>,
 ) -> Result<Json<Page<Video>>, ApiError> {
     let (after, limit) = query.read()?;
     let (rows, next) = match filter.read()? {
         Some(safety) => {
-            safety::videos_where(&state, viewer, after, limit, move |found| found.state() == safety).await?
+            state.copies.videos_where(viewer, after, limit, move |found| found.state() == safety).await?
         }
-        None => state.videos_page(viewer, after.as_deref(), limit)?,
+        None => state.videos.page(viewer, after.as_deref(), limit)?,
     };
-    Ok(Json(Page { items: state.videos_for(viewer, &rows)?, next: next.as_deref().map(cursor_text) }))
+    Ok(Json(Page { items: videos_for(&state, viewer, &rows)?, next: next.as_deref().map(cursor_text) }))
 }
 
 pub(crate) async fn video(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
 ) -> Result<Json<VideoInFull>, ApiError> {
-    let row = state.available_version(viewer, state.video_row(&id)?).await?;
+    let row = state.videos.available_version(viewer, state.videos.get(&id)?).await?;
     // Count the stored blobs first. The next step may fetch the manifest, and then blobs shared with other videos would count
     // as well.
-    let video = state.video_for(viewer, &row)?;
-    let (shown, manifest) = state.capture(&row).await?;
+    let video = video_for(&state, viewer, &row)?;
+    let (shown, manifest) = state.videos.capture(&row).await?;
     let manifest = manifest.map(|(_, manifest)| manifest);
     let mut captures = Vec::new();
     if let Some((cid, capture)) = &shown {
         let making = manifest.as_deref().map(making).unwrap_or_default();
-        captures.push(CaptureInfo { capture: state.capture_for(cid, capture), making: Some(making) });
+        captures.push(CaptureInfo { capture: capture_for(&state, cid, capture), making: Some(making) });
     }
-    for (cid, capture) in state.further_captures(viewer, &row)? {
-        captures.push(CaptureInfo { capture: state.capture_for(&cid, &capture), making: None });
+    for (cid, capture) in state.visibility.further_captures(viewer, &row)? {
+        captures.push(CaptureInfo { capture: capture_for(&state, &cid, &capture), making: None });
     }
     let told = manifest.as_deref().filter(|_| shown.is_some());
     let more = VideoMore {
         captures,
         renditions: told.iter().flat_map(|manifest| &manifest.renditions).map(rendition).collect(),
-        why: state.why_here(&row)?.to_string(),
-        holders: state.holders_for(&row, manifest.as_deref()).await?,
-        kept: state.jobs.kept(&row.id)?.map(|job| state.job(&job)),
+        why: state.copies.why_here(&row)?.to_string(),
+        holders: holders_for(&state, &row, manifest.as_deref()).await?,
+        kept: state.jobs.kept(&row.id)?.map(|row| job_response(&state, &row)),
         missing_parts: missing_parts(Missing::of(&state, &row)?),
     };
     Ok(Json(VideoInFull { video, more, content: told.map(content) }))
@@ -92,7 +89,7 @@ pub(crate) async fn look(
     State(state): Shared,
     Path(id): Path<String>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let row = state.video_row(&id)?;
+    let row = state.videos.get(&id)?;
     if !state.jobs.look_again(&row)? {
         let message =
             "This node did not download this video. Only the node that did can check the original site.";
@@ -106,7 +103,7 @@ pub(crate) async fn redo(
     State(state): Shared,
     Path(id): Path<String>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let row = state.video_row(&id)?;
+    let row = state.videos.get(&id)?;
     if state.jobs.redo(&row)? == 0 {
         let message = "This node did not archive this video. Only the node that did can re-encode it.";
         return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
@@ -119,13 +116,13 @@ pub(crate) async fn keep(
     State(state): Shared,
     Path(id): Path<String>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let row = state.keep_video(&id).await?;
+    let row = state.videos.keep(&id).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
 }
 
 /// `DELETE /api/v1/videos/{id}/keep`
 pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Result<Json<Id>, ApiError> {
-    let row = state.video_row(&id)?;
+    let row = state.videos.get(&id)?;
     state.jobs.let_go(&row).await?;
     Ok(Json(Id { id: row.id.to_string() }))
 }
@@ -210,142 +207,54 @@ fn later_look(look: &manifest::Look) -> Look {
     Look { at: look.at.0, info: info.map(|chunk| chunk.cid.to_string()), danmaku: look.danmaku.len() as u64 }
 }
 
-impl AppState {
-    /// Keeps a full copy of a video on this node, unless it was taken down.
-    pub(crate) async fn keep_video(&self, id: &str) -> Result<VideoRow, ApiError> {
-        let row = self.video_row(id)?;
-        self.check_taken_down(&row)?;
-        self.jobs.keep(&row).await?;
-        Ok(row)
+fn capture_for(state: &AppState, cid: &Cid, capture: &CaptureRow) -> Capture {
+    Capture {
+        id: cid.to_string(),
+        node: capture.by.unwrap_or(state.key.node_id()).to_string(),
+        started_at: capture.started.0,
+        revisions: capture.revisions.iter().map(ToString::to_string).collect(),
     }
+}
 
-    /// Videos that the viewer may see, newest first, and the key of the next page.
-    pub(crate) fn videos_page(
-        &self,
-        viewer: Viewer,
-        after: Option<&[u8]>,
-        limit: usize,
-    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
-        self.matching_videos(after, limit, |row| self.shows(viewer, row).unwrap_or(false))
-    }
+/// Videos as they appear in lists.
+pub(super) fn videos_for(
+    state: &AppState,
+    viewer: Viewer,
+    rows: &[VideoRow],
+) -> Result<Vec<Video>, ApiError> {
+    rows.iter().map(|row| video_for(state, viewer, row)).collect()
+}
 
-    /// Matching videos, newest first, and the key of the next page.
-    pub(crate) fn matching_videos(
-        &self,
-        after: Option<&[u8]>,
-        limit: usize,
-        matches: impl Fn(&VideoRow) -> bool,
-    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
-        let (mut rows, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
-        loop {
-            let ids = self.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
-            let more = ids.len() == limit;
-            for (key, id) in ids {
-                let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
-                if let Some(row) = row.filter(&matches) {
-                    rows.push(row);
-                }
-                after = Some(key);
-                if rows.len() == limit {
-                    return Ok((rows, after));
-                }
-            }
-            if !more {
-                return Ok((rows, None));
-            }
-        }
-    }
-
-    /// The capture that is played, and its latest available manifest.
-    pub(crate) async fn capture(
-        &self,
-        video: &VideoRow,
-    ) -> Result<(Option<(Cid, CaptureRow)>, Option<(Cid, Arc<Manifest>)>), ApiError> {
-        let Some(cid) = video.capture else { return Ok((None, None)) };
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
-        let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
-        let mut found =
-            tokio::time::timeout(PATIENCE, self.fetch.manifest(latest)).await.ok().and_then(Result::ok);
-        let mut shown = latest;
-        // If the latest manifest is unavailable, an earlier one on this node can be played.
-        for earlier in row.iter().flat_map(|row| row.revisions.iter().rev()) {
-            if found.is_none() && self.blobs.has(earlier) {
-                (shown, found) = (*earlier, self.fetch.manifest(*earlier).await.ok());
-            }
-        }
-        Ok((row.map(|row| (cid, row)), found.map(|manifest| (shown, manifest))))
-    }
-
-    /// The video with a capture that can be played now, if the usual one is unavailable.
-    pub(crate) async fn available_version(
-        &self,
-        viewer: Viewer,
-        video: VideoRow,
-    ) -> Result<VideoRow, ApiError> {
-        let others = self.further_captures(viewer, &video)?;
-        Ok(self.jobs.available_version(video, others).await?)
-    }
-
-    /// The other captures of a video that the viewer may see.
-    pub(crate) fn further_captures(
-        &self,
-        viewer: Viewer,
-        video: &VideoRow,
-    ) -> Result<Vec<(Cid, CaptureRow)>, ApiError> {
-        let mut all = self.catalogue.without_clips(video)?;
-        all.retain(|(cid, row)| {
-            let shown =
-                row.groups.is_empty() || row.groups.iter().any(|group| self.shows_group(viewer, group));
-            video.capture != Some(*cid) && shown
-        });
-        Ok(all)
-    }
-
-    fn capture_for(&self, cid: &Cid, capture: &CaptureRow) -> Capture {
-        Capture {
-            id: cid.to_string(),
-            node: capture.by.unwrap_or(self.key.node_id()).to_string(),
-            started_at: capture.started.0,
-            revisions: capture.revisions.iter().map(ToString::to_string).collect(),
-        }
-    }
-
-    /// Videos as they appear in lists.
-    pub(super) fn videos_for(&self, viewer: Viewer, rows: &[VideoRow]) -> Result<Vec<Video>, ApiError> {
-        rows.iter().map(|row| self.video_for(viewer, row)).collect()
-    }
-
-    /// Converts a video for a viewer. Only groups that the viewer may see are included.
-    fn video_for(&self, viewer: Viewer, row: &VideoRow) -> Result<Video, ApiError> {
-        let held = self.held(row)?;
-        let mut groups = self.groups_of(row)?;
-        groups.retain(|group| *group != self.groups.local() && self.shows_group(viewer, group));
-        let growing = |capture: &Cid| held == "part" || self.growing.elsewhere(capture).is_some();
-        let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
-        Ok(Video {
-            id: row.id.to_string(),
-            title: row.title.clone(),
-            creator: row.creator.clone(),
-            creator_id: row.creator_id.clone(),
-            duration_s: row.duration_ms as f64 / 1000.0,
-            manifest: row.manifest.map(|cid| cid.to_string()),
-            live: live.map(|cid| cid.to_string()),
-            state: row.state,
-            code: row.code,
-            reason: match &row.reason {
-                Some(reason) => Some(without_folders(reason)),
-                None => Missing::of(self, row)?.about_formats(),
-            },
-            progress: self.requests.video_progress(row)?,
-            held: held.to_owned(),
-            safety: self.jobs.safety().assess(row)?.map(|found| found.state().name().to_owned()),
-            visibility: visibility_name(self, row)?.to_owned(),
-            groups: groups.iter().map(ToString::to_string).collect(),
-            url: if viewer.is(Rank::Admin) { row.url.clone() } else { secrets::hide(&row.url).into_owned() },
-            added_at: row.added.0,
-            published_at: row.published_at.map(|at| at.0),
-            gone_at: row.gone.map(|at| at.0),
-            poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
-        })
-    }
+/// Converts a video for a viewer. Only groups that the viewer may see are included.
+fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, ApiError> {
+    let held = held(state, row)?;
+    let mut groups = state.videos.groups_of(row)?;
+    groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
+    let growing = |capture: &Cid| held == "part" || state.growing.elsewhere(capture).is_some();
+    let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
+    Ok(Video {
+        id: row.id.to_string(),
+        title: row.title.clone(),
+        creator: row.creator.clone(),
+        creator_id: row.creator_id.clone(),
+        duration_s: row.duration_ms as f64 / 1000.0,
+        manifest: row.manifest.map(|cid| cid.to_string()),
+        live: live.map(|cid| cid.to_string()),
+        state: row.state,
+        code: row.code,
+        reason: match &row.reason {
+            Some(reason) => Some(without_folders(reason)),
+            None => Missing::of(state, row)?.about_formats(),
+        },
+        progress: state.requests.video_progress(row)?,
+        held: held.to_owned(),
+        safety: state.jobs.safety().assess(row)?.map(|found| found.state().name().to_owned()),
+        visibility: visibility_name(state, row)?.to_owned(),
+        groups: groups.iter().map(ToString::to_string).collect(),
+        url: if viewer.is(Rank::Admin) { row.url.clone() } else { secrets::hide(&row.url).into_owned() },
+        added_at: row.added.0,
+        published_at: row.published_at.map(|at| at.0),
+        gone_at: row.gone.map(|at| at.0),
+        poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
+    })
 }

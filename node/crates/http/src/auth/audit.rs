@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use axum::{
     extract::{Request, State},
-    http::{HeaderMap, Method},
+    http::Method,
     middleware::Next,
     response::Response,
 };
@@ -38,7 +38,7 @@ pub(crate) fn actor(stored: &str) -> String {
 }
 
 /// Description of an action in all languages of the web interface. A handler attaches it to its answer. Without one, the log
-/// uses `AppState::default_text`.
+/// uses [`default_text`].
 #[derive(Debug, Clone)]
 pub(crate) struct ActionText(pub(crate) BTreeMap<String, String>);
 
@@ -63,13 +63,13 @@ pub(crate) async fn record(State(state): Shared, request: Request, next: Next) -
     if method.is_safe() {
         return next.run(request).await;
     }
-    let who = state.sender_name(request.headers());
+    let who = state.auth.sender_name(request.headers());
     let response = next.run(request).await;
     let status = response.status();
     let of_rank = matches!(need(&method, &path), Need::Rank(rank) if rank >= Rank::Moderator);
     let told = response.extensions().get::<ActionText>().cloned();
     if (status.is_success() || status.is_redirection()) && (of_rank || told.is_some()) {
-        let ActionText(what) = told.unwrap_or_else(|| state.default_text(&method, &path));
+        let ActionText(what) = told.unwrap_or_else(|| default_text(&state, &method, &path));
         if let Err(error) = state.moderation.note(&who, what) {
             tracing::error!("could not write the moderation log: {method} {path} by {who}: {error}");
         }
@@ -83,48 +83,42 @@ pub(crate) async fn record(State(state): Shared, request: Request, next: Next) -
     response
 }
 
-impl AppState {
-    /// The default description of a request, based on its path.
-    fn default_text(&self, method: &Method, path: &str) -> ActionText {
-        let path = path.strip_prefix("/api/v1").unwrap_or(path);
-        let parts = segments(path);
-        let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
-        let title = |id: &str| self.video_row(id).map_or_else(|_| id.to_owned(), |row| row.title);
-        let request = |id: &str| {
-            let known = id.parse().ok().and_then(|id| self.requests.get(&id).ok().flatten());
-            known.map_or_else(
-                || id.to_owned(),
-                |request| {
-                    request.title.unwrap_or_else(|| horahora_system::secrets::hide(&request.url).into_owned())
-                },
-            )
-        };
-        let (key, what) = match parts.as_slice() {
-            ["archive" | "requests", id, ..] => ("did-request", request(id)),
-            ["watch" | "videos", id, "look" | "redo"] => ("did-look", title(id)),
-            ["watch" | "videos", id, "keep" | "let-go"] => ("did-keep", title(id)),
-            ["watch" | "videos", id, "visibility"] => ("did-visibility", title(id)),
-            ["sharing", ..] => ("did-sharing", String::new()),
-            ["safety"] => ("did-safety", String::new()),
-            ["sites", site, ..] => ("did-site", (*site).to_owned()),
-            ["sites"] => ("did-sites", String::new()),
-            ["groups", id, ..] if self.group(id).is_ok() => {
-                ("did-group", self.group(id).map_or_else(|_| String::new(), |view| view.name.clone()))
-            }
-            ["groups", ..] => ("did-groups", String::new()),
-            ["nodes", ..] => ("did-nodes", String::new()),
-            ["imports"] => ("did-import", String::new()),
-            ["login-links"] => ("did-login-link", String::new()),
-            ["invitations", ..] => ("did-invitation", String::new()),
-            ["people", ..] => ("did-people", String::new()),
-            ["house"] => ("did-house", String::new()),
-            _ => ("did-else", format!("{method} {path}")),
-        };
-        ActionText::new(|| tr(key).with("what", &what))
-    }
-
-    /// The name of the sender in the moderation log.
-    pub(crate) fn sender_name(&self, headers: &HeaderMap) -> String {
-        self.auth.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |person| person.name)
-    }
+/// The default description of a request, based on its path.
+fn default_text(state: &AppState, method: &Method, path: &str) -> ActionText {
+    let path = path.strip_prefix("/api/v1").unwrap_or(path);
+    let parts = segments(path);
+    let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
+    let title = |id: &str| state.videos.get(id).map_or_else(|_| id.to_owned(), |row| row.title);
+    let request = |id: &str| {
+        let known = id.parse().ok().and_then(|id| state.requests.get(&id).ok().flatten());
+        known.map_or_else(
+            || id.to_owned(),
+            |request| {
+                request.title.unwrap_or_else(|| horahora_system::secrets::hide(&request.url).into_owned())
+            },
+        )
+    };
+    let (key, what) = match parts.as_slice() {
+        ["archive" | "requests", id, ..] => ("did-request", request(id)),
+        ["watch" | "videos", id, "look" | "redo"] => ("did-look", title(id)),
+        ["watch" | "videos", id, "keep" | "let-go"] => ("did-keep", title(id)),
+        ["watch" | "videos", id, "visibility"] => ("did-visibility", title(id)),
+        ["sharing", ..] => ("did-sharing", String::new()),
+        ["safety"] => ("did-safety", String::new()),
+        ["sites", site, ..] => ("did-site", (*site).to_owned()),
+        ["sites"] => ("did-sites", String::new()),
+        ["groups", id, ..] if state.memberships.group(id).is_ok() => (
+            "did-group",
+            state.memberships.group(id).map_or_else(|_| String::new(), |view| view.name.clone()),
+        ),
+        ["groups", ..] => ("did-groups", String::new()),
+        ["nodes", ..] => ("did-nodes", String::new()),
+        ["imports"] => ("did-import", String::new()),
+        ["login-links"] => ("did-login-link", String::new()),
+        ["invitations", ..] => ("did-invitation", String::new()),
+        ["people", ..] => ("did-people", String::new()),
+        ["house"] => ("did-house", String::new()),
+        _ => ("did-else", format!("{method} {path}")),
+    };
+    ActionText::new(|| tr(key).with("what", &what))
 }

@@ -9,6 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::HiddenReason;
 use horahora_ledger::{apply, groups::Visibility, withdrawals::has_kept_copies};
 use horahora_protocol::{Cid, VideoId, moderation::Action};
 use horahora_storage::{
@@ -25,84 +26,79 @@ use crate::{
     state::{
         AppState, Shared,
         frame::{message_page, no_such_video},
-        viewer::HiddenReason,
     },
 };
 
-impl AppState {
-    /// The reason why the video in a path is hidden, if it is.
-    fn held_back_at(&self, path: &str) -> Result<Option<HiddenReason>, StoreError> {
-        // Players request many segments, and usually nothing is hidden. Checking this first is faster.
-        if !self.may_hold_back() {
-            return Ok(None);
-        }
-        let parts = segments(path);
-        let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
-        let manifest = |text: &str| match Cid::from_str(text) {
-            Ok(manifest) => Ok(self.store.get(&MANIFESTS, &manifest.to_bytes())?.map(|row| row.video)),
-            Err(_) => Ok::<_, StoreError>(None),
-        };
-        let video = match parts.as_slice() {
-            ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => video.parse().ok(),
-            ["media", "live", capture, ..] => match Cid::from_str(capture) {
-                Ok(capture) => {
-                    let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-                    row.map(|row| row.video)
-                }
-                Err(_) => None,
-            },
-            ["media", cid, ..] | ["blobs" | "ipfs", cid] => manifest(cid)?,
-            _ => None,
-        };
-        let row = video.map(|video: VideoId| self.catalogue.video(&video)).transpose()?.flatten();
-        row.map_or(Ok(None), |row| self.held_back(&row))
+/// The reason why the video in a path is hidden, if it is.
+fn held_back_at(state: &AppState, path: &str) -> Result<Option<HiddenReason>, StoreError> {
+    // Players request many segments, and usually nothing is hidden. Checking this first is faster.
+    if !state.visibility.may_hold_back() {
+        return Ok(None);
     }
+    let parts = segments(path);
+    let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
+    let manifest = |text: &str| match Cid::from_str(text) {
+        Ok(manifest) => Ok(state.store.get(&MANIFESTS, &manifest.to_bytes())?.map(|row| row.video)),
+        Err(_) => Ok::<_, StoreError>(None),
+    };
+    let video = match parts.as_slice() {
+        ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => video.parse().ok(),
+        ["media", "live", capture, ..] => match Cid::from_str(capture) {
+            Ok(capture) => {
+                let row: Option<CaptureRow> = state.store.get(&CAPTURES, &capture.to_bytes())?;
+                row.map(|row| row.video)
+            }
+            Err(_) => None,
+        },
+        ["media", cid, ..] | ["blobs" | "ipfs", cid] => manifest(cid)?,
+        _ => None,
+    };
+    let row = video.map(|video: VideoId| state.catalogue.video(&video)).transpose()?.flatten();
+    row.map_or(Ok(None), |row| state.visibility.held_back(&row))
+}
 
-    /// The widest audience of the item in a path. Unknown items count as public.
-    pub(crate) fn visibility_of(&self, path: &str) -> Result<Visibility, StoreError> {
-        let parts = segments(path);
-        let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
-        let cid = |text: &str| Cid::from_str(text).ok();
-        let public_if = |is_public: bool| if is_public { Visibility::Public } else { Visibility::Trusted };
-        Ok(match parts.as_slice() {
-            ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => {
-                let id = video.parse::<VideoId>().ok();
-                let row = id.map(|id| self.catalogue.video(&id)).transpose()?.flatten();
-                row.map(|row| self.catalogue.visibility(&row)).transpose()?.unwrap_or_default()
-            }
-            ["archive", request] | ["api", "v1", "requests", request, ..] => match cid(request) {
-                Some(request) if apply::requests::find(&self.store, &request)?.is_some() => {
-                    public_if(self.is_public_request(&request)?)
-                }
-                _ => Visibility::Public,
-            },
-            ["media", "live", capture, ..] => {
-                let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
-                let mut groups = self.catalogue.groups_of(&capture)?;
-                groups.extend(self.growing.groups(&capture).unwrap_or_default());
-                self.groups.visibility(&groups)
-            }
-            ["media", manifest, ..] => {
-                let Some(manifest) = cid(manifest) else { return Ok(Visibility::Public) };
-                self.groups.visibility(&self.catalogue.groups_of_manifest(&manifest)?)
-            }
-            // A blob does not show which group it belongs to.
-            ["blobs" | "ipfs", ..] => match self.groups.local() {
-                local if self.groups.any(|view| !view.group.public && view.id != local) => {
-                    Visibility::Trusted
-                }
-                local if self.groups.get(&local).is_some() || has_kept_copies(&self.store)? => {
-                    Visibility::Accounts
-                }
-                _ => Visibility::Public,
-            },
-            ["api", "v1", "groups", group, ..] => {
-                let view = cid(group).and_then(|group| self.groups.get(&group));
-                public_if(view.is_none_or(|view| view.group.public))
+/// The widest audience of the item in a path. Unknown items count as public.
+pub(crate) fn visibility_of(state: &AppState, path: &str) -> Result<Visibility, StoreError> {
+    let parts = segments(path);
+    let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
+    let cid = |text: &str| Cid::from_str(text).ok();
+    let public_if = |is_public: bool| if is_public { Visibility::Public } else { Visibility::Trusted };
+    Ok(match parts.as_slice() {
+        ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => {
+            let id = video.parse::<VideoId>().ok();
+            let row = id.map(|id| state.catalogue.video(&id)).transpose()?.flatten();
+            row.map(|row| state.catalogue.visibility(&row)).transpose()?.unwrap_or_default()
+        }
+        ["archive", request] | ["api", "v1", "requests", request, ..] => match cid(request) {
+            Some(request) if apply::requests::find(&state.store, &request)?.is_some() => {
+                public_if(state.visibility.is_public_request(&request)?)
             }
             _ => Visibility::Public,
-        })
-    }
+        },
+        ["media", "live", capture, ..] => {
+            let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
+            let mut groups = state.catalogue.groups_of(&capture)?;
+            groups.extend(state.growing.groups(&capture).unwrap_or_default());
+            state.groups.visibility(&groups)
+        }
+        ["media", manifest, ..] => {
+            let Some(manifest) = cid(manifest) else { return Ok(Visibility::Public) };
+            state.groups.visibility(&state.catalogue.groups_of_manifest(&manifest)?)
+        }
+        // A blob does not show which group it belongs to.
+        ["blobs" | "ipfs", ..] => match state.groups.local() {
+            local if state.groups.any(|view| !view.group.public && view.id != local) => Visibility::Trusted,
+            local if state.groups.get(&local).is_some() || has_kept_copies(&state.store)? => {
+                Visibility::Accounts
+            }
+            _ => Visibility::Public,
+        },
+        ["api", "v1", "groups", group, ..] => {
+            let view = cid(group).and_then(|group| state.groups.get(&group));
+            public_if(view.is_none_or(|view| view.group.public))
+        }
+        _ => Visibility::Public,
+    })
 }
 
 /// Number of parts of a path that need no memory allocation. Players send many requests per second.
@@ -115,19 +111,19 @@ pub(super) fn segments(path: &str) -> SmallVec<[Cow<'_, str>; PARTS]> {
 
 /// Answers requests for private items like those for unknown ones, and keeps private answers out of shared caches.
 pub(crate) async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
-    let visibility = match state.visibility_of(request.uri().path()) {
+    let visibility = match visibility_of(&state, request.uri().path()) {
         Ok(visibility) => visibility,
         Err(error) => return ApiError::from(error).into_response(),
     };
     let public = visibility == Visibility::Public;
     // The reason for hiding a video would reveal that it exists.
-    if !public && visibility > state.viewer(request.headers()).sees() {
+    if !public && visibility > state.auth.viewer(request.headers()).sees() {
         if request.method().is_safe() && request.uri().path().starts_with("/watch/") {
             return no_such_video(&state, request.headers());
         }
         return unknown_item(request.uri().path()).into_response();
     }
-    match state.held_back_at(request.uri().path()) {
+    match held_back_at(&state, request.uri().path()) {
         Ok(Some(back)) if !may_look(&state, &request, &back) => {
             return hidden_here(&state, &request, &back);
         }
@@ -151,7 +147,7 @@ fn may_look(state: &AppState, request: &Request, back: &HiddenReason) -> bool {
     let path = request.uri().path();
     let bytes = ["/media/", "/blobs/", "/ipfs/"].iter().any(|part| path.starts_with(part));
     let taken_down = matches!(back, HiddenReason::Hidden(standing) if standing.action == Action::TakeDown);
-    state.viewer(request.headers()).is(Rank::Moderator) && !(bytes && taken_down)
+    state.auth.viewer(request.headers()).is(Rank::Moderator) && !(bytes && taken_down)
 }
 
 /// Explains why a video is hidden: as a page for the player, otherwise as JSON.
@@ -161,10 +157,10 @@ fn hidden_here(state: &AppState, request: &Request, back: &HiddenReason) -> Resp
             StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS,
             "taken-down",
             tr("message-taken-down"),
-            state.why_hidden(row),
+            state.videos.why_hidden(row),
         ),
         HiddenReason::Hidden(row) => {
-            (StatusCode::FORBIDDEN, "hidden", tr("message-hidden"), state.why_hidden(row))
+            (StatusCode::FORBIDDEN, "hidden", tr("message-hidden"), state.videos.why_hidden(row))
         }
         HiddenReason::Unseen(hold) => (
             StatusCode::FORBIDDEN,

@@ -19,7 +19,10 @@ use crate::{
         sign_up::Credentials,
     },
     error::ApiError,
-    state::{AppState, Shared, frame::message_page},
+    state::{
+        AppState, Shared,
+        frame::{message_page, page_frame},
+    },
 };
 
 /// `POST /login`
@@ -29,7 +32,7 @@ pub(crate) async fn log_in(
     headers: HeaderMap,
     Form(typed): Form<Credentials>,
 ) -> Response {
-    match state.enter(&typed, &from, &headers).await {
+    match state.accounts.log_in(&typed, &from, &headers).await {
         Ok((_, cookie)) => {
             ([(header::SET_COOKIE, cookie)], Redirect::to(local(Some(&typed.next)))).into_response()
         }
@@ -37,7 +40,7 @@ pub(crate) async fn log_in(
             let page = LoginPage {
                 name: typed.name,
                 error: Some(error.said()),
-                ..state.login_view(&headers, &typed.next)
+                ..login_view(&state, &headers, &typed.next)
             };
             (error.status, Html(horahora_web::login(&page))).into_response()
         }
@@ -46,25 +49,23 @@ pub(crate) async fn log_in(
 
 /// `POST /logout`
 pub(crate) async fn log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let cookie = state.end_session(&headers).await?;
+    let cookie = state.accounts.end_session(&headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response())
 }
 
 /// The login page.
 fn login_page(state: &AppState, headers: &HeaderMap, next: &str) -> Response {
-    Html(horahora_web::login(&state.login_view(headers, next))).into_response()
+    Html(horahora_web::login(&login_view(state, headers, next))).into_response()
 }
 
-impl AppState {
-    fn login_view(&self, headers: &HeaderMap, next: &str) -> LoginPage {
-        let house = self.people.house().unwrap_or_default();
-        LoginPage {
-            frame: self.frame(headers),
-            next: local(Some(next)).to_owned(),
-            sign_up: house.sign_up.name().to_owned(),
-            visitors: house.visitors,
-            ..LoginPage::default()
-        }
+fn login_view(state: &AppState, headers: &HeaderMap, next: &str) -> LoginPage {
+    let house = state.people.house().unwrap_or_default();
+    LoginPage {
+        frame: page_frame(state, headers),
+        next: local(Some(next)).to_owned(),
+        sign_up: house.sign_up.name().to_owned(),
+        visitors: house.visitors,
+        ..LoginPage::default()
     }
 }
 

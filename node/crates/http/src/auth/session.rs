@@ -1,71 +1,12 @@
 //! Browser sessions and their cookie.
 
-use std::net::SocketAddr;
-
 use axum::http::{HeaderMap, header};
-use horahora_accounts::{PeopleError, PersonRow, SESSION_MS};
+use horahora_accounts::SESSION_MS;
 
-use crate::{
-    auth::{
-        client::{self, scheme},
-        sign_up::Credentials,
-    },
-    error::ApiError,
-    state::{
-        AppState,
-        auth::{self, COOKIE},
-    },
-};
-
-impl AppState {
-    pub(crate) async fn enter(
-        &self,
-        typed: &Credentials,
-        from: &SocketAddr,
-        headers: &HeaderMap,
-    ) -> Result<(PersonRow, String), ApiError> {
-        let person = self
-            .people
-            .log_in(&typed.name, &typed.password, &client::client(from.ip(), headers).to_string())
-            .await?;
-        let cookie = self.start_session(&person, headers).await?;
-        Ok((person, cookie))
-    }
-
-    /// Starts a session and ends the previous one, so that an old cookie cannot be taken over.
-    pub(super) async fn start_session(
-        &self,
-        person: &PersonRow,
-        headers: &HeaderMap,
-    ) -> Result<String, ApiError> {
-        if let Some(old) = auth::cookie(headers, auth::COOKIE) {
-            self.people.end_session(old).await?;
-        }
-        let secret = self.people.open_session(Some(person), agent(headers)).await?;
-        Ok(session_cookie(&secret, headers))
-    }
-
-    /// Starts a new session for a person who just changed their password.
-    pub(crate) async fn restart_session(
-        &self,
-        person: &PersonRow,
-        headers: &HeaderMap,
-    ) -> Result<String, ApiError> {
-        let person = self.people.get(&person.id)?.ok_or(PeopleError::Unknown)?;
-        self.start_session(&person, headers).await
-    }
-
-    /// Ends the session and returns the cookie that removes it from the browser.
-    pub(crate) async fn end_session(&self, headers: &HeaderMap) -> Result<String, ApiError> {
-        if let Some(secret) = auth::cookie(headers, auth::COOKIE) {
-            self.people.end_session(secret).await?;
-        }
-        Ok(session_cookie("", headers))
-    }
-}
+use crate::{auth::client::scheme, state::auth::COOKIE};
 
 /// The name that the browser reports.
-pub(super) fn agent(headers: &HeaderMap) -> &str {
+pub(crate) fn agent(headers: &HeaderMap) -> &str {
     headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or("a program")
 }
 

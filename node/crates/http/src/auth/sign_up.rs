@@ -6,13 +6,13 @@ use axum::{
     http::{HeaderMap, header},
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::{AccountExport, AccountSource, PersonRow, Rank};
+use horahora_accounts::Rank;
 use horahora_web::SignUpPage;
 use serde::Deserialize;
 
 use crate::{
     error::ApiError,
-    state::{AppState, Shared},
+    state::{AppState, Shared, frame::page_frame},
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -20,10 +20,10 @@ use crate::{
 pub(crate) struct Credentials {
     pub(crate) name: String,
     pub(crate) password: String,
-    code: String,
+    pub(crate) code: String,
     pub(crate) next: String,
     /// Account exported from another node.
-    account: Option<serde_json::Value>,
+    pub(crate) account: Option<serde_json::Value>,
 }
 
 impl Credentials {
@@ -48,7 +48,7 @@ pub(crate) async fn sign_up_page(
     if state.auth.who(&headers).person.is_some() {
         return Ok(Redirect::to("/account").into_response());
     }
-    let page = SignUpPage { code: invited.code, ..state.sign_up_view(&headers)? };
+    let page = SignUpPage { code: invited.code, ..sign_up_view(&state, &headers)? };
     Ok(Html(horahora_web::sign_up(&page)).into_response())
 }
 
@@ -58,7 +58,7 @@ pub(crate) async fn sign_up(
     headers: HeaderMap,
     Form(typed): Form<Credentials>,
 ) -> Result<Response, ApiError> {
-    state.signed_up(typed, &headers).await
+    signed_up(&state, typed, &headers).await
 }
 
 /// `POST /sign-up/moving`: sign-up with an account that another node exported to a file.
@@ -81,53 +81,26 @@ pub(crate) async fn move_in(
             _ => {}
         }
     }
-    state.signed_up(typed, &headers).await
+    signed_up(&state, typed, &headers).await
 }
 
-impl AppState {
-    async fn signed_up(&self, typed: Credentials, headers: &HeaderMap) -> Result<Response, ApiError> {
-        match self.create_account(&typed, headers).await {
-            Ok((_, cookie)) => Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response()),
-            Err(error) => {
-                let (name, code, moving) = (typed.name, typed.code, typed.account.is_some());
-                let said = Some(error.said());
-                let page = SignUpPage { name, code, moving, error: said, ..self.sign_up_view(headers)? };
-                Ok((error.status, Html(horahora_web::sign_up(&page))).into_response())
-            }
+async fn signed_up(state: &AppState, typed: Credentials, headers: &HeaderMap) -> Result<Response, ApiError> {
+    match state.accounts.create(&typed, headers).await {
+        Ok((_, cookie)) => Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response()),
+        Err(error) => {
+            let (name, code, moving) = (typed.name, typed.code, typed.account.is_some());
+            let said = Some(error.said());
+            let page = SignUpPage { name, code, moving, error: said, ..sign_up_view(state, headers)? };
+            Ok((error.status, Html(horahora_web::sign_up(&page))).into_response())
         }
     }
+}
 
-    /// Creates an account and logs its owner in. Returns both the account and the session cookie.
-    pub(crate) async fn create_account(
-        &self,
-        typed: &Credentials,
-        headers: &HeaderMap,
-    ) -> Result<(PersonRow, String), ApiError> {
-        let who = self.auth.who(headers);
-        let operates = who.rank >= Some(Rank::Admin) && who.person.is_none();
-        let door =
-            if operates { AccountSource::Operator(Rank::Admin) } else { AccountSource::SignUp(&typed.code) };
-        let luggage =
-            typed.account.as_ref().map(|account| AccountExport::read(account.to_string().as_bytes()));
-        let person = match (luggage.transpose()?, door) {
-            (Some(luggage), door) => self.people.move_in(&typed.name, &typed.password, door, luggage).await?,
-            (None, AccountSource::Operator(rank)) => {
-                self.people.make(&typed.name, &typed.password, rank).await?
-            }
-            (None, AccountSource::SignUp(code)) => {
-                self.people.sign_up(&typed.name, &typed.password, code).await?
-            }
-        };
-        let cookie = self.start_session(&person, headers).await?;
-        Ok((person, cookie))
-    }
-
-    fn sign_up_view(&self, headers: &HeaderMap) -> Result<SignUpPage, ApiError> {
-        Ok(SignUpPage {
-            frame: self.frame(headers),
-            sign_up: self.people.house()?.sign_up.name().to_owned(),
-            operator: self.auth.who(headers).rank >= Some(Rank::Admin),
-            ..SignUpPage::default()
-        })
-    }
+fn sign_up_view(state: &AppState, headers: &HeaderMap) -> Result<SignUpPage, ApiError> {
+    Ok(SignUpPage {
+        frame: page_frame(state, headers),
+        sign_up: state.people.house()?.sign_up.name().to_owned(),
+        operator: state.auth.who(headers).rank >= Some(Rank::Admin),
+        ..SignUpPage::default()
+    })
 }

@@ -4,21 +4,21 @@ use std::sync::Arc;
 
 use axum::{body::Body, http::HeaderMap, response::Response};
 use futures::StreamExt as _;
+use horahora_app::services::visibility::Viewer;
 use horahora_server::Sendable;
 use horahora_storage::tables::VideoRow;
 
-use super::{
-    asker::{limited, unknown_item},
-    ids::ItemId,
-    query::Params,
-};
 use crate::{
+    apps::{
+        ids::ItemId,
+        query::Params,
+        videos::{limited, unknown_item, video_with},
+    },
     error::ApiError,
     state::{
         AppState,
         auth::{Owner, Who},
         passes::{Pass, Purpose, revoked},
-        viewer::Viewer,
     },
 };
 
@@ -42,7 +42,7 @@ impl Access {
         id: &str,
     ) -> Result<(Self, VideoRow), ApiError> {
         let row =
-            state.video_with(ItemId::parse(id).ok_or_else(unknown_item)?).await?.ok_or_else(unknown_item)?;
+            video_with(state, ItemId::parse(id).ok_or_else(unknown_item)?).await?.ok_or_else(unknown_item)?;
         Ok((Self::check(state, headers, params, Purpose::Playback, &row)?, row))
     }
 
@@ -70,10 +70,10 @@ impl Access {
             None if state.people.house()?.visitors => Self { viewer: Viewer(None), credential: None },
             None => return Err(unknown_item()),
         };
-        if !state.shows(access.viewer, video)? {
+        if !state.visibility.shows(access.viewer, video)? {
             return Err(unknown_item());
         }
-        state.check_taken_down(video)?;
+        state.videos.check_taken_down(video)?;
         Ok(access)
     }
 

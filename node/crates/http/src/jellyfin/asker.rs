@@ -6,15 +6,16 @@ use axum::{
     extract::FromRequestParts,
     http::{HeaderMap, StatusCode, request::Parts},
 };
-use horahora_accounts::{PersonRow, Rank};
+use horahora_accounts::PersonRow;
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{NodeId, VideoId};
-use horahora_storage::tables::{VIDEOS, VideoRow};
 use serde_json::Value;
 
-use super::{ids::ItemId, login::SETTINGS, sessions::Sessions, types::UserData};
 use crate::{
+    apps::videos::limited,
     error::ApiError,
-    state::{AppState, auth::Owner, passes::Purpose, viewer::Viewer},
+    jellyfin::{login::SETTINGS, preferences::preferences, sessions::Sessions, types::UserData},
+    state::{AppState, auth::Owner, passes::Purpose},
 };
 
 /// The user of an app.
@@ -60,7 +61,7 @@ impl FromRequestParts<Arc<AppState>> for AppUser {
         let who = state.auth.who(&parts.headers);
         match who.owner().zip(who.person) {
             Some((owner, person)) => {
-                let settings = state.preferences(&person.id, SETTINGS)?;
+                let settings = preferences(state, &person.id, SETTINGS)?;
                 let subtitles = settings.as_ref().and_then(wanted_subtitles);
                 let sessions = parts.extensions.get().cloned();
                 Ok(Self { viewer: limited(Viewer(who.rank)), person, owner, subtitles, sessions })
@@ -77,28 +78,4 @@ impl FromRequestParts<Arc<AppState>> for AppUser {
 fn wanted_subtitles(settings: &Value) -> Option<String> {
     let language = settings["subtitlelanguagepreference"].as_str().unwrap_or_default();
     (settings["subtitlemode"] == "Always").then(|| language.to_owned())
-}
-
-/// Limits the rights of a viewer, so that hidden videos never appear in apps, not even for moderators.
-pub(super) fn limited(viewer: Viewer) -> Viewer {
-    Viewer(viewer.0.map(|rank| rank.min(Rank::Trusted)))
-}
-
-/// An item that does not exist, or that the user may not see.
-pub(crate) fn unknown_item() -> ApiError {
-    ApiError::not_found("unknown-item", "This node does not have this item.")
-}
-
-impl AppState {
-    /// The video with an ID of the Jellyfin API, if the viewer may see it.
-    pub(crate) async fn app_video(&self, viewer: Viewer, id: &str) -> Result<VideoRow, ApiError> {
-        let row = self.video_with(ItemId::parse(id).ok_or_else(unknown_item)?).await?;
-        row.filter(|row| self.shows(limited(viewer), row).unwrap_or(false)).ok_or_else(unknown_item)
-    }
-
-    pub(super) async fn video_with(&self, id: ItemId) -> Result<Option<VideoRow>, ApiError> {
-        let found = self.search.by_key(id.search_key()).await?;
-        let Some(found) = found.filter(|found| ItemId::of_video(found) == id) else { return Ok(None) };
-        Ok(self.store.get(&VIDEOS, found.as_str().as_bytes())?)
-    }
 }

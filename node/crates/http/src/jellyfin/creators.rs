@@ -12,18 +12,19 @@ use horahora_search::{Directory, Entry, Sort, sort_name};
 use horahora_system::text::fold;
 use serde_json::{Value, json};
 
-use super::{
-    asker::{AppUser, unknown_item},
-    found::{Creator, Found, tag_id},
-    item::seen_of,
-    listing::{Form, ListRequest},
-    selection::Selection,
-    types::{Item, NameId, Page as Answer},
-    wish::{ItemQuery, Kind},
-};
 use crate::{
-    api::search::SearchQuery,
+    apps::videos::unknown_item,
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        found::{Creator, Found, found, playlists, tag_id},
+        item::{counted_view, creator_item, details, seen_of, tag_item, year_item},
+        listing::{Form, ListRequest},
+        selection::Selection,
+        types::{Item, NameId, Page as Answer},
+        wish::{ItemQuery, Kind},
+    },
+    queries::search::SearchQuery,
     state::{AppState, Shared},
 };
 
@@ -58,7 +59,7 @@ async fn persons(request: ListRequest) -> Result<Response, ApiError> {
 
 async fn send_kind(mut request: ListRequest, kind: Kind) -> Result<Response, ApiError> {
     request.query.kinds = Some(vec![kind]);
-    let all = request.state.others(&request.user, &request.query).await?;
+    let all = others(&request.state, &request.user, &request.query).await?;
     let selection = Selection::of_others(all, request.query.page);
     request.send(selection, Form::Page).await
 }
@@ -78,8 +79,8 @@ async fn nothing() -> Json<Answer<Item>> {
 }
 
 async fn tag(State(state): Shared, asker: AppUser, Path(name): Path<String>) -> Result<Json<Item>, ApiError> {
-    let found = state.found(&asker, tag_id(&name)).await?;
-    Ok(Json(state.details(&asker, found).await?))
+    let found = found(&state, &asker, tag_id(&name)).await?;
+    Ok(Json(details(&state, &asker, found).await?))
 }
 
 async fn person(
@@ -87,7 +88,7 @@ async fn person(
     asker: AppUser,
     Path(name): Path<String>,
 ) -> Result<Json<Item>, ApiError> {
-    state.creator_named(&asker, &name, "Person").await
+    creator_named(&state, &asker, &name, "Person").await
 }
 
 async fn artist(
@@ -95,7 +96,7 @@ async fn artist(
     asker: AppUser,
     Path(name): Path<String>,
 ) -> Result<Json<Item>, ApiError> {
-    state.creator_named(&asker, &name, "MusicArtist").await
+    creator_named(&state, &asker, &name, "MusicArtist").await
 }
 
 /// `GET /Items/Filters`: the tags and years that an app offers as filters.
@@ -135,92 +136,99 @@ impl From<Found> for Other {
     }
 }
 
-impl AppState {
-    async fn creator_named(
-        &self,
-        asker: &AppUser,
-        name: &str,
-        kind: &'static str,
-    ) -> Result<Json<Item>, ApiError> {
-        let (directory, name) = (self.search.directory().await?, fold(name));
-        let is_it = |entry: &&Entry| seen_of(asker, entry) > 0 && fold(&entry.name) == name;
-        let entry = directory.creators.iter().find(is_it).ok_or_else(unknown_item)?;
-        let creator = Creator::with(&entry.term, &entry.name).ok_or_else(unknown_item)?;
-        let count = Some(seen_of(asker, entry));
-        Ok(Json(self.creator_item(asker, &creator, kind, (count, &entry.video))?))
-    }
+async fn creator_named(
+    state: &AppState,
+    asker: &AppUser,
+    name: &str,
+    kind: &'static str,
+) -> Result<Json<Item>, ApiError> {
+    let (directory, name) = (state.search.directory().await?, fold(name));
+    let is_it = |entry: &&Entry| seen_of(asker, entry) > 0 && fold(&entry.name) == name;
+    let entry = directory.creators.iter().find(is_it).ok_or_else(unknown_item)?;
+    let creator = Creator::with(&entry.term, &entry.name).ok_or_else(unknown_item)?;
+    let count = Some(seen_of(asker, entry));
+    Ok(Json(creator_item(state, asker, &creator, kind, (count, &entry.video))?))
+}
 
-    /// Everything other than videos that a query asks for.
-    pub(super) async fn others(&self, asker: &AppUser, wish: &ItemQuery) -> Result<Vec<Other>, ApiError> {
-        let mut others = Vec::new();
-        // Only videos have tags, creators and watched marks.
-        let marked = wish.marks.watched == Some(true) || wish.marks.unfinished;
-        if wish.kinds.is_none() || !wish.with.is_empty() || marked {
-            return Ok(others);
-        }
-        if wish.wants(Kind::Playlist) && wish.marks.favourite != Some(true) {
-            let lists = self.playlists(asker)?.into_iter();
-            others.extend(
-                lists
-                    .filter(|list| wish.fits(&sort_name(&list.name), &list.name))
-                    .map(|list| Found::Playlist(list).into()),
-            );
-        }
-        let kinds = [(Kind::Creator, "BoxSet"), (Kind::Person, "Person"), (Kind::Artist, "MusicArtist")];
-        let creators = kinds.into_iter().find(|(kind, _)| wish.wants(*kind)).map(|(_, name)| name);
-        if creators.is_none() && !wish.wants(Kind::Tag) {
-            return Ok(others);
-        }
-        let directory = self.search.directory().await?;
-        if let Some(kind) = creators {
-            let found = self.in_order(asker, wish, &directory.creators)?;
-            others.extend(found.into_iter().map(|at| Other::Creator(Arc::clone(&directory), at, kind)));
-        }
-        if wish.wants(Kind::Tag) && wish.marks.favourite != Some(true) {
-            let found = self.in_order(asker, wish, &directory.tags)?;
-            others.extend(found.into_iter().map(|at| Other::Tag(Arc::clone(&directory), at)));
-        }
-        Ok(others)
+/// Everything other than videos that a query asks for.
+pub(super) async fn others(
+    state: &AppState,
+    asker: &AppUser,
+    wish: &ItemQuery,
+) -> Result<Vec<Other>, ApiError> {
+    let mut others = Vec::new();
+    // Only videos have tags, creators and watched marks.
+    let marked = wish.marks.watched == Some(true) || wish.marks.unfinished;
+    if wish.kinds.is_none() || !wish.with.is_empty() || marked {
+        return Ok(others);
     }
+    if wish.wants(Kind::Playlist) && wish.marks.favourite != Some(true) {
+        let lists = playlists(state, asker)?.into_iter();
+        others.extend(
+            lists
+                .filter(|list| wish.fits(&sort_name(&list.name), &list.name))
+                .map(|list| Found::Playlist(list).into()),
+        );
+    }
+    let kinds = [(Kind::Creator, "BoxSet"), (Kind::Person, "Person"), (Kind::Artist, "MusicArtist")];
+    let creators = kinds.into_iter().find(|(kind, _)| wish.wants(*kind)).map(|(_, name)| name);
+    if creators.is_none() && !wish.wants(Kind::Tag) {
+        return Ok(others);
+    }
+    let directory = state.search.directory().await?;
+    if let Some(kind) = creators {
+        let found = in_order(state, asker, wish, &directory.creators)?;
+        others.extend(found.into_iter().map(|at| Other::Creator(Arc::clone(&directory), at, kind)));
+    }
+    if wish.wants(Kind::Tag) && wish.marks.favourite != Some(true) {
+        let found = in_order(state, asker, wish, &directory.tags)?;
+        others.extend(found.into_iter().map(|at| Other::Tag(Arc::clone(&directory), at)));
+    }
+    Ok(others)
+}
 
-    pub(super) async fn other_item(&self, asker: &AppUser, other: Other) -> Result<Item, ApiError> {
-        match other {
-            Other::Found(found) => match *found {
-                Found::View(view) => self.counted_view(asker, view),
-                found => self.details(asker, found).await,
-            },
-            Other::Creator(directory, at, kind) => {
-                let entry = &directory.creators[at];
-                let creator = Creator::with(&entry.term, &entry.name).ok_or_else(unknown_item)?;
-                self.creator_item(asker, &creator, kind, (Some(seen_of(asker, entry)), &entry.video))
-            }
-            Other::Tag(directory, at) => {
-                let entry = &directory.tags[at];
-                Ok(self.tag_item(asker, &entry.name, Some(seen_of(asker, entry)), &entry.video))
-            }
-            Other::Year(year) => Ok(self.year_item(year)),
+pub(super) async fn other_item(state: &AppState, asker: &AppUser, other: Other) -> Result<Item, ApiError> {
+    match other {
+        Other::Found(found) => match *found {
+            Found::View(view) => counted_view(state, asker, view),
+            found => details(state, asker, found).await,
+        },
+        Other::Creator(directory, at, kind) => {
+            let entry = &directory.creators[at];
+            let creator = Creator::with(&entry.term, &entry.name).ok_or_else(unknown_item)?;
+            creator_item(state, asker, &creator, kind, (Some(seen_of(asker, entry)), &entry.video))
         }
+        Other::Tag(directory, at) => {
+            let entry = &directory.tags[at];
+            Ok(tag_item(state, asker, &entry.name, Some(seen_of(asker, entry)), &entry.video))
+        }
+        Other::Year(year) => Ok(year_item(state, year)),
     }
+}
 
-    /// The entries that fit, in the order that the app asked for.
-    fn in_order(&self, asker: &AppUser, wish: &ItemQuery, entries: &[Entry]) -> Result<Vec<usize>, ApiError> {
-        let seen = entries.iter().enumerate().filter(|(_, entry)| seen_of(asker, entry) > 0);
-        let mut found: Vec<_> = seen.filter(|(_, entry)| wish.fits(&entry.sort, &entry.name)).collect();
-        if wish.marks.favourite == Some(true) {
-            let followed = self.people.followed(asker.me())?;
-            found.retain(|(_, entry)| {
-                let creator = Creator::with(&entry.term, "");
-                let search = creator
-                    .and_then(|creator| SearchQuery::of_creator(&creator.site, &creator.id).followable());
-                search.is_some_and(|search| followed.iter().any(|(known, _)| *known == search))
-            });
-        }
-        // Without another order, the largest come first.
-        match wish.sort {
-            Some(Sort::Name) => found.sort_by(|(_, a), (_, b)| a.sort.cmp(&b.sort)),
-            Some(Sort::NameBackwards) => found.sort_by(|(_, a), (_, b)| b.sort.cmp(&a.sort)),
-            _ => {}
-        }
-        Ok(found.into_iter().map(|(at, _)| at).collect())
+/// The entries that fit, in the order that the app asked for.
+fn in_order(
+    state: &AppState,
+    asker: &AppUser,
+    wish: &ItemQuery,
+    entries: &[Entry],
+) -> Result<Vec<usize>, ApiError> {
+    let seen = entries.iter().enumerate().filter(|(_, entry)| seen_of(asker, entry) > 0);
+    let mut found: Vec<_> = seen.filter(|(_, entry)| wish.fits(&entry.sort, &entry.name)).collect();
+    if wish.marks.favourite == Some(true) {
+        let followed = state.people.followed(asker.me())?;
+        found.retain(|(_, entry)| {
+            let creator = Creator::with(&entry.term, "");
+            let search =
+                creator.and_then(|creator| SearchQuery::of_creator(&creator.site, &creator.id).followable());
+            search.is_some_and(|search| followed.iter().any(|(known, _)| *known == search))
+        });
     }
+    // Without another order, the largest come first.
+    match wish.sort {
+        Some(Sort::Name) => found.sort_by(|(_, a), (_, b)| a.sort.cmp(&b.sort)),
+        Some(Sort::NameBackwards) => found.sort_by(|(_, a), (_, b)| b.sort.cmp(&a.sort)),
+        _ => {}
+    }
+    Ok(found.into_iter().map(|(at, _)| at).collect())
 }

@@ -8,7 +8,7 @@ use std::{
 use serde_json::json;
 use tokio::net::{TcpListener, UdpSocket};
 
-use crate::state::AppState;
+use crate::{jellyfin::item::server_id, state::AppState};
 
 const PORT: u16 = 7359;
 const QUESTION: &str = "who is jellyfinserver?";
@@ -23,7 +23,7 @@ pub(crate) fn answer_apps(state: &AppState, listener: &TcpListener) {
     if !state.config.mdns {
         return;
     }
-    let (id, name) = (state.server_id(), state.name.clone());
+    let (id, name) = (server_id(state), state.name.clone());
     state.sync.tasks().spawn("discovery", async move {
         let socket = match UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PORT)).await {
             Ok(socket) => socket,

@@ -7,8 +7,15 @@ use horahora_storage::tables::{ListRow, VIDEOS, VideoRow};
 use horahora_system::text::fold;
 use horahora_web::tr;
 
-use super::{asker::AppUser, ids::ItemId};
-use crate::{error::ApiError, state::AppState};
+use crate::{
+    apps::{
+        ids::ItemId,
+        videos::{unknown_item, video_with},
+    },
+    error::ApiError,
+    jellyfin::asker::AppUser,
+    state::AppState,
+};
 
 /// A view: an entry of an app's first page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,53 +121,51 @@ pub(super) enum Found {
     Tag(String, VideoId),
 }
 
-impl AppState {
-    /// Finds an item that the user may see.
-    pub(super) async fn found(&self, asker: &AppUser, id: ItemId) -> Result<Found, ApiError> {
-        let unknown = super::asker::unknown_item;
-        if let Some(view) = View::ALL.into_iter().find(|view| view.id() == id) {
-            return Ok(Found::View(view));
-        }
-        if let Some(video) = self.video_with(id).await? {
-            let shown = self.shows(asker.viewer, &video)?;
-            return if shown { Ok(Found::Video(Box::new(video))) } else { Err(unknown()) };
-        }
-        if let Some(list) = self.playlists(asker)?.into_iter().find(|list| list.item_id() == id) {
-            return Ok(Found::Playlist(list));
-        }
-        let marked = Query {
-            marks: vec![vec![id.search_key()]],
-            sees: asker.viewer.sees(),
-            shown: true,
-            ..Query::default()
-        };
-        let found = self.search.find(marked, Page { skip: 0, limit: 1 }).await?;
-        for video in found.ids {
-            let row: Option<VideoRow> = self.store.get(&VIDEOS, video.as_str().as_bytes())?;
-            let Some(row) = row.filter(|row| self.shows(asker.viewer, row).unwrap_or(false)) else {
-                continue;
-            };
-            if let Some(creator) = Creator::of(&row).filter(|creator| creator.item_id() == id) {
-                return Ok(Found::Creator(creator, video));
-            }
-            if let Some(tag) = row.tags.into_iter().find(|tag| tag_id(tag) == id) {
-                return Ok(Found::Tag(tag, video));
-            }
-        }
-        Err(unknown())
+/// Finds an item that the user may see.
+pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Result<Found, ApiError> {
+    let unknown = unknown_item;
+    if let Some(view) = View::ALL.into_iter().find(|view| view.id() == id) {
+        return Ok(Found::View(view));
     }
+    if let Some(video) = video_with(state, id).await? {
+        let shown = state.visibility.shows(asker.viewer, &video)?;
+        return if shown { Ok(Found::Video(Box::new(video))) } else { Err(unknown()) };
+    }
+    if let Some(list) = playlists(state, asker)?.into_iter().find(|list| list.item_id() == id) {
+        return Ok(Found::Playlist(list));
+    }
+    let marked = Query {
+        marks: vec![vec![id.search_key()]],
+        sees: asker.viewer.sees(),
+        shown: true,
+        ..Query::default()
+    };
+    let found = state.search.find(marked, Page { skip: 0, limit: 1 }).await?;
+    for video in found.ids {
+        let row: Option<VideoRow> = state.store.get(&VIDEOS, video.as_str().as_bytes())?;
+        let Some(row) = row.filter(|row| state.visibility.shows(asker.viewer, row).unwrap_or(false)) else {
+            continue;
+        };
+        if let Some(creator) = Creator::of(&row).filter(|creator| creator.item_id() == id) {
+            return Ok(Found::Creator(creator, video));
+        }
+        if let Some(tag) = row.tags.into_iter().find(|tag| tag_id(tag) == id) {
+            return Ok(Found::Tag(tag, video));
+        }
+    }
+    Err(unknown())
+}
 
-    /// The user's playlists. The videos to watch later come first.
-    pub(super) fn playlists(&self, asker: &AppUser) -> Result<Vec<Playlist>, ApiError> {
-        let later = self.people.shelf(asker.me(), Shelf::Later)?;
-        let later = Playlist {
-            list: None,
-            name: tr("own-later").into(),
-            about: String::new(),
-            public: false,
-            videos: later.into_iter().map(|(video, _)| video).collect(),
-        };
-        let own = self.people.lists(asker.me())?.into_iter().map(Playlist::of);
-        Ok([later].into_iter().chain(own).collect())
-    }
+/// The user's playlists. The videos to watch later come first.
+pub(super) fn playlists(state: &AppState, asker: &AppUser) -> Result<Vec<Playlist>, ApiError> {
+    let later = state.people.shelf(asker.me(), Shelf::Later)?;
+    let later = Playlist {
+        list: None,
+        name: tr("own-later").into(),
+        about: String::new(),
+        public: false,
+        videos: later.into_iter().map(|(video, _)| video).collect(),
+    };
+    let own = state.people.lists(asker.me())?.into_iter().map(Playlist::of);
+    Ok([later].into_iter().chain(own).collect())
 }

@@ -13,16 +13,19 @@ use horahora_storage::tables::VideoRow;
 use horahora_web::THUMBNAIL_WIDTHS;
 use serde_json::{Value, json};
 
-use super::{
-    access::Access,
-    asker::{AppUser, unknown_item},
-    device::Device,
-    found::Found,
-    ids::ItemId,
-    query::Params,
-};
 use crate::{
+    apps::{
+        device::Device,
+        ids::ItemId,
+        query::Params,
+        videos::{unknown_item, video_with},
+    },
     error::ApiError,
+    jellyfin::{
+        access::Access,
+        asker::AppUser,
+        found::{Found, found},
+    },
     media::{files, thumbnails},
     state::{
         AppState, Shared,
@@ -51,7 +54,7 @@ async fn list(
     headers: HeaderMap,
     Path(item): Path<String>,
 ) -> Result<Json<Vec<Value>>, ApiError> {
-    let found = state.found(&user, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let found = found(&state, &user, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
     // Roku's app builds addresses without a tag from this list, and then prefers them to those that work.
     let is_roku = Device::of(&headers, &Params::default()).app.contains("Roku");
     let Some(video) = pictured(&state, &user, found)?.filter(|_| !is_roku) else {
@@ -106,11 +109,11 @@ async fn requested_video(
     item: Option<ItemId>,
 ) -> Result<Option<VideoRow>, ApiError> {
     if let Some(item) = item {
-        if let Some(video) = state.video_with(item).await? {
+        if let Some(video) = video_with(state, item).await? {
             return Ok(Some(video));
         }
         if let Ok(user) = AppUser::from_request_parts(parts, state).await {
-            return pictured(state, &user, state.found(&user, item).await?);
+            return pictured(state, &user, found(state, &user, item).await?);
         }
     }
     // The pass of a creator, tag or list names the video whose thumbnail stands for it.
@@ -127,5 +130,5 @@ fn pictured(state: &AppState, user: &AppUser, found: Found) -> Result<Option<Vid
         Found::Playlist(list) => list.videos.iter().find_map(|id| state.catalogue.video(id).ok().flatten()),
         Found::View(_) => None,
     };
-    Ok(row.filter(|row| row.poster && state.shows(user.viewer, row).unwrap_or(false)))
+    Ok(row.filter(|row| row.poster && state.visibility.shows(user.viewer, row).unwrap_or(false)))
 }

@@ -11,20 +11,21 @@ use axum::{
 use horahora_search::{Page, Sort};
 use serde_json::{Value, json};
 
-use super::{
-    asker::{AppUser, unknown_item},
-    found::{Creator, Found, View},
-    ids::ItemId,
-    item::seen_of,
-    listing::{Form, ListRequest},
-    login::SETTINGS,
-    query::Params,
-    selection::Selection,
-    types::{Item, Page as Answer},
-    wish::{Kind, Marks},
-};
 use crate::{
+    apps::{ids::ItemId, query::Params, videos::unknown_item},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        found::{Creator, Found, View, found},
+        item::{counted_view, creator_item, details, seen_of, server_id, view_item},
+        listing::{Form, ListRequest},
+        login::SETTINGS,
+        playlists::remove,
+        preferences::preferences,
+        selection::Selection,
+        types::{Item, Page as Answer},
+        wish::{Kind, Marks},
+    },
     state::{AppState, Shared},
 };
 
@@ -49,7 +50,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .route("/jellyfin/items/counts", get(counts))
         .route("/jellyfin/items/root", get(root))
         .route("/jellyfin/users/{user}/items/root", get(root))
-        .route("/jellyfin/items/{item}", get(one).delete(super::playlists::remove))
+        .route("/jellyfin/items/{item}", get(one).delete(remove))
         .route("/jellyfin/users/{user}/items/{item}", get(one_of_user))
         .route("/jellyfin/items/{item}/ancestors", get(ancestors))
         .route("/jellyfin/items/{item}/collections", get(collections))
@@ -59,13 +60,13 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
 }
 
 pub(super) fn view_items(state: &AppState, user: &AppUser) -> Result<Vec<Item>, ApiError> {
-    View::ALL.into_iter().map(|view| state.counted_view(user, view)).collect()
+    View::ALL.into_iter().map(|view| counted_view(state, user, view)).collect()
 }
 
 /// `GET /UserViews`
 async fn views(State(state): Shared, asker: AppUser, params: Params) -> Items {
     let mut views = view_items(&state, &asker)?;
-    let settings = state.preferences(asker.me(), SETTINGS)?.unwrap_or_default();
+    let settings = preferences(&state, asker.me(), SETTINGS)?.unwrap_or_default();
     let chosen = |name: &str| -> Vec<ItemId> {
         settings[name].as_array().into_iter().flatten().filter_map(|id| ItemId::parse(id.as_str()?)).collect()
     };
@@ -92,7 +93,7 @@ fn row(params: &Params) -> Page {
 /// `GET /Items/Latest`: the latest videos in the archive, as a plain list.
 async fn latest(mut request: ListRequest, params: Params) -> Result<Response, ApiError> {
     (request.query.sort, request.query.page) = (Some(Sort::Added), row(&params));
-    let settings = request.state.preferences(request.user.me(), SETTINGS)?.unwrap_or_default();
+    let settings = preferences(&request.state, request.user.me(), SETTINGS)?.unwrap_or_default();
     if settings["hideplayedinlatest"] == true {
         request.query.marks.watched = Some(false);
     }
@@ -129,8 +130,8 @@ async fn suggestions(mut request: ListRequest, params: Params) -> Result<Respons
 
 /// `GET /Items/{item}`
 async fn one(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Result<Json<Item>, ApiError> {
-    let found = state.found(&asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
-    Ok(Json(state.details(&asker, found).await?))
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    Ok(Json(details(&state, &asker, found).await?))
 }
 
 /// `GET /Users/{user}/Items/{item}`
@@ -146,7 +147,7 @@ async fn one_of_user(
 async fn root(State(state): Shared) -> Json<Value> {
     let id = ItemId::of("view", "root");
     Json(json!({
-        "Name": state.name, "ServerId": state.server_id(), "Id": id, "Type": "UserRootFolder",
+        "Name": state.name, "ServerId": server_id(&state), "Id": id, "Type": "UserRootFolder",
         "MediaType": "Unknown", "IsFolder": true, "LocationType": "FileSystem", "PlayAccess": "Full",
     }))
 }
@@ -169,21 +170,21 @@ async fn ancestors(
     asker: AppUser,
     Path(item): Path<String>,
 ) -> Result<Json<Vec<Item>>, ApiError> {
-    let view = match state.found(&asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    let view = match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
         Found::View(_) => return Ok(Json(Vec::new())),
         Found::Video(_) | Found::Tag(..) => View::Videos,
         Found::Creator(..) => View::Creators,
         Found::Playlist(_) => View::Playlists,
     };
-    Ok(Json(vec![state.view_item(view, None)]))
+    Ok(Json(vec![view_item(&state, view, None)]))
 }
 
 /// `GET /Items/{item}/Collections`: the creator of a video, because apps show creators as collections.
 async fn collections(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Items {
-    let found = state.found(&asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
     let Found::Video(video) = found else { return Ok(Json(Answer::all(Vec::new()))) };
-    let creator =
-        Creator::of(&video).map(|creator| state.creator_item(&asker, &creator, "BoxSet", (None, &video.id)));
+    let creator = Creator::of(&video)
+        .map(|creator| creator_item(&state, &asker, &creator, "BoxSet", (None, &video.id)));
     Ok(Json(Answer::all(creator.transpose()?.into_iter().collect())))
 }
 
@@ -194,7 +195,7 @@ async fn similar(
     Path(item): Path<String>,
 ) -> Result<Response, ApiError> {
     let (state, user, page) = (&request.state, &request.user, row(&params));
-    let videos = match state.found(user, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    let videos = match found(state, user, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
         Found::Video(video) => state.search.related(&video, user.viewer.sees(), page.limit).await?,
         _ => Vec::new(),
     };

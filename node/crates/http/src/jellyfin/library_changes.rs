@@ -8,8 +8,11 @@ use horahora_search::{Cursor, Listing};
 use horahora_storage::db::StoreError;
 use horahora_system::clock;
 
-use super::{asker::AppUser, found::Creator, ids::ItemId};
-use crate::state::AppState;
+use crate::{
+    apps::ids::ItemId,
+    jellyfin::{asker::AppUser, found::Creator},
+    state::AppState,
+};
 
 /// Number of changes that are read at once.
 const PORTION: usize = 500;

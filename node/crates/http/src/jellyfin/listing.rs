@@ -17,16 +17,17 @@ use horahora_web::Lang;
 use serde_json::json;
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{
-    asker::AppUser,
-    creators::Other,
-    query::{Fields, Params},
-    selection::{Selection, Selector},
-    types::Item,
-    wish::ItemQuery,
-};
 use crate::{
+    apps::query::{Fields, Params},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        creators::{Other, other_item},
+        item::{add_manifest, video_item},
+        selection::{Selection, Selector},
+        types::Item,
+        wish::ItemQuery,
+    },
     state::{AppState, passes::revoked},
 };
 
@@ -185,7 +186,7 @@ impl Writer {
     async fn portion(&mut self, mut out: Vec<u8>) -> Result<Vec<u8>, ApiError> {
         let mut items = Vec::new();
         for other in self.others.by_ref().take(PORTION).collect::<Vec<_>>() {
-            items.push(self.state.other_item(&self.user, other).await?);
+            items.push(other_item(&self.state, &self.user, other).await?);
         }
         let ids: Vec<_> = self.videos.by_ref().take(PORTION - items.len()).collect();
         items.extend(self.video_items(&ids).await?);
@@ -207,7 +208,7 @@ impl Writer {
         for id in ids {
             // The search index can be slightly outdated, and a video can be hidden while a long list is sent.
             if let Some(row) = state.catalogue.video(id)?
-                && state.shows(user.viewer, &row)?
+                && state.visibility.shows(user.viewer, &row)?
             {
                 rows.push(row);
             }
@@ -215,9 +216,9 @@ impl Writer {
         let mut items = Vec::with_capacity(rows.len());
         let mut loaded = stream::iter(rows).map(|row| self.with_manifest(row)).buffered(PARALLEL_MANIFESTS);
         while let Some((row, manifest)) = loaded.next().await {
-            let mut item = state.video_item(user, &row, &self.fields)?;
+            let mut item = video_item(state, user, &row, &self.fields)?;
             if let Some(manifest) = manifest {
-                state.add_manifest(&mut item, user, (&row, &manifest), &self.fields);
+                add_manifest(state, &mut item, user, (&row, &manifest), &self.fields);
             }
             items.push(item);
         }

@@ -11,18 +11,18 @@ use axum::{
 use horahora_accounts::{People, PeopleError, PersonRow};
 use serde_json::{Value, json};
 
-use super::{
-    asker::{AppUser, unknown_item},
-    body::Body,
-    device::Device,
-    ids::ItemId,
-    query::Params,
-    sessions::{Sessions, token},
-    types::date,
-};
 use crate::{
+    apps::{device::Device, ids::ItemId, query::Params, videos::unknown_item},
     auth::client::client,
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        body::Body,
+        item::server_id,
+        preferences::{preferences, set_preferences},
+        sessions::{Sessions, token},
+        types::date,
+    },
     state::{AppState, Shared},
 };
 
@@ -72,7 +72,7 @@ async fn log_in(
     let (name, password) = (body.text("Username").unwrap_or_default(), body.text("Pw").unwrap_or_default());
     let from = client(from.ip(), &headers).to_string();
     let person = state.people.log_in(name, password, &from).await?;
-    state.logged_in(&sessions, &person, &Device::of(&headers, &params)).await
+    logged_in(&state, &sessions, &person, &Device::of(&headers, &params)).await
 }
 
 /// `POST /Users/ForgotPassword`: an admin sets a new one in the web interface.
@@ -103,11 +103,11 @@ async fn public() -> Json<[Value; 0]> {
 }
 
 async fn all(State(state): Shared, asker: AppUser) -> Result<Json<[Value; 1]>, ApiError> {
-    Ok(Json([state.user(&asker.person)?]))
+    Ok(Json([user(&state, &asker.person)?]))
 }
 
 async fn me(State(state): Shared, asker: AppUser) -> Result<Json<Value>, ApiError> {
-    Ok(Json(state.user(&asker.person)?))
+    Ok(Json(user(&state, &asker.person)?))
 }
 
 async fn one(
@@ -123,52 +123,50 @@ async fn one(
 
 /// `POST /Users/Configuration`: settings of the user for all apps.
 async fn set(State(state): Shared, asker: AppUser, body: Body) -> Result<StatusCode, ApiError> {
-    state.set_preferences(asker.me(), SETTINGS, &body.into())
+    set_preferences(&state, asker.me(), SETTINGS, &body.into())
 }
 
-impl AppState {
-    /// The answer to a login. It contains a new token, which the user can end on the account page.
-    pub(super) async fn logged_in(
-        &self,
-        sessions: &Sessions,
-        person: &PersonRow,
-        device: &Device,
-    ) -> Result<Json<Value>, ApiError> {
-        let mark = format!("{}\0{}", device.app, device.id);
-        let token = self.people.make_app_token(person, &device.to_string(), &mark).await?;
-        sessions.replace(&person.id, device);
-        Ok(Json(json!({
-            "User": self.user(person)?,
-            "SessionInfo": sessions.seen(person, &token, device).info(self.server_id()),
-            "AccessToken": token,
-            "ServerId": self.server_id(),
-        })))
-    }
+/// The answer to a login. It contains a new token, which the user can end on the account page.
+pub(super) async fn logged_in(
+    state: &AppState,
+    sessions: &Sessions,
+    person: &PersonRow,
+    device: &Device,
+) -> Result<Json<Value>, ApiError> {
+    let mark = format!("{}\0{}", device.app, device.id);
+    let token = state.people.make_app_token(person, &device.to_string(), &mark).await?;
+    sessions.replace(&person.id, device);
+    Ok(Json(json!({
+        "User": user(state, person)?,
+        "SessionInfo": sessions.seen(person, &token, device).info(server_id(state)),
+        "AccessToken": token,
+        "ServerId": server_id(state),
+    })))
+}
 
-    /// The user (`UserDto`).
-    fn user(&self, person: &PersonRow) -> Result<Value, ApiError> {
-        let mut settings = json!({
-            "PlayDefaultAudioTrack": true, "SubtitleLanguagePreference": "", "DisplayMissingEpisodes": false,
-            "GroupedFolders": [], "SubtitleMode": "Default", "DisplayCollectionsView": false, "EnableLocalPassword": false,
-            "OrderedViews": [], "LatestItemsExcludes": [], "MyMediaExcludes": [], "HidePlayedInLatest": false,
-            "RememberAudioSelections": true, "RememberSubtitleSelections": true, "EnableNextEpisodeAutoPlay": true,
-        });
-        if let (Some(settings), Some(Value::Object(own))) =
-            (settings.as_object_mut(), self.preferences(&person.id, SETTINGS)?)
-        {
-            for (name, value) in settings.iter_mut() {
-                if let Some(own) = own.get(&name.to_ascii_lowercase()) {
-                    value.clone_from(own);
-                }
+/// The user (`UserDto`).
+fn user(state: &AppState, person: &PersonRow) -> Result<Value, ApiError> {
+    let mut settings = json!({
+        "PlayDefaultAudioTrack": true, "SubtitleLanguagePreference": "", "DisplayMissingEpisodes": false,
+        "GroupedFolders": [], "SubtitleMode": "Default", "DisplayCollectionsView": false, "EnableLocalPassword": false,
+        "OrderedViews": [], "LatestItemsExcludes": [], "MyMediaExcludes": [], "HidePlayedInLatest": false,
+        "RememberAudioSelections": true, "RememberSubtitleSelections": true, "EnableNextEpisodeAutoPlay": true,
+    });
+    if let (Some(settings), Some(Value::Object(own))) =
+        (settings.as_object_mut(), preferences(state, &person.id, SETTINGS)?)
+    {
+        for (name, value) in settings.iter_mut() {
+            if let Some(own) = own.get(&name.to_ascii_lowercase()) {
+                value.clone_from(own);
             }
         }
-        let policy: Value = serde_json::from_str(POLICY).expect("the text is valid JSON");
-        Ok(json!({
-            "Name": person.name, "ServerId": self.server_id(), "ServerName": self.name,
-            "Id": ItemId::of_key(&person.id), "HasPassword": true, "HasConfiguredPassword": true,
-            "HasConfiguredEasyPassword": false, "EnableAutoLogin": false, "LastLoginDate": date(person.since),
-            "Configuration": settings,
-            "Policy": policy,
-        }))
     }
+    let policy: Value = serde_json::from_str(POLICY).expect("the text is valid JSON");
+    Ok(json!({
+        "Name": person.name, "ServerId": server_id(state), "ServerName": state.name,
+        "Id": ItemId::of_key(&person.id), "HasPassword": true, "HasConfiguredPassword": true,
+        "HasConfiguredEasyPassword": false, "EnableAutoLogin": false, "LastLoginDate": date(person.since),
+        "Configuration": settings,
+        "Policy": policy,
+    }))
 }

@@ -11,16 +11,20 @@ use horahora_accounts::{Playback, Shelf};
 use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
 
-use super::{
-    asker::{AppUser, unknown_item},
-    body::Body,
-    found::Found,
-    ids::ItemId,
-    types::{TICKS_PER_MS, UserData},
-};
 use crate::{
-    api::search::SearchQuery,
+    apps::{
+        ids::ItemId,
+        videos::{app_video, unknown_item},
+    },
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        body::Body,
+        found::{Found, found},
+        item::{details, user_data},
+        types::{TICKS_PER_MS, UserData},
+    },
+    queries::search::SearchQuery,
     state::{AppState, Shared},
 };
 
@@ -37,33 +41,33 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
 }
 
 async fn favour(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    state.set_favourite(&asker, &item, true).await
+    set_favourite(&state, &asker, &item, true).await
 }
 
 async fn drop_favourite(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    state.set_favourite(&asker, &item, false).await
+    set_favourite(&state, &asker, &item, false).await
 }
 
 async fn watched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    state.set_watched(&asker, &item, true).await
+    set_watched(&state, &asker, &item, true).await
 }
 
 async fn unwatched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    state.set_watched(&asker, &item, false).await
+    set_watched(&state, &asker, &item, false).await
 }
 
 async fn marks(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    let found = state.found(&asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
     let data = match found {
-        Found::Video(video) => Some(state.user_data(&asker, &video)?),
-        other => state.details(&asker, other).await?.user_data,
+        Found::Video(video) => Some(user_data(&state, &asker, &video)?),
+        other => details(&state, &asker, other).await?.user_data,
     };
     Ok(Json(data.unwrap_or_default()))
 }
 
 /// `POST /UserItems/{item}/UserData`: changes the given marks.
 async fn set(State(state): Shared, asker: AppUser, Path(item): Path<String>, body: Body) -> Marks {
-    let video = state.app_video(asker.viewer, &item).await?;
+    let video = app_video(&state, asker.viewer, &item).await?;
     if let Some(watched) = body.flag("Played") {
         state.people.set_watched(asker.me(), &video.id, watched)?;
     }
@@ -73,9 +77,9 @@ async fn set(State(state): Shared, asker: AppUser, Path(item): Path<String>, bod
         state.people.play(asker.me(), &[played])?;
     }
     if let Some(favourite) = body.flag("IsFavorite") {
-        state.favour_video(&asker, &video, favourite)?;
+        favour_video(&state, &asker, &video, favourite)?;
     }
-    Ok(told(&asker, state.user_data(&asker, &video)?))
+    Ok(told(&asker, user_data(&state, &asker, &video)?))
 }
 
 async fn favour_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
@@ -113,36 +117,39 @@ fn told(asker: &AppUser, marks: UserData) -> Json<UserData> {
     Json(marks)
 }
 
-impl AppState {
-    async fn set_watched(&self, asker: &AppUser, item: &str, watched: bool) -> Marks {
-        let video = self.app_video(asker.viewer, item).await?;
-        self.people.set_watched(asker.me(), &video.id, watched)?;
-        Ok(told(asker, self.user_data(asker, &video)?))
-    }
+async fn set_watched(state: &AppState, asker: &AppUser, item: &str, watched: bool) -> Marks {
+    let video = app_video(state, asker.viewer, item).await?;
+    state.people.set_watched(asker.me(), &video.id, watched)?;
+    Ok(told(asker, user_data(state, asker, &video)?))
+}
 
-    /// Adds or removes a favourite. For a creator, this follows or unfollows their videos.
-    async fn set_favourite(&self, asker: &AppUser, item: &str, favourite: bool) -> Marks {
-        let found = self.found(asker, ItemId::parse(item).ok_or_else(unknown_item)?).await?;
-        match &found {
-            Found::Video(video) => {
-                self.favour_video(asker, video, favourite)?;
-                return Ok(told(asker, self.user_data(asker, video)?));
-            }
-            Found::Creator(creator, _) => {
-                if let Some(search) = SearchQuery::of_creator(&creator.site, &creator.id).followable() {
-                    self.people.set_followed(asker.me(), &search, favourite)?;
-                }
-            }
-            // The web interface has no favourite lists or tags.
-            Found::Playlist(_) | Found::Tag(..) | Found::View(_) => {}
+/// Adds or removes a favourite. For a creator, this follows or unfollows their videos.
+async fn set_favourite(state: &AppState, asker: &AppUser, item: &str, favourite: bool) -> Marks {
+    let found = found(state, asker, ItemId::parse(item).ok_or_else(unknown_item)?).await?;
+    match &found {
+        Found::Video(video) => {
+            favour_video(state, asker, video, favourite)?;
+            return Ok(told(asker, user_data(state, asker, video)?));
         }
-        Ok(told(asker, self.details(asker, found).await?.user_data.unwrap_or_default()))
+        Found::Creator(creator, _) => {
+            if let Some(search) = SearchQuery::of_creator(&creator.site, &creator.id).followable() {
+                state.people.set_followed(asker.me(), &search, favourite)?;
+            }
+        }
+        // The web interface has no favourite lists or tags.
+        Found::Playlist(_) | Found::Tag(..) | Found::View(_) => {}
     }
+    Ok(told(asker, details(state, asker, found).await?.user_data.unwrap_or_default()))
+}
 
-    fn favour_video(&self, asker: &AppUser, video: &VideoRow, favourite: bool) -> Result<(), ApiError> {
-        match favourite {
-            true => Ok(self.people.put_on(asker.me(), Shelf::Favourites, &video.id)?),
-            false => Ok(self.people.take_off(asker.me(), Shelf::Favourites, Some(&video.id))?),
-        }
+fn favour_video(
+    state: &AppState,
+    asker: &AppUser,
+    video: &VideoRow,
+    favourite: bool,
+) -> Result<(), ApiError> {
+    match favourite {
+        true => Ok(state.people.put_on(asker.me(), Shelf::Favourites, &video.id)?),
+        false => Ok(state.people.take_off(asker.me(), Shelf::Favourites, Some(&video.id))?),
     }
 }

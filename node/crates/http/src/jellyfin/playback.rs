@@ -6,18 +6,19 @@ use axum::{
     Router,
     routing::{delete, get, post},
 };
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::tables::VideoRow;
 
-use super::{
-    asker::AppUser,
-    ids::ItemId,
-    types::{MediaSource, TrickplayInfo},
-};
 use crate::{
+    apps::ids::ItemId,
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        types::{MediaSource, TrickplayInfo},
+    },
     media::download::Turn,
-    state::{AppState, passes::Purpose, viewer::Viewer},
+    state::{AppState, passes::Purpose},
 };
 
 mod codecs;
@@ -84,7 +85,7 @@ pub(super) fn details(
 ) -> (MediaSource, Option<Previews>) {
     let id = ItemId::of_video(&row.id).to_string();
     let previews = manifest.storyboard.as_ref().map(|board| (id.clone(), trickplay::previews(board)));
-    let source = streams::source(row, manifest, state.has_danmaku(row, manifest), None);
+    let source = streams::source(row, manifest, has_danmaku(state, row, manifest), None);
     let source = MediaSource {
         id,
         etag: Some(asker.pass(state, Purpose::Playback, &row.id)),
@@ -102,21 +103,20 @@ struct Film {
     manifest: Arc<Manifest>,
 }
 
-impl AppState {
-    /// The manifest of a video, from other nodes if necessary. None if it is still being archived, was deleted, or no node has it.
-    async fn film(&self, viewer: Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
-        if self.deleted(&row.id)?.is_some() {
-            return Ok(None);
-        }
-        let row = self.available_version(viewer, row).await?;
-        let (_, manifest) = self.capture(&row).await?;
-        Ok(manifest.map(|(cid, manifest)| Film { row, cid, manifest }))
+/// The manifest of a video, from other nodes if necessary. None if it is still being archived, was deleted, or no node has it.
+async fn film(state: &AppState, viewer: Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
+    if state.videos.deleted(&row.id)?.is_some() {
+        return Ok(None);
     }
+    let row = state.videos.available_version(viewer, row).await?;
+    let (_, manifest) = state.videos.capture(&row).await?;
+    Ok(manifest.map(|(cid, manifest)| Film { row, cid, manifest }))
+}
 
-    /// Whether a video has archived danmaku or some from users.
-    fn has_danmaku(&self, row: &VideoRow, manifest: &Manifest) -> bool {
-        manifest.all_danmaku().next().is_some() || self.tally(row).is_ok_and(|tally| tally.danmaku > 0)
-    }
+/// Whether a video has archived danmaku or some from users.
+fn has_danmaku(state: &AppState, row: &VideoRow, manifest: &Manifest) -> bool {
+    manifest.all_danmaku().next().is_some()
+        || state.visible_comments.tally(row).is_ok_and(|tally| tally.danmaku > 0)
 }
 
 #[cfg(test)]

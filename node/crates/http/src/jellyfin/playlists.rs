@@ -13,17 +13,16 @@ use horahora_accounts::{ListChange, Shelf};
 use horahora_protocol::VideoId;
 use serde_json::{Value, json};
 
-use super::{
-    asker::{AppUser, unknown_item},
-    body::Body,
-    found::{Found, Playlist, list_id},
-    ids::ItemId,
-    listing::{Form, ListRequest},
-    query::Params,
-    wish::ItemQuery,
-};
 use crate::{
+    apps::{ids::ItemId, query::Params, videos::unknown_item},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        body::Body,
+        found::{Found, Playlist, found, list_id, playlists},
+        listing::{Form, ListRequest},
+        wish::ItemQuery,
+    },
     state::{AppState, Shared},
 };
 
@@ -46,7 +45,7 @@ async fn create(
 ) -> Result<Json<Value>, ApiError> {
     let name = body.text("Name").or(params.text("name")).unwrap_or_default().to_owned();
     let ids = [ids_in(&body), params.ids("ids")].concat();
-    let videos = state.videos_among(&asker, ids).await?;
+    let videos = videos_among(&state, &asker, ids).await?;
     let public = body.flag("IsPublic").unwrap_or(false);
     let list =
         ListChange { name: Some(name), videos: Some(videos), public: Some(public), ..ListChange::default() };
@@ -60,7 +59,7 @@ async fn one(
     asker: AppUser,
     Path(list): Path<String>,
 ) -> Result<Json<Value>, ApiError> {
-    let list = state.playlist(&asker, &list)?;
+    let list = playlist(&state, &asker, &list)?;
     let ids: Vec<_> = list.videos.iter().map(ItemId::of_video).collect();
     Ok(Json(json!({ "OpenAccess": list.public, "Shares": [], "ItemIds": ids })))
 }
@@ -73,16 +72,16 @@ async fn update(
     body: Body,
 ) -> Result<StatusCode, ApiError> {
     let videos = match body.get("Ids") {
-        Some(_) => Some(state.videos_among(&asker, ids_in(&body)).await?),
+        Some(_) => Some(videos_among(&state, &asker, ids_in(&body)).await?),
         None => None,
     };
     let (name, public) = (body.text("Name").map(str::to_owned), body.flag("IsPublic"));
-    state.change(&asker, &list, ListChange { name, public, videos, ..ListChange::default() }).await
+    change(&state, &asker, &list, ListChange { name, public, videos, ..ListChange::default() }).await
 }
 
 /// `GET /Playlists/{list}/Items`
 async fn items(mut request: ListRequest, Path(list): Path<String>) -> Result<Response, ApiError> {
-    request.query.parent = Some(request.state.playlist(&request.user, &list)?.item_id());
+    request.query.parent = Some(playlist(&request.state, &request.user, &list)?.item_id());
     request.send_items(Form::Playlist).await
 }
 
@@ -93,8 +92,8 @@ async fn add(
     params: Params,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    let list = state.playlist(&asker, &id)?;
-    let new = state.videos_among(&asker, params.ids("ids")).await?;
+    let list = playlist(&state, &asker, &id)?;
+    let new = videos_among(&state, &asker, params.ids("ids")).await?;
     if list.list.is_none() {
         for video in new.iter().rev() {
             state.people.put_on(asker.me(), Shelf::Later, video)?;
@@ -105,7 +104,7 @@ async fn add(
     let place = params.number("position").unwrap_or(videos.len()).min(videos.len());
     let new: Vec<_> = new.into_iter().filter(|video| !videos.contains(video)).collect();
     videos.splice(place..place, new);
-    state.set_videos(&asker, &id, videos).await
+    set_videos(&state, &asker, &id, videos).await
 }
 
 /// `DELETE /Playlists/{list}/Items`
@@ -115,7 +114,7 @@ async fn take_out(
     params: Params,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    let list = state.playlist(&asker, &id)?;
+    let list = playlist(&state, &asker, &id)?;
     let gone = params.ids("entryIds");
     let (gone, videos) = list.videos.into_iter().partition(|video| gone.contains(&ItemId::of_video(video)));
     if list.list.is_none() {
@@ -123,7 +122,7 @@ async fn take_out(
         gone.iter().try_for_each(|video| state.people.take_off(asker.me(), Shelf::Later, Some(video)))?;
         return Ok(StatusCode::NO_CONTENT);
     }
-    state.set_videos(&asker, &id, videos).await
+    set_videos(&state, &asker, &id, videos).await
 }
 
 /// `POST /Playlists/{list}/Items/{item}/Move/{place}`
@@ -132,13 +131,13 @@ async fn shift(
     asker: AppUser,
     Path((id, item, place)): Path<(String, String, usize)>,
 ) -> Result<StatusCode, ApiError> {
-    let mut videos = state.playlist(&asker, &id)?.videos;
+    let mut videos = playlist(&state, &asker, &id)?.videos;
     let item = ItemId::parse(&item);
     let from =
         videos.iter().position(|video| Some(ItemId::of_video(video)) == item).ok_or_else(unknown_item)?;
     let video = videos.remove(from);
     videos.insert(place.min(videos.len()), video);
-    state.set_videos(&asker, &id, videos).await
+    set_videos(&state, &asker, &id, videos).await
 }
 
 /// `GET /Playlists/{list}/Users`: only the owner can change a list.
@@ -156,7 +155,7 @@ async fn user(
     asker: AppUser,
     Path((list, _)): Path<(String, String)>,
 ) -> Result<Json<Value>, ApiError> {
-    state.playlist(&asker, &list)?;
+    playlist(&state, &asker, &list)?;
     Ok(Json(json!({ "UserId": ItemId::of_key(asker.me()), "CanEdit": true })))
 }
 
@@ -166,7 +165,7 @@ pub(super) async fn remove(
     asker: AppUser,
     Path(item): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    match state.found(&asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
         Found::Playlist(Playlist { list: Some(id), .. }) => {
             state.people.remove_list(asker.me(), &id)?;
             Ok(StatusCode::NO_CONTENT)
@@ -183,45 +182,48 @@ fn ids_in(body: &Body) -> Vec<ItemId> {
     body.list("Ids").into_iter().filter_map(ItemId::parse).collect()
 }
 
-impl AppState {
-    fn playlist(&self, asker: &AppUser, id: &str) -> Result<Playlist, ApiError> {
-        let id = ItemId::parse(id);
-        self.playlists(asker)?.into_iter().find(|list| Some(list.item_id()) == id).ok_or_else(unknown_item)
-    }
+fn playlist(state: &AppState, asker: &AppUser, id: &str) -> Result<Playlist, ApiError> {
+    let id = ItemId::parse(id);
+    playlists(state, asker)?.into_iter().find(|list| Some(list.item_id()) == id).ok_or_else(unknown_item)
+}
 
-    async fn change(&self, asker: &AppUser, id: &str, change: ListChange) -> Result<StatusCode, ApiError> {
-        let Some(id) = self.playlist(asker, id)?.list else {
-            let message = "Videos to watch later are sorted by the time at which you added them.";
-            return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message));
-        };
-        self.people.change_list(asker.me(), &id, change).await?;
-        Ok(StatusCode::NO_CONTENT)
-    }
+async fn change(
+    state: &AppState,
+    asker: &AppUser,
+    id: &str,
+    change: ListChange,
+) -> Result<StatusCode, ApiError> {
+    let Some(id) = playlist(state, asker, id)?.list else {
+        let message = "Videos to watch later are sorted by the time at which you added them.";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message));
+    };
+    state.people.change_list(asker.me(), &id, change).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
 
-    async fn set_videos(
-        &self,
-        asker: &AppUser,
-        id: &str,
-        videos: Vec<VideoId>,
-    ) -> Result<StatusCode, ApiError> {
-        self.change(asker, id, ListChange { videos: Some(videos), ..ListChange::default() }).await
-    }
+async fn set_videos(
+    state: &AppState,
+    asker: &AppUser,
+    id: &str,
+    videos: Vec<VideoId>,
+) -> Result<StatusCode, ApiError> {
+    change(state, asker, id, ListChange { videos: Some(videos), ..ListChange::default() }).await
+}
 
-    /// The videos among these items, and those of creators, tags and lists among them.
-    async fn videos_among(&self, asker: &AppUser, ids: Vec<ItemId>) -> Result<Vec<VideoId>, ApiError> {
-        let mut videos = Vec::new();
-        for id in ids {
-            match self.found(asker, id).await? {
-                Found::Video(video) => videos.push(video.id),
-                Found::Playlist(list) => videos.extend(list.videos),
-                Found::Creator(..) | Found::Tag(..) => {
-                    let wish = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
-                    let search = wish.search(asker.viewer.sees());
-                    videos.extend(self.search.find(search, wish.page).await?.ids);
-                }
-                Found::View(_) => {}
+/// The videos among these items, and those of creators, tags and lists among them.
+async fn videos_among(state: &AppState, asker: &AppUser, ids: Vec<ItemId>) -> Result<Vec<VideoId>, ApiError> {
+    let mut videos = Vec::new();
+    for id in ids {
+        match found(state, asker, id).await? {
+            Found::Video(video) => videos.push(video.id),
+            Found::Playlist(list) => videos.extend(list.videos),
+            Found::Creator(..) | Found::Tag(..) => {
+                let wish = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
+                let search = wish.search(asker.viewer.sees());
+                videos.extend(state.search.find(search, wish.page).await?.ids);
             }
+            Found::View(_) => {}
         }
-        Ok(videos)
     }
+    Ok(videos)
 }

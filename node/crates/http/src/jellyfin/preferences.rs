@@ -12,9 +12,10 @@ use horahora_accounts::{LONGEST_SETTINGS, SETTINGS_EACH};
 use horahora_protocol::NodeId;
 use serde_json::{Value, json};
 
-use super::{asker::AppUser, query::Params};
 use crate::{
+    apps::query::Params,
     error::ApiError,
+    jellyfin::asker::AppUser,
     state::{AppState, Shared},
 };
 
@@ -30,7 +31,7 @@ async fn show(
     Path(id): Path<String>,
 ) -> Result<Json<Value>, ApiError> {
     let client = params.text("client").unwrap_or_default();
-    let known = state.preferences(asker.me(), &format!("{client}/{id}"))?;
+    let known = preferences(&state, asker.me(), &format!("{client}/{id}"))?;
     let new = || {
         json!({
             "Id": id, "SortBy": "SortName", "SortOrder": "Ascending", "RememberIndexing": false, "RememberSorting": false,
@@ -50,29 +51,27 @@ async fn keep(
     body: Json<Value>,
 ) -> Result<StatusCode, ApiError> {
     let name = format!("{}/{id}", params.text("client").unwrap_or_default());
-    state.set_preferences(asker.me(), &name, &body.0)
+    set_preferences(&state, asker.me(), &name, &body.0)
 }
 
-impl AppState {
-    /// Settings that an app saved for the user.
-    pub(super) fn preferences(&self, person: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
-        let text = self.people.app_settings(person, name)?;
-        Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
-    }
+/// Settings that an app saved for the user.
+pub(super) fn preferences(state: &AppState, person: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
+    let text = state.people.app_settings(person, name)?;
+    Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+}
 
-    pub(super) fn set_preferences(
-        &self,
-        person: &NodeId,
-        name: &str,
-        value: &Value,
-    ) -> Result<StatusCode, ApiError> {
-        if self.people.set_app_settings(person, name, &value.to_string())? {
-            return Ok(StatusCode::NO_CONTENT);
-        }
-        let (longest, most) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);
-        let message = format!(
-            "These settings were not saved. An account can have {most} settings of apps, each with up to {longest} KiB."
-        );
-        Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message))
+pub(super) fn set_preferences(
+    state: &AppState,
+    person: &NodeId,
+    name: &str,
+    value: &Value,
+) -> Result<StatusCode, ApiError> {
+    if state.people.set_app_settings(person, name, &value.to_string())? {
+        return Ok(StatusCode::NO_CONTENT);
     }
+    let (longest, most) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);
+    let message = format!(
+        "These settings were not saved. An account can have {most} settings of apps, each with up to {longest} KiB."
+    );
+    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message))
 }

@@ -8,13 +8,16 @@ use horahora_search::{Page, Query, Sort, number};
 use horahora_storage::tables::VIDEOS_BY_AGE;
 use horahora_system::clock;
 
-use super::{
-    asker::AppUser,
-    creators::Other,
-    found::{Found, View},
-    wish::{ItemQuery, Kind, Marks},
+use crate::{
+    error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        creators::{Other, others},
+        found::{self, Found, View, found},
+        wish::{ItemQuery, Kind, Marks},
+    },
+    state::AppState,
 };
-use crate::{error::ApiError, state::AppState};
 
 /// Number of videos to read for the latest ones. If more of them are still being archived, the search is faster.
 const MAX_SCANNED: usize = 200;
@@ -79,7 +82,7 @@ impl Selector<'_> {
         let mut listed = None;
         match query.parent {
             Some(parent) if !View::ALL.iter().any(|view| view.id() == parent) => {
-                match self.state.found(self.user, parent).await? {
+                match found(self.state, self.user, parent).await? {
                     Found::Playlist(list) => listed = Some(list.videos),
                     Found::Creator(..) | Found::Tag(..) => query.with.push(vec![parent]),
                     Found::Video(_) | Found::View(_) => return Ok(Selection::default()),
@@ -94,7 +97,7 @@ impl Selector<'_> {
             }
             _ => {}
         }
-        let others = if listed.is_none() { self.state.others(self.user, &query).await? } else { Vec::new() };
+        let others = if listed.is_none() { others(self.state, self.user, &query).await? } else { Vec::new() };
         let others = Selection::of_others(others, query.page);
         if !query.wants(Kind::Video) || !query.is_within(View::Videos) {
             return Ok(others);
@@ -150,7 +153,7 @@ impl Selector<'_> {
     async fn named(self, query: &ItemQuery) -> Result<Selection, ApiError> {
         let mut selection = Selection::default();
         for id in &query.ids {
-            match self.state.found(self.user, *id).await {
+            match found::found(self.state, self.user, *id).await {
                 Ok(Found::Video(video)) => selection.videos.push(video.id),
                 Ok(other) => selection.others.push(other.into()),
                 Err(error) if error.status.is_client_error() => continue,
@@ -253,7 +256,7 @@ impl Selector<'_> {
 
     fn is_playable(self, video: &VideoId) -> Result<bool, ApiError> {
         let row = self.state.catalogue.video(video)?.filter(|row| row.manifest.is_some());
-        Ok(row.map(|row| self.state.shows(self.user.viewer, &row)).transpose()?.unwrap_or(false))
+        Ok(row.map(|row| self.state.visibility.shows(self.user.viewer, &row)).transpose()?.unwrap_or(false))
     }
 }
 

@@ -20,16 +20,15 @@ use lru::LruCache;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::{
-    asker::AppUser,
-    body::Body,
-    device::Device,
-    ids::ItemId,
-    query::Params,
-    types::{UserData, date},
-};
 use crate::{
+    apps::{device::Device, ids::ItemId, query::Params},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        body::Body,
+        item::server_id,
+        types::{UserData, date},
+    },
     state::{AppState, Shared},
 };
 
@@ -300,7 +299,7 @@ async fn list(
     let found = sessions.of(asker.me()).into_iter();
     let found = found.filter(|session| wanted.is_none_or(|id| session.device.id == id));
     let found = found.filter(|session| !controlled || session.is_controlled());
-    Json(found.map(|session| session.info(state.server_id())).collect())
+    Json(found.map(|session| session.info(server_id(&state))).collect())
 }
 
 /// `POST /Sessions/Capabilities/Full`

@@ -16,18 +16,17 @@ use horahora_protocol::Timestamp;
 use horahora_system::clock;
 use serde_json::{Value, json};
 
-use super::{
-    asker::AppUser,
-    device::Device,
-    found::View,
-    library_changes::ChangeReader,
-    query::Params,
-    sessions::{Sessions, marks_message, message_of, token},
-};
 use crate::{
-    api::events::Stop,
+    apps::{device::Device, query::Params},
     error::ApiError,
-    state::{AppState, Shared, passes::revoked},
+    jellyfin::{
+        asker::AppUser,
+        found::View,
+        item::user_data,
+        library_changes::ChangeReader,
+        sessions::{Sessions, marks_message, message_of, token},
+    },
+    state::{AppState, Shared, Stop, passes::revoked},
 };
 
 /// Time without a message after which an app is asked for one. After twice this time, the connection is closed.
@@ -100,8 +99,8 @@ impl Connection {
                 Ok(()) = changed.changed() => self.send_changes().await?,
                 Ok((person, video)) = marked.recv() => {
                     let row = self.state.catalogue.video(&video).ok().flatten().filter(|_| person == *self.user.me());
-                    let row = row.filter(|row| self.state.shows(self.user.viewer, row).unwrap_or(false));
-                    if let Some(marks) = row.and_then(|row| self.state.user_data(&self.user, &row).ok()) {
+                    let row = row.filter(|row| self.state.visibility.shows(self.user.viewer, row).unwrap_or(false));
+                    if let Some(marks) = row.and_then(|row| user_data(&self.state, &self.user, &row).ok()) {
                         self.send(marks_message(&person, &marks)).await?;
                     }
                 }

@@ -9,15 +9,15 @@ use horahora_system::clock;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{
-    asker::AppUser,
-    ids::ItemId,
-    library_changes::{ChangeReader, LibraryChanges},
-    query::Params,
-    types::{UserData, date},
-};
 use crate::{
+    apps::{ids::ItemId, query::Params},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        item::user_data,
+        library_changes::{ChangeReader, LibraryChanges},
+        types::{UserData, date},
+    },
     state::{AppState, Shared},
 };
 
@@ -91,9 +91,9 @@ fn changed_marks(state: &AppState, user: &AppUser, since: Timestamp) -> Result<V
     let mut marks = Vec::new();
     for video in videos {
         if let Some(row) = state.catalogue.video(&video)?
-            && state.shows(user.viewer, &row)?
+            && state.visibility.shows(user.viewer, &row)?
         {
-            marks.push(state.user_data(user, &row)?);
+            marks.push(user_data(state, user, &row)?);
         }
     }
     Ok(marks)

@@ -13,13 +13,16 @@ use axum::{
 use horahora_system::clock;
 use serde_json::{Value, json};
 
-use super::{
-    asker::AppUser,
-    types::{Item, Page as Answer, date},
-};
 use crate::{
     auth::client::{base, client},
     error::ApiError,
+    jellyfin::{
+        asker::AppUser,
+        discovery::is_near,
+        item::server_id,
+        items::view_items,
+        types::{Item, Page as Answer, date},
+    },
     state::{AppState, Shared},
 };
 
@@ -114,12 +117,12 @@ async fn may_ask() -> impl IntoResponse {
 
 /// `GET /System/Info/Public`
 async fn public(State(state): Shared, headers: HeaderMap) -> Json<Value> {
-    Json(state.described(&headers))
+    Json(described(&state, &headers))
 }
 
 /// `GET /System/Info`. Apps check their token with it.
 async fn info(State(state): Shared, _: AppUser, headers: HeaderMap) -> Json<Value> {
-    let mut info = state.described(&headers);
+    let mut info = described(&state, &headers);
     let more = json!({
         "OperatingSystemDisplayName": "", "PackageName": "", "HasPendingRestart": false, "IsShuttingDown": false,
         "SupportsLibraryMonitor": false, "WebSocketPortNumber": 0, "CompletedInstallations": [], "CanSelfRestart": false,
@@ -140,7 +143,7 @@ async fn ping(State(state): Shared) -> Json<String> {
 /// `GET /System/Endpoint`
 async fn endpoint(ConnectInfo(from): ConnectInfo<SocketAddr>, headers: HeaderMap) -> Json<Value> {
     let from = client(from.ip(), &headers);
-    Json(json!({ "IsLocal": from.is_loopback(), "IsInNetwork": super::discovery::is_near(from) }))
+    Json(json!({ "IsLocal": from.is_loopback(), "IsInNetwork": is_near(from) }))
 }
 
 async fn time() -> Json<Value> {
@@ -163,7 +166,7 @@ async fn languages() -> Json<Value> {
 }
 
 async fn folders(State(state): Shared, asker: AppUser) -> Result<Json<Answer<Item>>, ApiError> {
-    Ok(Json(Answer::all(super::items::view_items(&state, &asker)?)))
+    Ok(Json(Answer::all(view_items(&state, &asker)?)))
 }
 
 /// `GET /Items/{item}/ThemeMedia`
@@ -172,11 +175,9 @@ async fn themes() -> Json<Value> {
     Json(json!({ "ThemeVideosResult": none, "ThemeSongsResult": none, "SoundtrackSongsResult": none }))
 }
 
-impl AppState {
-    fn described(&self, headers: &HeaderMap) -> Value {
-        json!({
-            "LocalAddress": base(headers), "ServerName": self.name, "Version": VERSION, "ProductName": PRODUCT,
-            "OperatingSystem": "", "Id": self.server_id(), "StartupWizardCompleted": true,
-        })
-    }
+fn described(state: &AppState, headers: &HeaderMap) -> Value {
+    json!({
+        "LocalAddress": base(headers), "ServerName": state.name, "Version": VERSION, "ProductName": PRODUCT,
+        "OperatingSystem": "", "Id": server_id(state), "StartupWizardCompleted": true,
+    })
 }

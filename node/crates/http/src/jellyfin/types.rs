@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use horahora_protocol::Timestamp;
 use serde::Serialize;
 
-use super::ids::ItemId;
+use crate::apps::ids::ItemId;
 
 mod media;
 

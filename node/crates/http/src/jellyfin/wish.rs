@@ -4,10 +4,12 @@ use horahora_ledger::groups::Visibility;
 use horahora_search::{Page, Query, Sort, query, sort_name};
 use horahora_system::text::fold;
 
-use super::{
-    found::View,
-    ids::ItemId,
-    query::{Fields, Params},
+use crate::{
+    apps::{
+        ids::ItemId,
+        query::{Fields, Params},
+    },
+    jellyfin::found::View,
 };
 
 /// Maximum length of a search text in characters.

@@ -19,14 +19,14 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use crate::error::ApiError;
 
 /// Media type of data without a known one.
-pub(super) const ANY_DATA: HeaderValue = HeaderValue::from_static("application/octet-stream");
+pub(crate) const ANY_DATA: HeaderValue = HeaderValue::from_static("application/octet-stream");
 
 /// Maximum length of the name of a download. Browsers add a suffix while they download, and a number if the name is in use.
 const DOWNLOAD_NAME_BYTES: usize = 200;
 
 /// Data to send.
 #[derive(Debug)]
-pub(super) struct Content {
+pub(crate) struct Content {
     /// The blobs that make up the data, in order.
     pub(crate) parts: Vec<Blob>,
     /// ETag. It identifies exactly this data.
@@ -44,7 +44,7 @@ pub(super) struct Content {
 ///
 /// # Errors
 /// If the first bytes are missing and no other node sends them.
-pub(super) async fn answer(
+pub(crate) async fn answer(
     blobs: &Blobs,
     fetch: &Fetch,
     mut content: Content,

@@ -49,16 +49,16 @@ pub(crate) async fn ipfs(
     asked: HeaderMap,
 ) -> Result<Response, ApiError> {
     let cid = address(&cid)?;
-    state.check_withheld(&cid, &asked).await?;
+    state.hidden_blobs.check(&cid, &asked).await?;
     let bytes = state.blobs.size(&cid)?;
     let accepted = asked.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut response = match wanted.format.as_deref() {
-        Some("car") => state.dag(cid, &wanted, &asked).await?,
-        None if accepted.contains(car::MEDIA_TYPE) => state.dag(cid, &wanted, &asked).await?,
+        Some("car") => dag(&state, cid, &wanted, &asked).await?,
+        None if accepted.contains(car::MEDIA_TYPE) => dag(&state, cid, &wanted, &asked).await?,
         // Raw blobs are the same with and without a format.
-        Some("raw") => state.block(Blob { cid, bytes }, &asked).await?,
+        Some("raw") => block(&state, Blob { cid, bytes }, &asked).await?,
         None if accepted.contains(RAW) || cid.codec() == Codec::Raw => {
-            state.block(Blob { cid, bytes }, &asked).await?
+            block(&state, Blob { cid, bytes }, &asked).await?
         }
         _ => {
             let message = "This gateway returns blocks that can be verified. Add ?format=raw or ?format=car.";
@@ -70,31 +70,34 @@ pub(crate) async fn ipfs(
     Ok(response)
 }
 
-impl AppState {
-    async fn block(&self, blob: Blob, asked: &HeaderMap) -> Result<Response, ApiError> {
-        let content = Content {
-            parts: vec![blob],
-            tag: format!("{}.raw", blob.cid),
-            media_type: HeaderValue::from_static(RAW),
-            save_as: Some(format!("{}.bin", blob.cid)),
-            source: Source::default(),
-            found: None,
-        };
-        answer(&self.blobs, &self.fetch, content, asked).await
-    }
+async fn block(state: &AppState, blob: Blob, asked: &HeaderMap) -> Result<Response, ApiError> {
+    let content = Content {
+        parts: vec![blob],
+        tag: format!("{}.raw", blob.cid),
+        media_type: HeaderValue::from_static(RAW),
+        save_as: Some(format!("{}.bin", blob.cid)),
+        source: Source::default(),
+        found: None,
+    };
+    answer(&state.blobs, &state.fetch, content, asked).await
+}
 
-    async fn dag(&self, cid: Cid, wanted: &BlockQuery, asked: &HeaderMap) -> Result<Response, ApiError> {
-        let follow = match wanted.dag_scope.as_deref() {
-            None | Some("all") => Follow::All,
-            // Our objects are never split into several blocks, so both mean one block.
-            Some("block" | "entity") => Follow::Nothing,
-            Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
-        };
-        Ok(file(
-            &format!("{cid}.car"),
-            write(self.blobs.clone(), vec![cid], follow, self.withheld_from(asked).await?),
-        ))
-    }
+async fn dag(
+    state: &AppState,
+    cid: Cid,
+    wanted: &BlockQuery,
+    asked: &HeaderMap,
+) -> Result<Response, ApiError> {
+    let follow = match wanted.dag_scope.as_deref() {
+        None | Some("all") => Follow::All,
+        // Our objects are never split into several blocks, so both mean one block.
+        Some("block" | "entity") => Follow::Nothing,
+        Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
+    };
+    Ok(file(
+        &format!("{cid}.car"),
+        write(state.blobs.clone(), vec![cid], follow, state.hidden_blobs.withheld_from(asked).await?),
+    ))
 }
 
 /// Links to follow from a block.

@@ -51,7 +51,7 @@ impl Conversion<'_> {
         state: &Arc<AppState>,
         convert: impl FnOnce(Vec<Vec<u8>>) -> Result<Vec<u8>, ApiError> + Send + 'static,
     ) -> Result<Converted, ApiError> {
-        let source = state.source(&self.cid.to_string())?;
+        let source = state.media.source(&self.cid.to_string())?;
         if let Some(stored) = self.stored(state) {
             return Ok(stored);
         }
@@ -65,7 +65,7 @@ impl Conversion<'_> {
         }
         let mut contents = Vec::new();
         for file in &self.files {
-            contents.push(state.whole(file, source).await?);
+            contents.push(state.media.read(file, source).await?);
         }
         let (state, key, cid) = (Arc::clone(state), self.key(), self.cid);
         // This work keeps its turn and stores its result even if the viewer leaves.

@@ -10,7 +10,7 @@ use horahora_protocol::{
     Cid,
     manifest::{Manifest, TextTrack},
 };
-use horahora_subtitles::danmaku::{self, Whole};
+use horahora_subtitles::danmaku::Whole;
 use serde::Deserialize;
 
 use crate::{
@@ -34,15 +34,17 @@ pub(crate) async fn danmaku(
     Query(DanmakuQuery { form }): Query<DanmakuQuery>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
-    let manifest = state.manifest(&manifest).await?;
+    let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
+    let manifest = state.media.manifest(&manifest).await?;
     let track: Option<&TextTrack> = manifest.all_danmaku().nth(number).map(|(_, track)| track);
     let Some(file) = track.map(|track| &track.file).filter(|_| form == "plain") else {
-        return state.file(track.map(|track| &track.file), source, None, &asked).await;
+        return state.media.file(track.map(|track| &track.file), source, None, &asked).await;
     };
     // An unknown format is stored as an empty result, so that it is not searched again.
     let convert = |contents: Vec<Vec<u8>>| {
-        let Some(mut comments) = danmaku::read(&contents[0]) else { return Ok(Vec::new()) };
+        let Some(mut comments) = horahora_subtitles::danmaku::read(&contents[0]) else {
+            return Ok(Vec::new());
+        };
         comments.retain(|comment| !comment.is_script);
         serde_json::to_vec(&comments).map_err(ApiError::ours)
     };
@@ -65,8 +67,8 @@ pub(crate) struct DanmakuQuery {
 
 /// `GET /media/{manifest}/danmaku.json`: all tracks merged.
 pub(crate) async fn all_danmaku(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let (cid, _) = (address(&manifest)?, state.source(&manifest)?);
-    let manifest = state.manifest(&manifest).await?;
+    let (cid, _) = (address(&manifest)?, state.media.source(&manifest)?);
+    let manifest = state.media.manifest(&manifest).await?;
     Ok(for_ever(MergedDanmaku::new(cid, &manifest).json(&state).await?.into_response(JSON)))
 }
 
@@ -83,7 +85,7 @@ impl<'a> MergedDanmaku<'a> {
         let (mut left, mut files, mut too_large) = (MERGED_BYTES, Vec::new(), Vec::new());
         for TextTrack { lang, format, file } in all.into_iter().rev() {
             // Another track has the same comments.
-            if lang == danmaku::SEGMENTS || format == "ass" {
+            if lang == horahora_subtitles::danmaku::SEGMENTS || format == "ass" {
                 continue;
             }
             match left.checked_sub(file.bytes) {
@@ -106,12 +108,13 @@ impl<'a> MergedDanmaku<'a> {
         let convert = move |contents: Vec<Vec<u8>>| {
             let mut tracks = Vec::new();
             for (name, bytes) in names.into_iter().zip(contents) {
-                match danmaku::read(&bytes) {
+                match horahora_subtitles::danmaku::read(&bytes) {
                     Some(comments) => tracks.push(comments),
                     None => not_shown.push(name),
                 }
             }
-            serde_json::to_vec(&Whole { not_shown, ..danmaku::merge(tracks) }).map_err(ApiError::ours)
+            serde_json::to_vec(&Whole { not_shown, ..horahora_subtitles::danmaku::merge(tracks) })
+                .map_err(ApiError::ours)
         };
         self.conversion.run(state, convert).await
     }

@@ -12,7 +12,7 @@ use horahora_protocol::Codec;
 use horahora_server::OpenFile;
 
 use crate::{
-    auth::{client::client, guard::check},
+    auth::{client::client, gate::visibility_of, guard::check},
     media::{address, bytes::ANY_DATA, piece_of},
     state::AppState,
 };
@@ -50,13 +50,13 @@ pub(crate) fn find(
 ) -> Option<OpenFile> {
     let wanted = wanted(method, path)?;
     check(&state.auth, client(from, asked), method, path, asked).ok()?;
-    if state.may_hold_back() || state.visibility_of(path).ok()? != Visibility::Public {
+    if state.visibility.may_hold_back() || visibility_of(state, path).ok()? != Visibility::Public {
         return None;
     }
     let (cid, media_type) = match wanted {
         Wanted::Blob(cid) => (address(cid).ok().filter(|cid| cid.codec() == Codec::Raw)?, ANY_DATA),
         Wanted::Segment([manifest, rendition, file]) => {
-            state.source(manifest).ok()?;
+            state.media.source(manifest).ok()?;
             let manifest = state.fetch.recent_manifest(&address(manifest).ok()?)?;
             let (blob, media_type) = piece_of(&manifest.renditions, (rendition, file)).ok()?;
             (blob.cid, media_type)

@@ -14,6 +14,7 @@ use axum::{
     http::{HeaderValue, StatusCode, header},
     response::IntoResponse,
 };
+use horahora_app::config::Config;
 use horahora_media::one_file::{Contents, write};
 use horahora_net::fetch::Source;
 use horahora_protocol::{
@@ -30,7 +31,8 @@ use crate::{
     error::ApiError,
     format::date,
     media::{MediaResult, address, bytes::attachment},
-    state::{AppState, Shared},
+    services::videos::Videos,
+    state::{AppState, NodeParts, Shared},
 };
 
 /// Folder in the data folder. It also holds other temporary files.
@@ -51,8 +53,8 @@ pub(crate) async fn download(
     Parts(manifest): Parts<String>,
     request: Request,
 ) -> MediaResult {
-    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
-    let manifest = state.manifest(&manifest).await?;
+    let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
+    let manifest = state.media.manifest(&manifest).await?;
     let folder = state.config.data_dir.join(FOLDER);
     let found = match existing(&folder, &cid) {
         Some(path) => path,
@@ -60,7 +62,7 @@ pub(crate) async fn download(
             let _turn = turn.0.lock().await;
             match existing(&folder, &cid) {
                 Some(path) => path,
-                None => state.write_one_file(&folder, &cid, &manifest, source).await?,
+                None => write_one_file(&state, &folder, &cid, &manifest, source).await?,
             }
         }
     };
@@ -77,113 +79,78 @@ pub(crate) async fn download(
     Ok(response)
 }
 
-impl AppState {
-    /// Deletes the files of downloads that are old, or whose videos were deleted or taken down.
-    pub(crate) fn delete_unwanted_downloads(&self) {
-        let now = (clock::now().0 / 1000).cast_signed();
-        let is_removed = |path: &Path| Some(self.is_removed(&path.file_stem()?.to_str()?.parse().ok()?));
-        self.delete_downloads(|path| {
-            path.metadata().is_ok_and(|found| now - found.mtime() > KEEP) || is_removed(path) == Some(true)
-        });
+async fn write_one_file(
+    state: &AppState,
+    folder: &Path,
+    cid: &Cid,
+    manifest: &Manifest,
+    source: Source,
+) -> Result<PathBuf, ApiError> {
+    let message = "This video has no video or audio file. Only its details and comments were archived.";
+    if manifest.original.is_empty() {
+        return Err(ApiError::not_found("unknown-file", message));
     }
+    let waits = "ffmpeg is not installed yet. The node installs it automatically; try again in some minutes.";
+    let unready = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", waits);
+    let tools = state.tools.now().ok_or_else(unready)?;
+    fs::create_dir_all(folder).map_err(ApiError::ours)?;
+    check_space(state, manifest)?;
 
-    /// Deletes the work folders that an interrupted node left behind. Call it before any download starts.
-    pub(crate) fn delete_unfinished_downloads(&self) {
-        self.delete_downloads(Path::is_dir);
+    let work = TempDir::new_in(folder).map_err(ApiError::ours)?;
+    let mut contents = Contents {
+        chapters: &manifest.chapters,
+        duration_ms: manifest.meta.duration_ms,
+        tags: tags(manifest),
+        ..Contents::default()
+    };
+    for (number, file) in manifest.original.iter().enumerate() {
+        contents.parts.push(copy(state, file, source, &work.path().join(format!("part{number}"))).await?);
     }
-
-    /// Deletes the files of all downloads, and returns their number. Transfers that are under way continue.
-    pub(crate) fn delete_finished_downloads(&self) -> usize {
-        self.delete_downloads(Path::is_file)
+    let shown = manifest.subtitles.iter().filter(|track| track.format == "vtt");
+    for (number, track) in shown.enumerate() {
+        let path = copy(state, &track.file, source, &work.path().join(format!("{number}.vtt"))).await?;
+        contents.subtitles.push((path, track.lang.clone()));
     }
-
-    fn delete_downloads(&self, is_unwanted: impl Fn(&Path) -> bool) -> usize {
-        let delete = |path: &PathBuf| {
-            let deleted: io::Result<()> =
-                if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-            deleted
-                .inspect_err(
-                    |error| tracing::warn!(path = %path.display(), "could not delete a download: {error}"),
-                )
-                .is_ok()
-        };
-        entries(&self.config.data_dir.join(FOLDER)).filter(|path| is_unwanted(path)).filter(delete).count()
+    if let Some(poster) = &manifest.poster {
+        contents.cover = Some(copy(state, poster, source, &work.path().join("cover.jpg")).await?);
     }
+    let into = write(&tools, &contents, work.path()).await.map_err(|error| failed(&error))?;
+    let place = folder.join(cid.to_string()).with_extension(into.extension().unwrap_or_default());
+    file_system::move_file(&into, &place).map_err(ApiError::ours)?;
+    Ok(place)
+}
 
-    async fn write_one_file(
-        &self,
-        folder: &Path,
-        cid: &Cid,
-        manifest: &Manifest,
-        source: Source,
-    ) -> Result<PathBuf, ApiError> {
-        let message = "This video has no video or audio file. Only its details and comments were archived.";
-        if manifest.original.is_empty() {
-            return Err(ApiError::not_found("unknown-file", message));
-        }
-        let waits =
-            "ffmpeg is not installed yet. The node installs it automatically; try again in some minutes.";
-        let unready = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", waits);
-        let tools = self.tools.now().ok_or_else(unready)?;
-        fs::create_dir_all(folder).map_err(ApiError::ours)?;
-        self.check_space(manifest)?;
-
-        let work = TempDir::new_in(folder).map_err(ApiError::ours)?;
-        let mut contents = Contents {
-            chapters: &manifest.chapters,
-            duration_ms: manifest.meta.duration_ms,
-            tags: tags(manifest),
-            ..Contents::default()
-        };
-        for (number, file) in manifest.original.iter().enumerate() {
-            contents.parts.push(self.copy(file, source, &work.path().join(format!("part{number}"))).await?);
-        }
-        let shown = manifest.subtitles.iter().filter(|track| track.format == "vtt");
-        for (number, track) in shown.enumerate() {
-            let path = self.copy(&track.file, source, &work.path().join(format!("{number}.vtt"))).await?;
-            contents.subtitles.push((path, track.lang.clone()));
-        }
-        if let Some(poster) = &manifest.poster {
-            contents.cover = Some(self.copy(poster, source, &work.path().join("cover.jpg")).await?);
-        }
-        let into = write(&tools, &contents, work.path()).await.map_err(|error| failed(&error))?;
-        let place = folder.join(cid.to_string()).with_extension(into.extension().unwrap_or_default());
-        file_system::move_file(&into, &place).map_err(ApiError::ours)?;
-        Ok(place)
+/// Checks the free disk space and the storage limit. The original files and the result are on the disk at the same time.
+fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
+    let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
+    let reusable = || {
+        entries(&state.config.data_dir.join(FOLDER))
+            .filter_map(|path| path.metadata().ok())
+            .map(|found| found.len())
+            .sum::<u64>()
+    };
+    let fits = |bytes: u64| state.config.space.fits(FOLDER, bytes);
+    // The size of the data folder is measured with a delay, so the earlier files are subtracted here.
+    let can_make_room =
+        || fits((2 * bytes).saturating_sub(reusable())) && state.download_folder.delete_finished() > 0;
+    let is_full = !fits(2 * bytes) && !can_make_room();
+    let message = "This node does not have enough free disk space to prepare the file. You can download the \
+        original files under Details.";
+    match is_full {
+        true => Err(ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", message)),
+        false => Ok(()),
     }
+}
 
-    /// Checks the free disk space and the storage limit. The original files and the result are on the disk at the same time.
-    fn check_space(&self, manifest: &Manifest) -> Result<(), ApiError> {
-        let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
-        let reusable = || {
-            entries(&self.config.data_dir.join(FOLDER))
-                .filter_map(|path| path.metadata().ok())
-                .map(|found| found.len())
-                .sum::<u64>()
-        };
-        let fits = |bytes: u64| self.config.space.fits(FOLDER, bytes);
-        // The size of the data folder is measured with a delay, so the earlier files are subtracted here.
-        let can_make_room =
-            || fits((2 * bytes).saturating_sub(reusable())) && self.delete_finished_downloads() > 0;
-        let is_full = !fits(2 * bytes) && !can_make_room();
-        let message = "This node does not have enough free disk space to prepare the file. You can download the \
-            original files under Details.";
-        match is_full {
-            true => Err(ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", message)),
-            false => Ok(()),
-        }
+/// Writes a file of a video to the disk, from other nodes if necessary.
+async fn copy(state: &AppState, file: &File, source: Source, into: &Path) -> Result<PathBuf, ApiError> {
+    let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
+    for chunk in &file.chunks {
+        state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
+        out.write_all(&state.blobs.read_verified(chunk.cid).await?).await.map_err(ApiError::ours)?;
     }
-
-    /// Writes a file of a video to the disk, from other nodes if necessary.
-    async fn copy(&self, file: &File, source: Source, into: &Path) -> Result<PathBuf, ApiError> {
-        let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
-        for chunk in &file.chunks {
-            self.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
-            out.write_all(&self.blobs.read_verified(chunk.cid).await?).await.map_err(ApiError::ours)?;
-        }
-        out.flush().await.map_err(ApiError::ours)?;
-        Ok(into.to_owned())
-    }
+    out.flush().await.map_err(ApiError::ours)?;
+    Ok(into.to_owned())
 }
 
 /// The title as a file name.
@@ -221,4 +188,50 @@ fn failed(failure: &horahora_storage::tables::Failure) -> ApiError {
     };
     let message = format!("{} You can download the original files under Details.", failure.reason);
     ApiError::new(status, "not-one-file", message)
+}
+
+/// The folder with the files that were made for downloads.
+#[derive(Debug, Clone)]
+pub(crate) struct DownloadFolder {
+    config: Config,
+    videos: Videos,
+}
+
+impl DownloadFolder {
+    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+        Self { config: parts.config.clone(), videos: videos.clone() }
+    }
+
+    /// Deletes the files of downloads that are old, or whose videos were deleted or taken down.
+    pub(crate) fn delete_unwanted(&self) {
+        let now = (clock::now().0 / 1000).cast_signed();
+        let is_removed =
+            |path: &Path| Some(self.videos.is_removed(&path.file_stem()?.to_str()?.parse().ok()?));
+        self.delete(|path| {
+            path.metadata().is_ok_and(|found| now - found.mtime() > KEEP) || is_removed(path) == Some(true)
+        });
+    }
+
+    /// Deletes the work folders that an interrupted node left behind. Call it before any download starts.
+    pub(crate) fn delete_unfinished(&self) {
+        self.delete(Path::is_dir);
+    }
+
+    /// Deletes the files of all downloads, and returns their number. Transfers that are under way continue.
+    pub(crate) fn delete_finished(&self) -> usize {
+        self.delete(Path::is_file)
+    }
+
+    fn delete(&self, is_unwanted: impl Fn(&Path) -> bool) -> usize {
+        let delete = |path: &PathBuf| {
+            let deleted: io::Result<()> =
+                if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+            deleted
+                .inspect_err(
+                    |error| tracing::warn!(path = %path.display(), "could not delete a download: {error}"),
+                )
+                .is_ok()
+        };
+        entries(&self.config.data_dir.join(FOLDER)).filter(|path| is_unwanted(path)).filter(delete).count()
+    }
 }

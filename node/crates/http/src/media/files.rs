@@ -24,9 +24,9 @@ pub(crate) async fn poster(
     Path(manifest): Path<String>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
-    state.file(manifest.poster.as_ref(), source, None, &asked).await
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
+    state.media.file(manifest.poster.as_ref(), source, None, &asked).await
 }
 
 /// `GET /media/live/{capture}/poster.jpg`
@@ -44,10 +44,10 @@ pub(crate) async fn live_poster(
             chunks: vec![blob],
         });
         let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
-        return state.file(poster.as_ref(), source, None, &asked).await;
+        return state.media.file(poster.as_ref(), source, None, &asked).await;
     }
-    let draft = state.draft(&capture).await?;
-    state.file(draft.poster.as_ref(), Source::default(), None, &asked).await
+    let draft = state.media.draft(&capture).await?;
+    state.media.file(draft.poster.as_ref(), Source::default(), None, &asked).await
 }
 
 /// `GET /media/live/{capture}/subtitles/{number}`
@@ -56,8 +56,11 @@ pub(crate) async fn live_subtitles(
     Path((capture, number)): Path<(String, usize)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let draft = state.draft(&capture).await?;
-    state.file(draft.subtitles.get(number).map(|track| &track.file), Source::default(), None, &asked).await
+    let draft = state.media.draft(&capture).await?;
+    state
+        .media
+        .file(draft.subtitles.get(number).map(|track| &track.file), Source::default(), None, &asked)
+        .await
 }
 
 /// `GET /media/{manifest}/info.json`
@@ -66,9 +69,9 @@ pub(crate) async fn info(
     Path(manifest): Path<String>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
-    state.file(manifest.last_info(), source, Some("info.json".to_owned()), &asked).await
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
+    state.media.file(manifest.last_info(), source, Some("info.json".to_owned()), &asked).await
 }
 
 /// `GET /media/{manifest}/subtitles/{number}`
@@ -77,9 +80,9 @@ pub(crate) async fn subtitles(
     Path((manifest, number)): Path<(String, usize)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
-    state.file(manifest.subtitles.get(number).map(|track| &track.file), source, None, &asked).await
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
+    state.media.file(manifest.subtitles.get(number).map(|track| &track.file), source, None, &asked).await
 }
 
 /// `GET /media/{manifest}/original/{number}`
@@ -88,17 +91,17 @@ pub(crate) async fn original(
     Path((manifest, number)): Path<(String, usize)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
     let file = manifest.original.get(number);
     let name = file.map(|file| format!("{}-{}", manifest.video.as_str().replace([':', '/'], "-"), file.name));
-    state.file(file, source, name, &asked).await
+    state.media.file(file, source, name, &asked).await
 }
 
 /// `GET /blobs/{cid}`
 pub(crate) async fn blob(State(state): Shared, Path(cid): Path<String>, asked: HeaderMap) -> MediaResult {
     let cid = address(&cid)?;
-    state.check_withheld(&cid, &asked).await?;
+    state.hidden_blobs.check(&cid, &asked).await?;
     let found = state.blobs.find(cid)?;
     let parts = vec![Blob { cid, bytes: found.bytes }];
     let media_type = match cid.codec() {

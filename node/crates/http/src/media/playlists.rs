@@ -20,14 +20,14 @@ use crate::{
 
 /// `GET /media/{manifest}/manifest.mpd`
 pub(crate) async fn mpd(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let manifest = state.manifest(&manifest).await?;
+    let manifest = state.media.manifest(&manifest).await?;
     Ok(for_ever(dash(describe(&manifest.renditions, Presentation::Static))))
 }
 
 /// `GET /media/live/{capture}/manifest.mpd`: the manifest of an unfinished capture. It becomes static once the capture is
 /// complete.
 pub(crate) async fn live_mpd(State(state): Shared, Path(capture): Path<String>) -> MediaResult {
-    let PlayableCapture { renditions, presentation, .. } = state.growing(&capture).await?;
+    let PlayableCapture { renditions, presentation, .. } = state.media.playable(&capture).await?;
     if !is_playable(&renditions) {
         return Err(ApiError::not_found("not-playable-yet", "Nothing of this capture can be played yet."));
     }
@@ -36,13 +36,13 @@ pub(crate) async fn live_mpd(State(state): Shared, Path(capture): Path<String>) 
 
 /// `GET /media/{manifest}/playlist.m3u8`
 pub(crate) async fn playlist(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let manifest = state.manifest(&manifest).await?;
+    let manifest = state.media.manifest(&manifest).await?;
     Ok(for_ever(m3u8(hls::multivariant(&manifest.renditions, target(&manifest.renditions)))))
 }
 
 /// `GET /media/{manifest}/open.m3u`: a playlist with one entry, for players that open such files.
 pub(crate) async fn open(State(state): Shared, Path(cid): Path<String>, headers: HeaderMap) -> MediaResult {
-    let manifest = state.manifest(&cid).await?;
+    let manifest = state.media.manifest(&cid).await?;
     let base = base(&headers);
     let title: String = manifest.meta.title.chars().filter(|c| !c.is_control()).collect();
     let seconds = manifest.meta.duration_ms / 1000;
@@ -57,7 +57,7 @@ pub(crate) async fn open(State(state): Shared, Path(cid): Path<String>, headers:
 
 /// `GET /media/live/{capture}/playlist.m3u8`
 pub(crate) async fn live_playlist(State(state): Shared, Path(capture): Path<String>) -> MediaResult {
-    let PlayableCapture { renditions, .. } = state.growing(&capture).await?;
+    let PlayableCapture { renditions, .. } = state.media.playable(&capture).await?;
     if !is_playable(&renditions) {
         return Err(ApiError::not_found("not-playable-yet", "Nothing of this capture can be played yet."));
     }

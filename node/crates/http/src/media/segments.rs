@@ -21,13 +21,13 @@ pub(crate) async fn segment(
     Path((manifest, rendition, file)): Path<(String, String, String)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
     if file == PLAYLIST {
         let (rendition, target) = (find(&manifest.renditions, &rendition)?, target(&manifest.renditions));
         return Ok(for_ever(m3u8(hls::media(rendition, target, Presentation::Static))));
     }
-    state.piece(&manifest.renditions, source, (&rendition, &file), &asked).await
+    state.media.segment(&manifest.renditions, source, (&rendition, &file), &asked).await
 }
 
 /// `GET /media/live/{capture}/{rendition}/{file}`
@@ -36,12 +36,12 @@ pub(crate) async fn live_segment(
     Path((capture, rendition, file)): Path<(String, String, String)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let PlayableCapture { renditions, presentation, source } = state.growing(&capture).await?;
+    let PlayableCapture { renditions, presentation, source } = state.media.playable(&capture).await?;
     if file == PLAYLIST {
         let target = planned_target(&renditions);
         return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation)));
     }
-    let mut response = state.piece(&renditions, source, (&rendition, &file), &asked).await?;
+    let mut response = state.media.segment(&renditions, source, (&rendition, &file), &asked).await?;
     // A capture that restarts after a crash can write other bytes here.
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(response)

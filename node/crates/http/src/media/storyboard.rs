@@ -17,7 +17,7 @@ use crate::{
 
 /// `GET /media/{manifest}/chapters.vtt`. Each chapter lasts until the next one.
 pub(crate) async fn chapters(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let manifest = state.manifest(&manifest).await?;
+    let manifest = state.media.manifest(&manifest).await?;
     let ends = manifest.chapters.iter().skip(1).map(|chapter| chapter.at_ms);
     let ends = ends.chain([manifest.meta.duration_ms.max(1)]);
     let cues = manifest
@@ -31,7 +31,7 @@ pub(crate) async fn chapters(State(state): Shared, Path(manifest): Path<String>)
 /// `GET /media/{manifest}/storyboard.vtt`: the time and position of each preview image, as `0.jpg#xywh=…` (W3C Media Fragments
 /// URI 1.0).
 pub(crate) async fn storyboard(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
-    let manifest = state.manifest(&manifest).await?;
+    let manifest = state.media.manifest(&manifest).await?;
     let board =
         manifest.storyboard.as_ref().ok_or_else(|| ApiError::not_found("unknown-file", NO_STORYBOARD))?;
     let end = manifest.meta.duration_ms;
@@ -52,8 +52,8 @@ pub(crate) async fn sheet(
     Path((manifest, sheet)): Path<(String, String)>,
     asked: HeaderMap,
 ) -> MediaResult {
-    let source = state.source(&manifest)?;
-    let manifest = state.manifest(&manifest).await?;
+    let source = state.media.source(&manifest)?;
+    let manifest = state.media.manifest(&manifest).await?;
     let number = sheet.strip_suffix(".jpg").and_then(|number| number.parse::<usize>().ok());
     let board = manifest.storyboard.as_ref();
     let blob = number.and_then(|number| board?.sheets.get(number).copied());
@@ -63,7 +63,7 @@ pub(crate) async fn sheet(
         bytes: blob.bytes,
         chunks: vec![blob],
     });
-    Ok(for_ever(state.file(file.as_ref(), source, None, &asked).await?))
+    Ok(for_ever(state.media.file(file.as_ref(), source, None, &asked).await?))
 }
 
 const NO_STORYBOARD: &str = "The video has no preview images, or they are still being created.";

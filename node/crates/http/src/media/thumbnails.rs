@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Folder in the data folder.
-const FOLDER: &str = "thumbnails";
+pub(crate) const FOLDER: &str = "thumbnails";
 /// Maximum number of images per subfolder. There are 1,024 subfolders, so all images together take about 1 GB.
 const MOST: usize = 100;
 /// Images that are created at once. Each takes a sixth of a second of one core.
@@ -53,60 +53,50 @@ pub(crate) async fn small(
     let width = width.ok_or_else(|| {
         ApiError::not_found("unknown-file", "This size does not exist. Use 320.avif or 640.avif.")
     })?;
-    let (cid, source) = (address(&manifest)?, state.source(&manifest)?);
+    let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
     let place = state.config.data_dir.join(FOLDER).join(name(&cid, width));
     if let Ok(image) = fs::read(&place) {
         return Ok(avif(image));
     }
-    let manifest = state.manifest(&manifest).await?;
+    let manifest = state.media.manifest(&manifest).await?;
     let poster = manifest.poster.as_ref();
     let poster = poster.ok_or_else(|| ApiError::not_found("unknown-file", "The video has no thumbnail."))?;
     // Fetched before the turn, because another node may answer slowly.
-    let jpeg = state.whole(poster, source).await?;
+    let jpeg = state.media.read(poster, source).await?;
     if let Ok(_turn) = tokio::time::timeout(LONGEST_WAIT, turns.0.acquire()).await {
         // Somebody else may have asked for the same image meanwhile.
         if let Ok(image) = fs::read(&place) {
             return Ok(avif(image));
         }
-        match state.shrink(&jpeg, width, &place).await {
+        match shrink(&state, &jpeg, width, &place).await {
             Ok(image) => return Ok(avif(image)),
             Err(error) => tracing::debug!(%cid, "could not create a small thumbnail: {error}"),
         }
     }
     // The original is better than nothing. A later request may succeed: the computer may be busy, or ffmpeg not installed yet.
-    let mut response = state.file(Some(poster), source, None, &asked).await?;
+    let mut response = state.media.file(Some(poster), source, None, &asked).await?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(response)
 }
 
-impl AppState {
-    /// Creates a small version of a JPEG. It is stored at `place` if the disk has space.
-    async fn shrink(&self, jpeg: &[u8], width: u32, place: &Path) -> anyhow::Result<Vec<u8>> {
-        let tools = self.tools.now().ok_or_else(|| io::Error::other("ffmpeg is not installed yet"))?;
-        let folder = place.parent().unwrap_or(place);
-        fs::create_dir_all(folder)?;
-        let (poster, image) = (NamedTempFile::new_in(folder)?, NamedTempFile::new_in(folder)?);
-        fs::write(&poster, jpeg)?;
-        thumbnail(&tools, poster.path(), width, image.reopen()?).await?;
-        let bytes = fs::read(&image)?;
-        if self.blobs.room().is_none_or(|room| room.free > room.keep_free) {
-            make_room(folder);
-            image.persist(place)?;
-        }
-        Ok(bytes)
+/// Creates a small version of a JPEG. It is stored at `place` if the disk has space.
+async fn shrink(state: &AppState, jpeg: &[u8], width: u32, place: &Path) -> anyhow::Result<Vec<u8>> {
+    let tools = state.tools.now().ok_or_else(|| io::Error::other("ffmpeg is not installed yet"))?;
+    let folder = place.parent().unwrap_or(place);
+    fs::create_dir_all(folder)?;
+    let (poster, image) = (NamedTempFile::new_in(folder)?, NamedTempFile::new_in(folder)?);
+    fs::write(&poster, jpeg)?;
+    thumbnail(&tools, poster.path(), width, image.reopen()?).await?;
+    let bytes = fs::read(&image)?;
+    if state.blobs.room().is_none_or(|room| room.free > room.keep_free) {
+        make_room(folder);
+        image.persist(place)?;
     }
-
-    /// Deletes the small thumbnails of a video.
-    pub(crate) fn forget_thumbnails(&self, manifest: &Cid) {
-        for width in THUMBNAIL_WIDTHS {
-            // Most videos have none.
-            let _ = fs::remove_file(self.config.data_dir.join(FOLDER).join(name(manifest, width)));
-        }
-    }
+    Ok(bytes)
 }
 
 /// Folder and file name. The last characters of a CID differ most, except for the very last one.
-fn name(manifest: &Cid, width: u32) -> String {
+pub(crate) fn name(manifest: &Cid, width: u32) -> String {
     let cid = manifest.to_string();
     let folder: String = cid.chars().rev().skip(1).take(2).collect();
     format!("{folder}/{cid}-{width}.avif")

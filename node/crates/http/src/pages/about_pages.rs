@@ -10,9 +10,9 @@ use horahora_web::{HousePage, Text as PageText, house_page, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::about_pages::{Text, known},
     error::ApiError,
-    state::Shared,
+    services::settings::{self, known_page},
+    state::{Shared, frame::page_frame},
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -35,12 +35,12 @@ pub(crate) async fn page(
     Query(view): Query<AboutQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let (name, _) = known(&name)?;
-    let frame = state.frame(&headers);
+    let (name, _) = known_page(&name)?;
+    let frame = page_frame(&state, &headers);
     let page = HousePage {
         name: name.to_owned(),
         title: title(name).into(),
-        text: state.people.page(name)?.unwrap_or_else(|| state.usual_words(name)),
+        text: state.people.page(name)?.unwrap_or_else(|| state.settings.default_page(name)),
         edits: view.edit.is_some() && frame.logged_in,
         error: None,
         frame,
@@ -53,15 +53,15 @@ pub(crate) async fn change(
     State(state): Shared,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Form(form): Form<Text>,
+    Form(form): Form<settings::PageText>,
 ) -> Result<Response, ApiError> {
-    let (name, _) = known(&name)?;
-    match state.set_page(name, &form.text).await {
+    let (name, _) = known_page(&name)?;
+    match state.settings.set_page(name, &form.text).await {
         Ok(done) => Ok((axum::Extension(done), Redirect::to(&format!("/pages/{name}"))).into_response()),
         // Show the text again, so that it is not lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let page = HousePage {
-                frame: state.frame(&headers),
+                frame: page_frame(&state, &headers),
                 name: name.to_owned(),
                 title: title(name).into(),
                 text: form.text,

@@ -8,7 +8,14 @@ use axum::{
 use horahora_storage::tables::ActionRow;
 use horahora_web::{ActionView, AuditPage, Lang};
 
-use crate::{api, auth::audit::actor, error::ApiError, format::ago, pages::PageOptions, state::Shared};
+use crate::{
+    auth::audit::actor,
+    error::ApiError,
+    format::ago,
+    pages::{PageOptions, reports::desk},
+    params::{cursor, cursor_text},
+    state::{Shared, frame::page_frame},
+};
 
 /// Number of rows per page.
 const SHOWN: usize = 100;
@@ -19,17 +26,17 @@ pub(crate) async fn page(
     Query(view): Query<PageOptions>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let after = view.after.as_deref().map(api::cursor).transpose()?;
+    let after = view.after.as_deref().map(cursor).transpose()?;
     let rows = state.moderation.log(after.as_deref(), SHOWN)?;
-    let older = (rows.len() == SHOWN).then(|| rows.last().map(|(key, _)| api::cursor_text(key))).flatten();
+    let older = (rows.len() == SHOWN).then(|| rows.last().map(|(key, _)| cursor_text(key))).flatten();
     let lang = Lang::now().code();
     let action = |(_, mut row): (Vec<u8>, ActionRow)| {
         let what = row.said.remove(lang).unwrap_or(row.what);
         ActionView { who: actor(&row.who), what, when: ago(row.at.0) }
     };
     let page = AuditPage {
-        frame: state.frame(&headers),
-        desk: state.desk(&headers, "log")?,
+        frame: page_frame(&state, &headers),
+        desk: desk(&state, &headers, "log")?,
         actions: rows.into_iter().map(action).collect(),
         older: older.map(|cursor| format!("/moderate/log?after={cursor}")),
     };

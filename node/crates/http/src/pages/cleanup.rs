@@ -17,9 +17,12 @@ use horahora_web::{CleanupForm, CleanupPreview, CleanupRow, SettingsPage, settin
 use serde::Deserialize;
 
 use crate::{
-    cleanup::cleanup_reason,
     error::ApiError,
-    pages::{settings::Remarks, watch_path},
+    pages::{
+        settings::{Remarks, settings_page},
+        watch_path,
+    },
+    services::cleaner::cleanup_reason,
     state::{AppState, Shared},
 };
 
@@ -46,29 +49,29 @@ pub(crate) async fn change(
     headers: HeaderMap,
     Form(typed): Form<CleanupFields>,
 ) -> Result<Response, ApiError> {
-    let page = |cleanup| state.page_with_cleanup(&headers, cleanup);
+    let page = |cleanup| page_with_cleanup(&state, &headers, cleanup);
     if typed.r#do == "off" {
         let off = Rules::default();
-        let done = state.set_cleanup(off).await?;
+        let done = state.cleaner.set_rules(off).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(off) };
         return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
     }
     let Some(rules) = typed.rules() else {
         let form = CleanupForm {
             error: Some(tr("cleanup-wrong").into()),
-            on: state.cleanup().rules()?.are_on(),
+            on: state.cleaner.cleanup().rules()?.are_on(),
             ..typed.form()
         };
         return Ok((StatusCode::BAD_REQUEST, Html(view(&page(form)?))).into_response());
     };
     // A form that changed after the preview needs another preview first.
     if typed.r#do == "on" && typed.seen == seen(rules) {
-        let done = state.set_cleanup(rules).await?;
+        let done = state.cleaner.set_rules(rules).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(rules) };
         return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
     }
-    let preview = Some(preview(rules, &state.cleanup_plan(rules).await?));
-    let on = state.cleanup().rules()?.are_on();
+    let preview = Some(preview(rules, &state.cleaner.plan(rules).await?));
+    let on = state.cleaner.cleanup().rules()?.are_on();
     Ok(Html(view(&page(CleanupForm { preview, on, ..cleanup_form(rules) })?)).into_response())
 }
 
@@ -147,10 +150,12 @@ fn preview(rules: Rules, plan: &Plan) -> CleanupPreview {
     }
 }
 
-impl AppState {
-    fn page_with_cleanup(&self, headers: &HeaderMap, cleanup: CleanupForm) -> Result<SettingsPage, ApiError> {
-        let now = settings::read(&self.config.data_dir)?;
-        let now: BTreeMap<_, _> = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
-        Ok(SettingsPage { cleanup, ..self.settings_page(headers, &now, &Remarks::default()) })
-    }
+fn page_with_cleanup(
+    state: &AppState,
+    headers: &HeaderMap,
+    cleanup: CleanupForm,
+) -> Result<SettingsPage, ApiError> {
+    let now = settings::read(&state.config.data_dir)?;
+    let now: BTreeMap<_, _> = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
+    Ok(SettingsPage { cleanup, ..settings_page(state, headers, &now, &Remarks::default()) })
 }

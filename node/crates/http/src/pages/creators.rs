@@ -10,11 +10,13 @@ use horahora_web::CreatorPage;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::{
-    api::{self, creators::Found, search::SearchQuery},
     error::ApiError,
     format::date,
-    pages::{PageOptions, card},
-    state::{Shared, viewer::Viewer},
+    pages::{PageOptions, card, following::follow_button},
+    params::{cursor, cursor_text},
+    queries::search::SearchQuery,
+    services::creators::CreatorVideos,
+    state::{Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 const CARDS: usize = 48;
@@ -22,29 +24,30 @@ const CARDS: usize = 48;
 /// `GET /creators/{site}/{id}`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Path((site, id)): Path<(String, String)>,
     Query(view): Query<PageOptions>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let after = view.after.as_deref().map(api::cursor).transpose()?;
-    let Found { names, videos, next } = state.creator(viewer, &site, &id, after.as_deref(), CARDS)?;
+    let after = view.after.as_deref().map(cursor).transpose()?;
+    let CreatorVideos { names, videos, next } =
+        state.creators.get(viewer, &site, &id, after.as_deref(), CARDS)?;
     // A full page may be the last one.
     let older = |key: &Vec<u8>| {
-        state.creator(viewer, &site, &id, Some(key), 1).is_ok_and(|older| !older.videos.is_empty())
+        state.creators.get(viewer, &site, &id, Some(key), 1).is_ok_and(|older| !older.videos.is_empty())
     };
     let next = next.filter(older);
     let page = CreatorPage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         name: names.first().map_or_else(|| id.clone(), |row| row.name.clone()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
         url: names.first().and_then(|row| row.url.clone()),
         videos: videos.iter().map(|video| card(&state, video)).collect(),
-        follow: state.follow_button(&headers, &SearchQuery::of_creator(&site, &id), "creator")?,
+        follow: follow_button(&state, &headers, &SearchQuery::of_creator(&site, &id), "creator")?,
         hide: viewer
             .is(Rank::Moderator)
             .then(|| format!("/moderate/measures?kind=creator&id={}#decide", part(&format!("{site}/{id}")))),
-        older: next.map(|key| format!("{}?after={}", path(&site, &id), api::cursor_text(&key))),
+        older: next.map(|key| format!("{}?after={}", path(&site, &id), cursor_text(&key))),
         site,
     };
     Ok(Html(horahora_web::creator(&page)).into_response())

@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests::RequestView;
 use horahora_protocol::{VideoId, request::Stand};
 use horahora_storage::tables::VideoRow;
@@ -15,11 +16,12 @@ use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::{creators::Uploads, search::SearchQuery},
     error::ApiError,
     format::{ago, reason_text, size, until},
-    pages::{card, creators, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{account::me_or_sign_up, card, creators, search::words, watch_path},
+    queries::search::SearchQuery,
+    services::creators::UploadEstimate,
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// If a check has not begun after this time, other jobs of this node delay it.
@@ -30,10 +32,10 @@ const NAMED: usize = 5;
 /// `GET /following`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let person = match state.me_or_sign_up(&headers) {
+    let person = match me_or_sign_up(&state, &headers) {
         Ok(person) => person,
         Err(away) => return Ok(away.into_response()),
     };
@@ -41,14 +43,14 @@ pub(crate) async fn page(
     for (search, since) in state.people.followed(&person.id)? {
         let asked = SearchQuery::read(Some(&search))?;
         let request = match asked.creator() {
-            Some((site, id)) => state.uploads_request(viewer, site, id)?.1,
+            Some((site, id)) => state.creators.uploads_request(viewer, site, id)?.1,
             None => None,
         };
         let request = request.filter(archives_new);
         searches.push(FollowedSearch {
-            archived: request.as_ref().map(|request| state.checks_text(request).unwrap_or_default()),
+            archived: request.as_ref().map(|request| checks_text(request).unwrap_or_default()),
             request: request.map(|request| format!("/archive/{}", request.id)),
-            words: state.words(&asked)?,
+            words: words(&state, &asked)?,
             href: asked.href(),
             feed: asked.feed_href(),
             since: ago(since.0),
@@ -56,8 +58,14 @@ pub(crate) async fn page(
         });
     }
     let page = FollowingPage {
-        frame: state.frame(&headers),
-        videos: state.new_for(&person.id, viewer).await?.iter().map(|video| card(&state, video)).collect(),
+        frame: page_frame(&state, &headers),
+        videos: state
+            .following
+            .new_videos(&person.id, viewer)
+            .await?
+            .iter()
+            .map(|video| card(&state, video))
+            .collect(),
         searches,
     };
     Ok(Html(horahora_web::following(&page)).into_response())
@@ -82,7 +90,7 @@ pub(crate) struct FollowingForm {
 /// `POST /following`
 pub(crate) async fn change(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
     Form(change): Form<FollowingForm>,
 ) -> Result<Response, ApiError> {
@@ -101,11 +109,11 @@ pub(crate) async fn change(
         let Some((site, id)) = asked.creator() else {
             return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
         };
-        state.archive_uploads(viewer, site, id, existing).await?;
+        state.creators.archive_uploads(viewer, site, id, existing).await?;
     }
-    let asked = state.set_followed(&headers, &change.search, follows)?;
+    let asked = state.following.set_followed(&headers, &change.search, follows)?;
     let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
-    let video = video.and_then(|id| state.video_row(id.as_str()).ok());
+    let video = video.and_then(|id| state.videos.get(id.as_str()).ok());
     let to = match (change.at.as_str(), asked.creator(), video) {
         (_, _, Some(video)) => watch_path(&video),
         ("creator", Some((site, id)), _) => creators::path(site, id),
@@ -115,90 +123,88 @@ pub(crate) async fn change(
     Ok(Redirect::to(&to).into_response())
 }
 
-impl AppState {
-    /// The button that follows a search. Viewers without an account get it only on the pages of creators and videos, where it
-    /// explains how to get an account.
-    pub(super) fn follow_button(
-        &self,
-        headers: &HeaderMap,
-        asked: &SearchQuery,
-        at: &str,
-    ) -> Result<Option<Follow>, ApiError> {
-        let Some(search) = asked.clone().whole().followable() else { return Ok(None) };
-        let Some(person) = self.auth.who(headers).person else {
-            let archive = Some(ArchiveNew { needs_account: true, ..ArchiveNew::default() });
-            let button = Follow { on: false, search, at: at.to_owned(), archive };
-            return Ok(Some(button).filter(|_| at != "search"));
-        };
-        let on = self.people.follows(&person.id, &search)?;
-        let archive = match asked.creator().filter(|_| at != "search") {
-            Some((site, id)) => Some(self.archive_new(self.viewer(headers), site, id)?),
-            None => None,
-        };
-        Ok(Some(Follow { on, search, at: at.to_owned(), archive }))
-    }
+/// The button that follows a search. Viewers without an account get it only on the pages of creators and videos, where it
+/// explains how to get an account.
+pub(super) fn follow_button(
+    state: &AppState,
+    headers: &HeaderMap,
+    asked: &SearchQuery,
+    at: &str,
+) -> Result<Option<Follow>, ApiError> {
+    let Some(search) = asked.clone().whole().followable() else { return Ok(None) };
+    let Some(person) = state.auth.who(headers).person else {
+        let archive = Some(ArchiveNew { needs_account: true, ..ArchiveNew::default() });
+        let button = Follow { on: false, search, at: at.to_owned(), archive };
+        return Ok(Some(button).filter(|_| at != "search"));
+    };
+    let on = state.people.follows(&person.id, &search)?;
+    let archive = match asked.creator().filter(|_| at != "search") {
+        Some((site, id)) => Some(archive_new(state, state.auth.viewer(headers), site, id)?),
+        None => None,
+    };
+    Ok(Some(Follow { on, search, at: at.to_owned(), archive }))
+}
 
-    /// The button that follows the creator of a video. None if the creator is unknown.
-    pub(super) fn follow_video(
-        &self,
-        headers: &HeaderMap,
-        video: &VideoRow,
-    ) -> Result<Option<Follow>, ApiError> {
-        let Some(id) = &video.creator_id else { return Ok(None) };
-        let asked = SearchQuery::of_creator(video.id.site(), id);
-        self.follow_button(headers, &asked, &format!("watch/{}", video.id))
-    }
+/// The button that follows the creator of a video. None if the creator is unknown.
+pub(super) fn follow_video(
+    state: &AppState,
+    headers: &HeaderMap,
+    video: &VideoRow,
+) -> Result<Option<Follow>, ApiError> {
+    let Some(id) = &video.creator_id else { return Ok(None) };
+    let asked = SearchQuery::of_creator(video.id.site(), id);
+    follow_button(state, headers, &asked, &format!("watch/{}", video.id))
+}
 
-    /// The part of the follow form that archives the new uploads of a creator.
-    fn archive_new(&self, viewer: Viewer, site: &str, id: &str) -> Result<ArchiveNew, ApiError> {
-        let (sources, request) = self.uploads_request(viewer, site, id)?;
-        if let Some(request) = request.filter(archives_new) {
-            return Ok(ArchiveNew {
-                now: Some(self.checks_text(&request).unwrap_or_default()),
-                request: Some(format!("/archive/{}", request.id)),
-                ..ArchiveNew::default()
-            });
-        }
-        let (possible, may) = (!sources.is_empty(), viewer.is(Rank::Trusted));
-        if !possible || !may {
-            let who = if may { String::new() } else { self.who_can_request()? };
-            return Ok(ArchiveNew { possible, may, who, ..ArchiveNew::default() });
-        }
-        let Uploads { per_month, mean_bytes } = self.uploads_of(viewer, site, id)?;
-        let monthly = match (per_month, mean_bytes) {
-            (Some(number), Some(bytes)) => tr("follow-monthly")
-                .with("size", size((number * bytes as f64) as u64))
-                .with("n", number.round().max(1.0) as u64),
-            _ => tr("follow-monthly-unknown"),
-        };
-        let each = match mean_bytes {
-            Some(bytes) => tr("follow-each").with("size", size(bytes)),
-            None => tr("follow-each-unknown"),
-        };
-        Ok(ArchiveNew { possible, may, monthly: monthly.into(), each: each.into(), ..ArchiveNew::default() })
+/// The part of the follow form that archives the new uploads of a creator.
+fn archive_new(state: &AppState, viewer: Viewer, site: &str, id: &str) -> Result<ArchiveNew, ApiError> {
+    let (sources, request) = state.creators.uploads_request(viewer, site, id)?;
+    if let Some(request) = request.filter(archives_new) {
+        return Ok(ArchiveNew {
+            now: Some(checks_text(&request).unwrap_or_default()),
+            request: Some(format!("/archive/{}", request.id)),
+            ..ArchiveNew::default()
+        });
     }
+    let (possible, may) = (!sources.is_empty(), viewer.is(Rank::Trusted));
+    if !possible || !may {
+        let who = if may { String::new() } else { who_can_request(state)? };
+        return Ok(ArchiveNew { possible, may, who, ..ArchiveNew::default() });
+    }
+    let UploadEstimate { per_month, mean_bytes } = state.creators.estimate_uploads(viewer, site, id)?;
+    let monthly = match (per_month, mean_bytes) {
+        (Some(number), Some(bytes)) => tr("follow-monthly")
+            .with("size", size((number * bytes as f64) as u64))
+            .with("n", number.round().max(1.0) as u64),
+        _ => tr("follow-monthly-unknown"),
+    };
+    let each = match mean_bytes {
+        Some(bytes) => tr("follow-each").with("size", size(bytes)),
+        None => tr("follow-each-unknown"),
+    };
+    Ok(ArchiveNew { possible, may, monthly: monthly.into(), each: each.into(), ..ArchiveNew::default() })
+}
 
-    /// Names of users who can request videos, those with the highest role first.
-    fn who_can_request(&self) -> Result<String, ApiError> {
-        let mut people = self.people.all()?;
-        people.retain(|person| person.allowed() >= Some(Rank::Trusted));
-        people.sort_by(|a, b| b.rank.cmp(&a.rank).then_with(|| a.name.cmp(&b.name)));
-        let names: Vec<_> = people.into_iter().take(NAMED).map(|person| person.name).collect();
-        Ok(names.join(", "))
-    }
+/// Names of users who can request videos, those with the highest role first.
+fn who_can_request(state: &AppState) -> Result<String, ApiError> {
+    let mut people = state.people.all()?;
+    people.retain(|person| person.allowed() >= Some(Rank::Trusted));
+    people.sort_by(|a, b| b.rank.cmp(&a.rank).then_with(|| a.name.cmp(&b.name)));
+    let names: Vec<_> = people.into_iter().take(NAMED).map(|person| person.name).collect();
+    Ok(names.join(", "))
+}
 
-    /// Last and next check of a followed source, as the continuation of a sentence, and the reason if the next one is late.
-    pub(super) fn checks_text(&self, request: &RequestView) -> Option<String> {
-        let at = request.next_check_at?;
-        let next = tr("request-again").with("next", until(at.0));
-        let text = next.with("ago", ago(request.checked_at?.0)).to_string();
-        let late = request.late.as_ref();
-        let late = late.and_then(|late| reason_text(Some(late.code), Some(&late.reason)));
-        let busy = clock::now().ms_since(at) > BUSY_MS;
-        let late = late.or_else(|| busy.then(|| tr("request-late-busy").into()));
-        let late = late.map(|why| tr("request-late").with("why", why.trim_end_matches('.')).to_string());
-        Some(text + &late.unwrap_or_default())
-    }
+/// Last and next check of a followed source, as the continuation of a sentence, and the reason if the next one is late.
+pub(super) fn checks_text(request: &RequestView) -> Option<String> {
+    let at = request.next_check_at?;
+    let next = tr("request-again").with("next", until(at.0));
+    let text = next.with("ago", ago(request.checked_at?.0)).to_string();
+    let late = request.late.as_ref();
+    let late = late.and_then(|late| reason_text(Some(late.code), Some(&late.reason)));
+    let busy = clock::now().ms_since(at) > BUSY_MS;
+    let late = late.or_else(|| busy.then(|| tr("request-late-busy").into()));
+    let late = late.map(|why| tr("request-late").with("why", why.trim_end_matches('.')).to_string());
+    Some(text + &late.unwrap_or_default())
 }
 
 /// Whether a request archives new videos of its source.

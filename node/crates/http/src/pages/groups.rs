@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_ledger::{
     feeds::DEFAULT_EXTRA_COPIES,
@@ -27,11 +28,15 @@ use horahora_web::{
 use serde::Deserialize;
 
 use crate::{
-    api::members::MemberStatus,
     error::ApiError,
     format::{ago, count, date, translated},
-    pages::{PageResult, nodes::FormOutcome},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{
+        PageResult,
+        handover::views,
+        join::preview,
+        nodes::{FormOutcome, nodes_page},
+    },
+    state::{AppState, Shared},
 };
 
 /// Maximum number of nodes that can join with one ticket.
@@ -67,10 +72,10 @@ pub(crate) async fn create(
     match created.await {
         Ok(group) => {
             if videos {
-                let view = state.group(&group.to_string())?;
-                state.bring(&view, false).await?;
+                let view = state.memberships.group(&group.to_string())?;
+                state.memberships.add_own_videos(&view, false).await?;
             }
-            Ok(state.changed(&format!("/nodes?group={group}#group-{group}")))
+            Ok(changed(&state, &format!("/nodes?group={group}#group-{group}")))
         }
         Err(error) => {
             let (make_error, make_name) = (Some(error.said()), make.name);
@@ -83,7 +88,7 @@ pub(crate) async fn create(
                 make_error,
                 ..GroupForms::default()
             };
-            state.answer(&headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
         }
     }
 }
@@ -103,21 +108,21 @@ pub(crate) async fn join(
     Form(asked): Form<JoinForm>,
 ) -> PageResult {
     let joining = match asked.preview {
-        Some(_) => match super::join::preview(&state, &headers, &asked.ticket).await {
+        Some(_) => match preview(&state, &headers, &asked.ticket).await {
             Ok(page) => return Ok(page.into_response()),
             Err(error) => Err(error),
         },
         None => state.sync.join(&asked.ticket).await.map_err(ApiError::from),
     };
     let error = match joining {
-        Ok(Joining::Joined(group)) => return Ok(state.changed(&format!("/nodes#group-{group}"))),
-        Ok(Joining::Waiting(_)) => return Ok(state.changed("/nodes#more-groups")),
+        Ok(Joining::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
+        Ok(Joining::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
         Ok(Joining::Refused(why)) => ApiError::new(StatusCode::CONFLICT, "ticket-refused", why),
         Err(error) => error,
     };
     let (join_ticket, join_error) = (asked.ticket, Some(error.said()));
     let forms = GroupForms { join_ticket, join_error, ..GroupForms::default() };
-    state.answer(&headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+    answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
 }
 
 #[derive(Debug, Deserialize)]
@@ -131,7 +136,7 @@ pub(crate) async fn forget_join(State(state): Shared, Form(asked): Form<ForgetJo
     let unknown = || ApiError::not_found("unknown-ticket", "This ticket is not in the list any more.");
     let id: Cid = asked.join.parse().map_err(|_| unknown())?;
     state.feeds.forget_join(&id).await?;
-    Ok(state.changed("/nodes"))
+    Ok(changed(&state, "/nodes"))
 }
 
 #[derive(Debug, Deserialize)]
@@ -153,17 +158,17 @@ pub(crate) async fn invite(
     Form(asked): Form<InviteForm>,
 ) -> PageResult {
     let forms = GroupForms { invite_group: asked.group.clone(), ..GroupForms::default() };
-    let ticket = state.ticket_view(&asked);
+    let ticket = ticket_view(&state, &asked);
     let brings = ticket.is_ok() && asked.videos.is_some();
-    let forms = if brings { state.add_videos(&asked.group, forms).await? } else { forms };
+    let forms = if brings { add_videos(&state, &asked.group, forms).await? } else { forms };
     match ticket {
         Ok(ticket) => {
             let said = FormOutcome { forms, ticket: Some(ticket), ..FormOutcome::default() };
-            state.answer(&headers, StatusCode::OK, said).await
+            answer(&state, &headers, StatusCode::OK, said).await
         }
         Err(error) => {
             let forms = GroupForms { invite_error: Some(error.said()), ..forms };
-            state.answer(&headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
         }
     }
 }
@@ -185,10 +190,10 @@ pub(crate) async fn role(
     let role =
         asked.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
     let done = match role {
-        Ok(role) => state.set_role(&group, &asked.node, role).await,
+        Ok(role) => state.memberships.set_role(&group, &asked.node, role).await,
         Err(error) => Err(error),
     };
-    state.done(&headers, &group, done).await
+    respond(&state, &headers, &group, done).await
 }
 
 #[derive(Debug, Deserialize)]
@@ -204,11 +209,11 @@ pub(crate) async fn copies(
     Form(form): Form<CopiesForm>,
 ) -> PageResult {
     let set = async {
-        let (view, copies) = (state.group(&group)?, extra_copies(Some(&form.total_copies))?);
+        let (view, copies) = (state.memberships.group(&group)?, extra_copies(Some(&form.total_copies))?);
         Ok(state.feeds.set_rules(&view.id, Rules { copies, ..view.group.rules.clone() }).await?)
     };
     let done = set.await;
-    state.done(&headers, &group, done).await
+    respond(&state, &headers, &group, done).await
 }
 
 /// Converts the number of all copies, which pages show, to the number of extra ones. Without a number, returns the default.
@@ -222,8 +227,8 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
 
 /// `POST /groups/{group}/bring`: adds this node's own videos. The response shows their number.
 pub(crate) async fn bring(State(state): Shared, Path(group): Path<String>, headers: HeaderMap) -> PageResult {
-    let forms = state.add_videos(&group, GroupForms::default()).await?;
-    state.answer(&headers, StatusCode::OK, FormOutcome { forms, ..FormOutcome::default() }).await
+    let forms = add_videos(&state, &group, GroupForms::default()).await?;
+    answer(&state, &headers, StatusCode::OK, FormOutcome { forms, ..FormOutcome::default() }).await
 }
 
 /// `POST /groups/{group}/forget`
@@ -232,8 +237,8 @@ pub(crate) async fn forget_group(
     Path(group): Path<String>,
     headers: HeaderMap,
 ) -> PageResult {
-    let done = state.forget_group(&group).await;
-    state.done(&headers, &group, done).await
+    let done = state.memberships.forget_group(&group).await;
+    respond(&state, &headers, &group, done).await
 }
 
 #[derive(Debug, Deserialize)]
@@ -249,168 +254,162 @@ pub(crate) async fn policy(
     headers: HeaderMap,
     Form(asked): Form<PolicyForm>,
 ) -> PageResult {
-    let done = state.set_group_policy(&group, asked.members_invite == "yes").await;
-    state.done(&headers, &group, done).await
+    let done = state.memberships.set_policy(&group, asked.members_invite == "yes").await;
+    respond(&state, &headers, &group, done).await
 }
 
-impl AppState {
-    /// Updates open pages, and redirects the browser.
-    fn changed(&self, to: &str) -> Response {
-        self.live.tell("node", serde_json::json!({}));
-        Redirect::to(to).into_response()
-    }
+/// Updates open pages, and redirects the browser.
+fn changed(state: &AppState, to: &str) -> Response {
+    state.live.tell("node", serde_json::json!({}));
+    Redirect::to(to).into_response()
+}
 
-    async fn answer(&self, headers: &HeaderMap, status: StatusCode, said: FormOutcome) -> PageResult {
-        let page = self.nodes_page(headers, said).await?;
-        Ok((status, Html(horahora_web::nodes(&page))).into_response())
-    }
+async fn answer(state: &AppState, headers: &HeaderMap, status: StatusCode, said: FormOutcome) -> PageResult {
+    let page = nodes_page(state, headers, said).await?;
+    Ok((status, Html(horahora_web::nodes(&page))).into_response())
+}
 
-    /// Adds this node's own videos to a group. The forms then contain the result.
-    async fn add_videos(&self, group: &str, forms: GroupForms) -> Result<GroupForms, ApiError> {
-        let view = self.group(group)?;
-        Ok(match self.bring(&view, false).await {
-            Ok(Added { videos, requests, left_out }) => {
-                let said = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
-                let sentences = [
-                    (videos > 0 || left_out == 0).then(|| {
-                        said.with("videos", tr("videos").with("n", videos)).with("name", &view.name)
-                    }),
-                    (requests > 0).then(|| tr("group-brought-requests").with("n", requests)),
-                    (left_out > 0).then(|| tr("group-brought-left-out").with("n", left_out)),
-                ];
-                let sentences: Vec<_> = sentences.into_iter().flatten().map(String::from).collect();
-                GroupForms { done: Some(sentences.join(" ")), ..forms }
-            }
-            Err(error) => GroupForms { problem: Some(error.said()), ..forms },
-        })
-    }
+/// Adds this node's own videos to a group. The forms then contain the result.
+async fn add_videos(state: &AppState, group: &str, forms: GroupForms) -> Result<GroupForms, ApiError> {
+    let view = state.memberships.group(group)?;
+    Ok(match state.memberships.add_own_videos(&view, false).await {
+        Ok(Added { videos, requests, left_out }) => {
+            let said = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
+            let sentences = [
+                (videos > 0 || left_out == 0)
+                    .then(|| said.with("videos", tr("videos").with("n", videos)).with("name", &view.name)),
+                (requests > 0).then(|| tr("group-brought-requests").with("n", requests)),
+                (left_out > 0).then(|| tr("group-brought-left-out").with("n", left_out)),
+            ];
+            let sentences: Vec<_> = sentences.into_iter().flatten().map(String::from).collect();
+            GroupForms { done: Some(sentences.join(" ")), ..forms }
+        }
+        Err(error) => GroupForms { problem: Some(error.said()), ..forms },
+    })
+}
 
-    pub(super) async fn done(
-        &self,
-        headers: &HeaderMap,
-        group: &str,
-        done: Result<(), ApiError>,
-    ) -> PageResult {
-        match done {
-            Ok(()) => {
-                let known = group.parse::<Cid>().is_ok_and(|group| self.groups.get(&group).is_some());
-                Ok(self.changed(&if known { format!("/nodes#group-{group}") } else { "/nodes".to_owned() }))
-            }
-            Err(error) => {
-                let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
-                self.answer(headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
-            }
+pub(super) async fn respond(
+    state: &AppState,
+    headers: &HeaderMap,
+    group: &str,
+    done: Result<(), ApiError>,
+) -> PageResult {
+    match done {
+        Ok(()) => {
+            let known = group.parse::<Cid>().is_ok_and(|group| state.groups.get(&group).is_some());
+            Ok(changed(state, &if known { format!("/nodes#group-{group}") } else { "/nodes".to_owned() }))
+        }
+        Err(error) => {
+            let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
+            answer(state, headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
         }
     }
+}
 
-    fn ticket_view(&self, asked: &InviteForm) -> Result<TicketView, ApiError> {
-        let bad = |message: &str| ApiError::bad("bad-invitation", message);
-        let view = self.group(&asked.group)?;
-        let days = asked.days.parse::<u64>().ok().filter(|days| (1..=366).contains(days));
-        let days = days.ok_or_else(|| bad("A ticket can be valid for 1 to 366 days."))?;
-        let uses = asked.uses.trim().parse::<u32>().ok().filter(|uses| (1..=USES).contains(uses));
-        let uses = uses.ok_or_else(|| bad("A ticket can admit 1 to 1,000 nodes."))?;
-        let (text, expires) = self.ticket(&view.id, asked.role, days * 24 * 3600, uses)?;
-        let who = match asked.role.name() {
-            "admin" => tr("ticket-admins"),
-            "follower" => tr("ticket-followers"),
-            _ => tr("ticket-members"),
-        };
-        let what = tr("ticket-what").with("who", who.with("n", uses));
-        let what = what.with("days", count(days as usize, "count-days")).with("date", date(expires.0));
-        Ok(TicketView { text, group: view.name.clone(), what: what.into() })
+fn ticket_view(state: &AppState, asked: &InviteForm) -> Result<TicketView, ApiError> {
+    let bad = |message: &str| ApiError::bad("bad-invitation", message);
+    let view = state.memberships.group(&asked.group)?;
+    let days = asked.days.parse::<u64>().ok().filter(|days| (1..=366).contains(days));
+    let days = days.ok_or_else(|| bad("A ticket can be valid for 1 to 366 days."))?;
+    let uses = asked.uses.trim().parse::<u32>().ok().filter(|uses| (1..=USES).contains(uses));
+    let uses = uses.ok_or_else(|| bad("A ticket can admit 1 to 1,000 nodes."))?;
+    let (text, expires) = state.memberships.ticket(&view.id, asked.role, days * 24 * 3600, uses)?;
+    let who = match asked.role.name() {
+        "admin" => tr("ticket-admins"),
+        "follower" => tr("ticket-followers"),
+        _ => tr("ticket-members"),
+    };
+    let what = tr("ticket-what").with("who", who.with("n", uses));
+    let what = what.with("days", count(days as usize, "count-days")).with("date", date(expires.0));
+    Ok(TicketView { text, group: view.name.clone(), what: what.into() })
+}
+
+/// The groups of this node that the viewer may see. The node's own group comes last.
+pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
+    let mut all = Vec::new();
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_some())
+    {
+        all.push(group_view(state, viewer, view).await?);
     }
+    all.sort_by_key(|group| group.own);
+    Ok(all)
+}
 
-    /// The groups of this node that the viewer may see. The node's own group comes last.
-    pub(super) async fn group_views(&self, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
-        let mut all = Vec::new();
-        for view in self.groups_for(viewer).iter().filter(|view| self.groups.role(&view.id).is_some()) {
-            all.push(self.group_view(viewer, view).await?);
-        }
-        all.sort_by_key(|group| group.own);
-        Ok(all)
-    }
+async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
+    let me = state.key.node_id();
+    let members = state.peers.members(view).await?;
+    // Without a connected member this node gets no updates about the others.
+    let hears = members.iter().any(|member| member.connected && !member.here);
+    let videos = videos_in(state, view).await?;
+    let summary = state.jobs.safety().quick_summary()?;
+    let only_on =
+        |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
+    Ok(GroupView {
+        copies: u64::from(view.group.rules.copies) + 1,
+        handovers: if viewer.is(Rank::Admin) { views(state, &view.id) } else { Vec::new() },
+        id: view.id.to_string(),
+        // The genesis has the name that the node had at its first start.
+        name: if view.id == state.feeds.home() { state.name.clone() } else { view.name.clone() },
+        private: !view.group.public,
+        role: state.memberships.role_in(view).to_owned(),
+        own: view.id == state.feeds.home(),
+        may_invite: view.group.may_invite(&me),
+        members_invite: view.group.members_invite,
+        approve: view.group.rules.approve.name().to_owned(),
+        videos,
+        others: state.search.total(Visibility::Trusted)?.saturating_sub(videos),
+        members: members
+            .iter()
+            .map(|member| MemberRow {
+                only_here: only_on(&member.node),
+                can_rule: !member.here && view.group.may_rule(&me, &member.node),
+                ..member_row(member, hears)
+            })
+            .collect(),
+    })
+}
 
-    async fn group_view(&self, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
-        let me = self.key.node_id();
-        let members = self.members(view).await?;
-        // Without a connected member this node gets no updates about the others.
-        let hears = members.iter().any(|member| member.connected && !member.here);
-        let videos = self.videos_in(view).await?;
-        let summary = self.jobs.safety().quick_summary()?;
-        let only_on = |node| {
-            summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0)
-        };
-        Ok(GroupView {
-            copies: u64::from(view.group.rules.copies) + 1,
-            handovers: if viewer.is(Rank::Admin) {
-                super::handover::views(self, &view.id)
-            } else {
-                Vec::new()
+async fn videos_in(state: &AppState, view: &View) -> Result<u64, ApiError> {
+    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
+    Ok(state.search.find(query, Page { skip: 0, limit: 1 }).await?.total)
+}
+
+/// Groups that this node follows, is joining or is no longer in.
+pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
+    let mut rows = Vec::new();
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_none())
+    {
+        let row: Option<GroupRow> = state.store.get(&GROUPS, &view.id.to_bytes())?;
+        let members = count(view.group.members.len(), "members");
+        let what = match view.group.gone.get(&state.key.node_id()) {
+            Some(Gone::Removed) => tr("followed-removed"),
+            Some(Gone::Left) => tr("followed-left"),
+            None if view.group.public => match row {
+                Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
+                None => tr("followed-public").with("members", members),
             },
-            id: view.id.to_string(),
-            // The genesis has the name that the node had at its first start.
-            name: if view.id == self.feeds.home() { self.name.clone() } else { view.name.clone() },
-            private: !view.group.public,
-            role: self.role_in(view).to_owned(),
-            own: view.id == self.feeds.home(),
-            may_invite: view.group.may_invite(&me),
-            members_invite: view.group.members_invite,
-            approve: view.group.rules.approve.name().to_owned(),
-            videos,
-            others: self.search.total(Visibility::Trusted)?.saturating_sub(videos),
-            members: members
-                .iter()
-                .map(|member| MemberRow {
-                    only_here: only_on(&member.node),
-                    can_rule: !member.here && view.group.may_rule(&me, &member.node),
-                    ..member_row(member, hears)
-                })
-                .collect(),
-        })
+            None => tr("followed-joining"),
+        };
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what: what.into() });
     }
+    Ok(rows)
+}
 
-    async fn videos_in(&self, view: &View) -> Result<u64, ApiError> {
-        let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
-        Ok(self.search.find(query, Page { skip: 0, limit: 1 }).await?.total)
+/// Pending and rejected tickets. Only admins see them, as they contain names of private groups.
+pub(super) fn join_views(state: &AppState, viewer: Viewer) -> Result<Vec<JoinView>, ApiError> {
+    if !viewer.is(Rank::Admin) {
+        return Ok(Vec::new());
     }
-
-    /// Groups that this node follows, is joining or is no longer in.
-    pub(super) fn followed_rows(&self, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
-        let mut rows = Vec::new();
-        for view in self.groups_for(viewer).iter().filter(|view| self.groups.role(&view.id).is_none()) {
-            let row: Option<GroupRow> = self.store.get(&GROUPS, &view.id.to_bytes())?;
-            let members = count(view.group.members.len(), "members");
-            let what = match view.group.gone.get(&self.key.node_id()) {
-                Some(Gone::Removed) => tr("followed-removed"),
-                Some(Gone::Left) => tr("followed-left"),
-                None if view.group.public => match row {
-                    Some(row) => {
-                        tr("followed-since").with("members", members).with("date", date(row.since.0))
-                    }
-                    None => tr("followed-public").with("members", members),
-                },
-                None => tr("followed-joining"),
-            };
-            rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what: what.into() });
-        }
-        Ok(rows)
-    }
-
-    /// Pending and rejected tickets. Only admins see them, as they contain names of private groups.
-    pub(super) fn join_views(&self, viewer: Viewer) -> Result<Vec<JoinView>, ApiError> {
-        if !viewer.is(Rank::Admin) {
-            return Ok(Vec::new());
-        }
-        let joins = self.feeds.joins()?.into_iter().map(|(id, row)| JoinView {
-            id: id.to_string(),
-            group: row.ticket.parse::<Ticket>().map(|ticket| ticket.name).unwrap_or_default(),
-            since: ago(row.since.0),
-            reason: row.reason.map_or_else(|| tr("join-asked").into(), |reason| translated(&reason)),
-            ended: row.ended,
-        });
-        Ok(joins.collect())
-    }
+    let joins = state.feeds.joins()?.into_iter().map(|(id, row)| JoinView {
+        id: id.to_string(),
+        group: row.ticket.parse::<Ticket>().map(|ticket| ticket.name).unwrap_or_default(),
+        since: ago(row.since.0),
+        reason: row.reason.map_or_else(|| tr("join-asked").into(), |reason| translated(&reason)),
+        ended: row.ended,
+    });
+    Ok(joins.collect())
 }
 
 fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {

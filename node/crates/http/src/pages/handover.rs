@@ -15,8 +15,9 @@ use horahora_web::{HandoverView, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::{handover, node_id},
-    pages::PageResult,
+    pages::{PageResult, groups::respond},
+    params::node_id,
+    services::memberships::handover_failure,
     state::{AppState, Shared},
 };
 
@@ -38,10 +39,13 @@ pub(crate) async fn leave(
     // The form of earlier versions has no fields, so it may come without a media type.
     let force = url::form_urlencoded::parse(&body).any(|(name, _)| name == "force");
     let begin = async {
-        handover::begin(&state, (state.group(&group)?.id, state.key.node_id()), force, Duration::ZERO).await
+        state
+            .memberships
+            .begin_handover((state.memberships.group(&group)?.id, state.key.node_id()), force, Duration::ZERO)
+            .await
     };
     let done = begin.await.map(|_| ());
-    state.done(&headers, &group, done).await
+    respond(&state, &headers, &group, done).await
 }
 
 /// `POST /groups/{group}/remove`
@@ -52,11 +56,11 @@ pub(crate) async fn remove(
     Form(form): Form<Departure>,
 ) -> PageResult {
     let begin = async {
-        let member = handover::other_member(&state, &group, &form.node)?;
-        handover::begin(&state, member, !form.force.is_empty(), Duration::ZERO).await
+        let member = state.memberships.other_member(&group, &form.node)?;
+        state.memberships.begin_handover(member, !form.force.is_empty(), Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
-    state.done(&headers, &group, done).await
+    respond(&state, &headers, &group, done).await
 }
 
 /// `POST /groups/{group}/stay`
@@ -66,9 +70,9 @@ pub(crate) async fn cancel(
     headers: HeaderMap,
     Form(form): Form<Departure>,
 ) -> PageResult {
-    let member = (state.group(&group)?.id, node_id(&form.node)?);
+    let member = (state.memberships.group(&group)?.id, node_id(&form.node)?);
     let done = state.handovers.cancel(member).await.map_err(|error| MembershipError::from(error).into());
-    state.done(&headers, &group, done).await
+    respond(&state, &headers, &group, done).await
 }
 
 /// The handovers of a group for its card.
@@ -77,13 +81,13 @@ pub(super) fn views(state: &AppState, group: &GroupId) -> Vec<HandoverView> {
     for (node, progress) in state.handovers.of(group) {
         let (left, bytes) = (progress.remaining.len(), progress.remaining_bytes());
         let copying = || {
-            let text = tr("handover-copying").with("name", state.name_of(&node)).with("size", size(bytes));
+            let text = tr("handover-copying").with("name", state.names.node(&node)).with("size", size(bytes));
             text.with("done", progress.videos.saturating_sub(left)).with("all", progress.videos)
         };
         views.push(HandoverView {
             node: node.to_string(),
             here: node == state.key.node_id(),
-            text: handover::failure(&progress).unwrap_or_else(copying).into(),
+            text: handover_failure(&progress).unwrap_or_else(copying).into(),
             progress: (progress.stage == Stage::Copying)
                 .then(|| 1.0 - bytes as f64 / progress.bytes.max(1) as f64),
             remaining: left as u64,

@@ -9,12 +9,16 @@ use horahora_replication::statistics::Sample;
 use horahora_system::disk::size;
 use horahora_web::{Chart, Curve, HealthPage, Lede, StateView, health, tr};
 
-use crate::{error::ApiError, format::date, state::Shared};
+use crate::{
+    error::ApiError,
+    format::date,
+    state::{Shared, frame::page_frame},
+};
 
 /// `GET /settings/health`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     state.tools.test().await;
-    let (now, findings) = state.examine().await?;
+    let (now, findings) = state.health.examine().await?;
     let mut samples = state.history.all()?;
     samples.push(now);
     let troubles = findings.iter().filter(|finding| finding.state != "ok").count();
@@ -31,7 +35,7 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
         },
     };
     let page = HealthPage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         lede,
         findings,
         since: samples.first().map(|first| date(first.at.0)).unwrap_or_default(),

@@ -4,7 +4,10 @@ use axum::{http::HeaderMap, response::Html};
 use horahora_system::disk::size;
 use horahora_web::{JoinPage, tr};
 
-use crate::{api::groups::preview_of, error::ApiError, state::AppState};
+use crate::{
+    error::ApiError,
+    state::{AppState, frame::page_frame},
+};
 
 /// Asks the group for its figures, and renders them.
 pub(super) async fn preview(
@@ -12,9 +15,9 @@ pub(super) async fn preview(
     headers: &HeaderMap,
     ticket: &str,
 ) -> Result<Html<String>, ApiError> {
-    let preview = preview_of(state, ticket).await?;
+    let preview = state.memberships.preview(ticket).await?;
     let mut page = JoinPage {
-        frame: state.frame(headers),
+        frame: page_frame(state, headers),
         name: preview.name,
         ticket: ticket.to_owned(),
         ..JoinPage::default()

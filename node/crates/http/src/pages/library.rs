@@ -10,22 +10,25 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::{People, PersonRow, Shelf};
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
 use serde::Deserialize;
 
 use crate::{
-    api::library::{SHOWN, ShelfQuery, next, unknown},
     auth::client,
     error::ApiError,
     format::ago,
     pages::{
+        account::me_or_sign_up,
         card,
         lists::{LATER, in_list},
         watch_path,
     },
-    state::{AppState, Shared, viewer::Viewer},
+    queries::library::ShelfQuery,
+    services::videos::{VIDEOS_PER_PAGE, next_page, unknown_video},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 mod import;
@@ -74,15 +77,15 @@ pub(super) fn own(video: &VideoId) -> horahora_web::Own {
 /// `GET /library`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let person = match state.me_or_sign_up(&headers) {
+    let person = match me_or_sign_up(&state, &headers) {
         Ok(person) => person,
         Err(away) => return Ok(away.into_response()),
     };
-    let page = state.library_page(&person, viewer, &view, &headers)?;
+    let page = library_page(&state, &person, viewer, &view, &headers)?;
     Ok(Html(horahora_web::library(&page)).into_response())
 }
 
@@ -117,131 +120,139 @@ pub(crate) struct ShelfForm {
 /// `POST /library`: the buttons of the page, or the import of another program's watch history.
 pub(crate) async fn change(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
     request: Request,
 ) -> Result<Response, ApiError> {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with("multipart/") {
-        let person = state.me(&headers)?;
+        let person = state.auth.me(&headers)?;
         let said = Some(import::import(&state, person.id, request).await?);
         let view = ShelfQuery { of: "history".to_owned(), from: 0 };
-        let page = LibraryPage { said, ..state.library_page(&person, viewer, &view, &headers)? };
+        let page = LibraryPage { said, ..library_page(&state, &person, viewer, &view, &headers)? };
         return Ok(Html(horahora_web::library(&page)).into_response());
     }
     match Form::from_request(request, &state).await {
-        Ok(Form(change)) => state.change_shelf(&headers, &change),
+        Ok(Form(change)) => change_shelf(&state, &headers, &change),
         Err(refused) => Ok(refused.into_response()),
     }
 }
 
-impl AppState {
-    fn library_page(
-        &self,
-        person: &PersonRow,
-        viewer: Viewer,
-        view: &ShelfQuery,
-        headers: &HeaderMap,
-    ) -> Result<LibraryPage, ApiError> {
-        let (list, all) = match view.of.as_str() {
-            "history" => (OwnVideos::Watched, self.people.shelf(&person.id, Shelf::History)?),
-            "later" => (OwnVideos::Later, self.people.shelf(&person.id, Shelf::Later)?),
-            "unfinished" => {
-                let rows = self.people.unfinished(&person.id)?;
-                (OwnVideos::Unfinished, rows.into_iter().map(|(video, row)| (video, row.at)).collect())
-            }
-            _ => (OwnVideos::Favourites, self.people.shelf(&person.id, Shelf::Favourites)?),
-        };
-        let (total, rows) = self.page_of(viewer, all, view.from)?;
-        let page_at = |from: usize| {
-            let path = path(list);
-            format!("{path}{}from={from}", if path.contains('?') { "&" } else { "?" })
-        };
-        let row = |(video, at): &(VideoRow, Timestamp)| LibraryRow {
-            id: video.id.to_string(),
-            card: if list == OwnVideos::Later {
-                in_list(card(self, video), LATER)
-            } else {
-                card(self, video)
-            },
-            when: ago(at.0),
-        };
-        Ok(LibraryPage {
-            frame: self.frame(headers),
-            list,
-            paused: self.people.is_paused(&person.id)?,
-            total,
-            said: None,
-            newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(SHOWN))),
-            older: next(view.from, total).map(page_at),
-            rows: rows.iter().map(row).collect(),
-        })
-    }
-
-    /// The videos that the viewer can continue, for the home page.
-    pub(super) fn unfinished(&self, headers: &HeaderMap, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
-        let Some(person) = self.auth.who(headers).person else { return Ok(Vec::new()) };
-        let mut cards = Vec::new();
-        for (video, _) in self.people.unfinished(&person.id)? {
-            if cards.len() == CONTINUED {
-                break;
-            }
-            if let Some(row) = self.catalogue.video(&video)?
-                && self.shows(viewer, &row)?
-            {
-                cards.push(card(self, &row));
-            }
+fn library_page(
+    state: &AppState,
+    person: &PersonRow,
+    viewer: Viewer,
+    view: &ShelfQuery,
+    headers: &HeaderMap,
+) -> Result<LibraryPage, ApiError> {
+    let (list, all) = match view.of.as_str() {
+        "history" => (OwnVideos::Watched, state.people.shelf(&person.id, Shelf::History)?),
+        "later" => (OwnVideos::Later, state.people.shelf(&person.id, Shelf::Later)?),
+        "unfinished" => {
+            let rows = state.people.unfinished(&person.id)?;
+            (OwnVideos::Unfinished, rows.into_iter().map(|(video, row)| (video, row.at)).collect())
         }
-        Ok(cards)
-    }
-
-    fn change_shelf(&self, headers: &HeaderMap, change: &ShelfForm) -> Result<Response, ApiError> {
-        let me = self.me(headers)?.id;
-        let video = || change.video.parse::<VideoId>().map_err(|_| unknown());
-        let mut to = path(OwnVideos::Watched).to_owned();
-        match change.what.as_str() {
-            "add" | "drop" => {
-                if change.what == "add" {
-                    self.people.put_on(&me, Shelf::Favourites, &self.visible(headers, &change.video)?.id)?;
-                } else {
-                    self.people.take_off(&me, Shelf::Favourites, Some(&video()?))?;
-                }
-                to = match self.video_row(&change.video) {
-                    Ok(row) if change.at == "watch" => watch_path(&row),
-                    _ => path(OwnVideos::Favourites).to_owned(),
-                };
-            }
-            // These buttons are on the cards of all pages.
-            "later" | "not-later" | "rewind" => {
-                match change.what.as_str() {
-                    "later" => {
-                        self.people.put_on(&me, Shelf::Later, &self.visible(headers, &change.video)?.id)?;
-                    }
-                    "not-later" => self.people.take_off(&me, Shelf::Later, Some(&video()?))?,
-                    _ => self.people.rewind(&me, &video()?)?,
-                }
-                to = previous_page(headers);
-            }
-            "forget" => self.people.take_off(&me, Shelf::History, Some(&video()?))?,
-            "clear" => self.people.take_off(&me, Shelf::History, None)?,
-            "rest" | "go-on" => self.people.set_paused(&me, change.what == "rest")?,
-            _ => {
-                return Err(ApiError::bad(
-                    "bad-change",
-                    "`do` must be add, drop, later, not-later, rewind, forget, clear, rest or go-on.",
-                ));
-            }
-        }
-        if let Ok(video) = video() {
-            self.people.tell_apps(&me, &video);
-        }
-        Ok(Redirect::to(&to).into_response())
-    }
+        _ => (OwnVideos::Favourites, state.people.shelf(&person.id, Shelf::Favourites)?),
+    };
+    let (total, rows) = state.videos.page_of(viewer, all, view.from)?;
+    let page_at = |from: usize| {
+        let path = path(list);
+        format!("{path}{}from={from}", if path.contains('?') { "&" } else { "?" })
+    };
+    let row = |(video, at): &(VideoRow, Timestamp)| LibraryRow {
+        id: video.id.to_string(),
+        card: if list == OwnVideos::Later { in_list(card(state, video), LATER) } else { card(state, video) },
+        when: ago(at.0),
+    };
+    Ok(LibraryPage {
+        frame: page_frame(state, headers),
+        list,
+        paused: state.people.is_paused(&person.id)?,
+        total,
+        said: None,
+        newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
+        older: next_page(view.from, total).map(page_at),
+        rows: rows.iter().map(row).collect(),
+    })
 }
 
-impl AppState {
-    pub(super) fn is_favourite(&self, video: &VideoRow, headers: &HeaderMap) -> Result<bool, StoreError> {
-        let me = self.auth.who(headers).person;
-        me.map_or(Ok(false), |me| self.people.is_on(&me.id, Shelf::Favourites, &video.id))
+/// The videos that the viewer can continue, for the home page.
+pub(super) fn unfinished(
+    state: &AppState,
+    headers: &HeaderMap,
+    viewer: Viewer,
+) -> Result<Vec<Card>, ApiError> {
+    let Some(person) = state.auth.who(headers).person else { return Ok(Vec::new()) };
+    let mut cards = Vec::new();
+    for (video, _) in state.people.unfinished(&person.id)? {
+        if cards.len() == CONTINUED {
+            break;
+        }
+        if let Some(row) = state.catalogue.video(&video)?
+            && state.visibility.shows(viewer, &row)?
+        {
+            cards.push(card(state, &row));
+        }
     }
+    Ok(cards)
+}
+
+fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Result<Response, ApiError> {
+    let me = state.auth.me(headers)?.id;
+    let video = || change.video.parse::<VideoId>().map_err(|_| unknown_video());
+    let mut to = path(OwnVideos::Watched).to_owned();
+    match change.what.as_str() {
+        "add" | "drop" => {
+            if change.what == "add" {
+                state.people.put_on(
+                    &me,
+                    Shelf::Favourites,
+                    &state.videos.visible(headers, &change.video)?.id,
+                )?;
+            } else {
+                state.people.take_off(&me, Shelf::Favourites, Some(&video()?))?;
+            }
+            to = match state.videos.get(&change.video) {
+                Ok(row) if change.at == "watch" => watch_path(&row),
+                _ => path(OwnVideos::Favourites).to_owned(),
+            };
+        }
+        // These buttons are on the cards of all pages.
+        "later" | "not-later" | "rewind" => {
+            match change.what.as_str() {
+                "later" => {
+                    state.people.put_on(
+                        &me,
+                        Shelf::Later,
+                        &state.videos.visible(headers, &change.video)?.id,
+                    )?;
+                }
+                "not-later" => state.people.take_off(&me, Shelf::Later, Some(&video()?))?,
+                _ => state.people.rewind(&me, &video()?)?,
+            }
+            to = previous_page(headers);
+        }
+        "forget" => state.people.take_off(&me, Shelf::History, Some(&video()?))?,
+        "clear" => state.people.take_off(&me, Shelf::History, None)?,
+        "rest" | "go-on" => state.people.set_paused(&me, change.what == "rest")?,
+        _ => {
+            return Err(ApiError::bad(
+                "bad-change",
+                "`do` must be add, drop, later, not-later, rewind, forget, clear, rest or go-on.",
+            ));
+        }
+    }
+    if let Ok(video) = video() {
+        state.people.tell_apps(&me, &video);
+    }
+    Ok(Redirect::to(&to).into_response())
+}
+
+pub(super) fn is_favourite(
+    state: &AppState,
+    video: &VideoRow,
+    headers: &HeaderMap,
+) -> Result<bool, StoreError> {
+    let me = state.auth.who(headers).person;
+    me.map_or(Ok(false), |me| state.people.is_on(&me.id, Shelf::Favourites, &video.id))
 }

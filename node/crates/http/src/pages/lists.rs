@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::{ListChange, Shelf};
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
@@ -15,8 +16,8 @@ use serde::Deserialize;
 use crate::{
     error::ApiError,
     format::{ago, count},
-    pages::{card, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{account::me_or_sign_up, card, watch_path},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
@@ -38,13 +39,13 @@ pub(crate) struct ListForm {
 
 /// `GET /lists`
 pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let person = match state.me_or_sign_up(&headers) {
+    let person = match me_or_sign_up(&state, &headers) {
         Ok(person) => person,
         Err(away) => return Ok(away.into_response()),
     };
     let rows = state.people.lists(&person.id)?;
     let page = ListsPage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
         error: None,
     };
@@ -57,8 +58,9 @@ pub(crate) async fn make(
     headers: HeaderMap,
     Form(change): Form<ListForm>,
 ) -> Result<Response, ApiError> {
-    let me = state.me(&headers)?;
-    let video = if change.video.is_empty() { None } else { Some(state.visible(&headers, &change.video)?) };
+    let me = state.auth.me(&headers)?;
+    let video =
+        if change.video.is_empty() { None } else { Some(state.videos.visible(&headers, &change.video)?) };
     let new = ListChange {
         name: Some(change.name),
         public: Some(!change.public.is_empty()),
@@ -71,7 +73,7 @@ pub(crate) async fn make(
             let error = ApiError::from(error);
             let rows = state.people.lists(&me.id)?;
             let page = ListsPage {
-                frame: state.frame(&headers),
+                frame: page_frame(&state, &headers),
                 rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
                 error: Some(error.said()),
             };
@@ -83,7 +85,7 @@ pub(crate) async fn make(
 /// `GET /lists/{list}`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
@@ -91,14 +93,14 @@ pub(crate) async fn page(
     let row = state.people.list(&id, me.as_ref().map(|me| &me.id))?;
     let mut videos = Vec::new();
     for video in &row.videos {
-        let known = state.listed(viewer, video)?;
+        let known = listed(&state, viewer, video)?;
         videos.push(InList {
             id: video.to_string(),
             card: known.as_ref().map(|video| in_list(card(&state, video), &id)),
         });
     }
     let page = ListPage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         mine: me.is_some_and(|me| me.id == row.owner),
         about: row.about.clone(),
         first: videos.iter().find_map(|video| video.card.as_ref()).map(|card| card.href.clone()),
@@ -115,7 +117,7 @@ pub(crate) async fn change(
     headers: HeaderMap,
     Form(change): Form<ListForm>,
 ) -> Result<Response, ApiError> {
-    let me = state.me(&headers)?.id;
+    let me = state.auth.me(&headers)?.id;
     let video = || {
         change.video.parse::<VideoId>().map_err(|_| ApiError::bad("unknown-video", "This is not a video ID."))
     };
@@ -130,9 +132,10 @@ pub(crate) async fn change(
             public: Some(!change.public.is_empty()),
             ..ListChange::default()
         },
-        "add" => {
-            ListChange { add: Some(state.visible(&headers, &change.video)?.id), ..ListChange::default() }
-        }
+        "add" => ListChange {
+            add: Some(state.videos.visible(&headers, &change.video)?.id),
+            ..ListChange::default()
+        },
         "drop" => ListChange { drop: Some(video()?), ..ListChange::default() },
         "up" => ListChange { shift: Some((video()?, -1)), ..ListChange::default() },
         "down" => ListChange { shift: Some((video()?, 1)), ..ListChange::default() },
@@ -141,78 +144,75 @@ pub(crate) async fn change(
         }
     };
     state.people.change_list(&me, &id, wanted).await?;
-    let at = state.video_row(&change.video).ok();
+    let at = state.videos.get(&change.video).ok();
     Ok(Redirect::to(&back(&change.at, &id, at.as_ref())).into_response())
 }
 
-impl AppState {
-    /// A video of a list. None if it was deleted or the viewer may not see it.
-    fn listed(&self, viewer: Viewer, video: &VideoId) -> Result<Option<VideoRow>, ApiError> {
-        let Some(row) = self.catalogue.video(video)? else { return Ok(None) };
-        Ok(self.shows(viewer, &row)?.then_some(row))
-    }
+/// A video of a list. None if it was deleted or the viewer may not see it.
+fn listed(state: &AppState, viewer: Viewer, video: &VideoId) -> Result<Option<VideoRow>, ApiError> {
+    let Some(row) = state.catalogue.video(video)? else { return Ok(None) };
+    Ok(state.visibility.shows(viewer, &row)?.then_some(row))
+}
 
-    /// The videos that a user wants to watch later, as a list.
-    fn later(&self, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
-        let Some(owner) = person.map(|id| self.people.get(id)).transpose()?.flatten() else {
-            return Ok(None);
-        };
-        let videos = self.people.shelf(&owner.id, Shelf::Later)?;
-        Ok(Some(ListRow {
-            owner: owner.id,
-            owner_name: owner.name,
-            name: tr("own-later").into(),
-            about: String::new(),
-            public: false,
-            at: videos.first().map_or(owner.since, |(_, at)| *at),
-            videos: videos.into_iter().map(|(video, _)| video).collect(),
-        }))
-    }
+/// The videos that a user wants to watch later, as a list.
+fn later(state: &AppState, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
+    let Some(owner) = person.map(|id| state.people.get(id)).transpose()?.flatten() else {
+        return Ok(None);
+    };
+    let videos = state.people.shelf(&owner.id, Shelf::Later)?;
+    Ok(Some(ListRow {
+        owner: owner.id,
+        owner_name: owner.name,
+        name: tr("own-later").into(),
+        about: String::new(),
+        public: false,
+        at: videos.first().map_or(owner.since, |(_, at)| *at),
+        videos: videos.into_iter().map(|(video, _)| video).collect(),
+    }))
+}
 
-    /// The viewer's lists, and whether a video is in each of them.
-    pub(super) fn list_choices(
-        &self,
-        video: &VideoRow,
-        headers: &HeaderMap,
-    ) -> Result<Vec<ListChoice>, ApiError> {
-        let Some(me) = self.auth.who(headers).person else { return Ok(Vec::new()) };
-        let rows = self.people.lists(&me.id)?;
-        let choice = |(id, row): &(String, ListRow)| ListChoice {
-            id: id.clone(),
-            name: row.name.clone(),
-            on: row.videos.contains(&video.id),
-        };
-        Ok(rows.iter().map(choice).collect())
-    }
+/// The viewer's lists, and whether a video is in each of them.
+pub(super) fn list_choices(
+    state: &AppState,
+    video: &VideoRow,
+    headers: &HeaderMap,
+) -> Result<Vec<ListChoice>, ApiError> {
+    let Some(me) = state.auth.who(headers).person else { return Ok(Vec::new()) };
+    let rows = state.people.lists(&me.id)?;
+    let choice = |(id, row): &(String, ListRow)| ListChoice {
+        id: id.clone(),
+        name: row.name.clone(),
+        on: row.videos.contains(&video.id),
+    };
+    Ok(rows.iter().map(choice).collect())
+}
 
-    /// The list that is playing, with the position of the current video.
-    pub(super) fn playing(
-        &self,
-        video: &VideoRow,
-        list: Option<&str>,
-        headers: &HeaderMap,
-        viewer: Viewer,
-    ) -> Result<Option<PlayList>, ApiError> {
-        let Some(id) = list else { return Ok(None) };
-        let me = self.auth.who(headers).person.map(|me| me.id);
-        let list =
-            if id == LATER { self.later(me.as_ref())? } else { self.people.list(id, me.as_ref()).ok() };
-        // The video still plays if its list was deleted or is private.
-        let Some(row) = list else { return Ok(None) };
-        let mut cards = Vec::new();
-        let mut at = None;
-        for known in &row.videos {
-            let Some(known) = self.listed(viewer, known)? else { continue };
-            if known.id == video.id {
-                at = Some(cards.len());
-            }
-            cards.push(in_list(card(self, &known), id));
+/// The list that is playing, with the position of the current video.
+pub(super) fn playing(
+    state: &AppState,
+    video: &VideoRow,
+    list: Option<&str>,
+    headers: &HeaderMap,
+    viewer: Viewer,
+) -> Result<Option<PlayList>, ApiError> {
+    let Some(id) = list else { return Ok(None) };
+    let me = state.auth.who(headers).person.map(|me| me.id);
+    let list = if id == LATER { later(state, me.as_ref())? } else { state.people.list(id, me.as_ref()).ok() };
+    // The video still plays if its list was deleted or is private.
+    let Some(row) = list else { return Ok(None) };
+    let mut cards = Vec::new();
+    let mut at = None;
+    for known in &row.videos {
+        let Some(known) = listed(state, viewer, known)? else { continue };
+        if known.id == video.id {
+            at = Some(cards.len());
         }
-        let Some(at) = at else { return Ok(None) };
-        let place = tr("list-place").with("at", at + 1).with("all", cards.len()).into();
-        let href = if id == LATER { "/library?of=later".to_owned() } else { path(id) };
-        Ok(Some(PlayList { href, name: row.name, by: row.owner_name, place, at, cards }))
+        cards.push(in_list(card(state, &known), id));
     }
+    let Some(at) = at else { return Ok(None) };
+    let place = tr("list-place").with("at", at + 1).with("all", cards.len()).into();
+    let href = if id == LATER { "/library?of=later".to_owned() } else { path(id) };
+    Ok(Some(PlayList { href, name: row.name, by: row.owner_name, place, at, cards }))
 }
 
 fn path(id: &str) -> String {

@@ -7,7 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::Rank;
-use horahora_app::moderation::MeasureError;
+use horahora_app::{moderation::MeasureError, services::visibility::Viewer};
 use horahora_ledger::measures::EffectiveMeasure;
 use horahora_protocol::moderation::{Action, Target};
 use horahora_storage::tables::MeasureRow;
@@ -15,12 +15,12 @@ use horahora_web::{Hidden, MeasureForm, MeasureView, MeasuresPage, ModerationLis
 use serde::Deserialize;
 
 use crate::{
-    api::measures::{Hide, New, node_of, spelled, threshold_text},
     auth::audit::actor,
     error::ApiError,
     format::ago,
-    pages::{creators, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{creators, reports::desk, watch_path},
+    services::decisions::{Hide, NewMeasure, node_of, spelled, threshold_text},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// Number of blocklist entries on the page.
@@ -58,37 +58,37 @@ pub(crate) async fn form(
     headers: HeaderMap,
     Form(form): Form<Hide>,
 ) -> Result<Response, ApiError> {
-    let to = watch_path(&state.video_row(&id)?);
+    let to = watch_path(&state.videos.get(&id)?);
     let action = match form.what.as_str() {
         "show" => "lift",
         action => action,
     };
-    let new = New {
+    let new = NewMeasure {
         kind: "video".to_owned(),
         id,
         action: action.to_owned(),
         reason: form.reason,
         tell: !form.tell.is_empty(),
     };
-    let done = state.decide(&headers, &new).await?;
+    let done = state.decisions.decide(&headers, &new).await?;
     Ok((axum::Extension(done), Redirect::to(&to)).into_response())
 }
 
 /// `GET /moderate/measures`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(asked): Query<MeasuresQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let page = state.measures_page(viewer, &headers, &asked)?;
+    let page = measures_page(&state, viewer, &headers, &asked)?;
     Ok(Html(measures(&page)).into_response())
 }
 
 /// `POST /moderate/measures`: the forms of the page.
 pub(crate) async fn change(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
     Form(form): Form<MeasuresForm>,
 ) -> Result<Response, ApiError> {
@@ -100,7 +100,7 @@ pub(crate) async fn change(
             .then_some(())
             .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
     };
-    let new = New {
+    let new = NewMeasure {
         kind: form.kind.clone(),
         id: form.id.clone(),
         action: form.action.clone(),
@@ -108,10 +108,10 @@ pub(crate) async fn change(
         tell: !form.tell.is_empty(),
     };
     let done = match form.what.as_str() {
-        "decide" => state.decide(&headers, &new).await,
+        "decide" => state.decisions.decide(&headers, &new).await,
         "weight" => {
             admin()?;
-            state.weigh(&form.node, number()?).await
+            state.decisions.weigh(&form.node, number()?).await
         }
         "threshold" => {
             admin()?;
@@ -125,7 +125,7 @@ pub(crate) async fn change(
         Ok(done) => Ok((axum::Extension(done), Redirect::to("/moderate/measures")).into_response()),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let mut page = state.measures_page(viewer, &headers, &MeasuresQuery::default())?;
+            let mut page = measures_page(&state, viewer, &headers, &MeasuresQuery::default())?;
             page.error = Some(error.said());
             page.form = MeasureForm {
                 kind: new.kind,
@@ -140,87 +140,91 @@ pub(crate) async fn change(
     }
 }
 
-impl AppState {
-    /// Why a video is hidden, for the notice that moderators see.
-    pub(super) fn hidden(&self, standing: &EffectiveMeasure) -> Hidden {
-        let lists = || tr("measure-lists").with("names", self.names(standing)).to_string();
-        let by = standing.by.as_deref().map_or_else(lists, actor);
-        let taken_down = standing.action == Action::TakeDown;
-        Hidden { by, reason: standing.reason.clone(), taken_down }
-    }
+/// Why a video is hidden, for the notice that moderators see.
+pub(super) fn hidden(state: &AppState, standing: &EffectiveMeasure) -> Hidden {
+    let lists = || tr("measure-lists").with("names", state.videos.deciding_nodes(standing)).to_string();
+    let by = standing.by.as_deref().map_or_else(lists, actor);
+    let taken_down = standing.action == Action::TakeDown;
+    Hidden { by, reason: standing.reason.clone(), taken_down }
+}
 
-    fn measures_page(
-        &self,
-        viewer: Viewer,
-        headers: &HeaderMap,
-        asked: &MeasuresQuery,
-    ) -> Result<MeasuresPage, ApiError> {
-        let me = self.key.node_id();
-        let row = |list: &horahora_app::moderation::List| ModerationList {
-            node: list.node.to_string(),
-            name: self.name_of(&list.node),
-            here: list.node == me,
-            weight: list.weight,
-            words: list.words,
-        };
-        let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
-        let shown = match &of {
-            Some(node) => self.measures.words(node, SHOWN)?.iter().map(|row| self.word_view(row)).collect(),
-            None => self.catalogue.standings().all().iter().map(|row| self.standing_view(row)).collect(),
-        };
-        Ok(MeasuresPage {
-            frame: self.frame(headers),
-            desk: self.desk(headers, "measures")?,
-            of: of.map(|node| self.name_of(&node)),
-            threshold: self.catalogue.standings().threshold()?,
-            lists: self.measures.lists()?.iter().map(row).collect(),
-            shown,
-            form: MeasureForm {
-                kind: if asked.kind.is_empty() { "video".to_owned() } else { asked.kind.clone() },
-                id: asked.id.clone(),
-                action: "hide".to_owned(),
-                reason: String::new(),
-                tell: true,
-            },
-            operates: viewer.is(Rank::Admin),
-            error: None,
-        })
-    }
+fn measures_page(
+    state: &AppState,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: &MeasuresQuery,
+) -> Result<MeasuresPage, ApiError> {
+    let me = state.key.node_id();
+    let row = |list: &horahora_app::moderation::List| ModerationList {
+        node: list.node.to_string(),
+        name: state.names.node(&list.node),
+        here: list.node == me,
+        weight: list.weight,
+        words: list.words,
+    };
+    let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
+    let shown = match &of {
+        Some(node) => state.measures.words(node, SHOWN)?.iter().map(|row| word_view(state, row)).collect(),
+        None => state.catalogue.standings().all().iter().map(|row| standing_view(state, row)).collect(),
+    };
+    Ok(MeasuresPage {
+        frame: page_frame(state, headers),
+        desk: desk(state, headers, "measures")?,
+        of: of.map(|node| state.names.node(&node)),
+        threshold: state.catalogue.standings().threshold()?,
+        lists: state.measures.lists()?.iter().map(row).collect(),
+        shown,
+        form: MeasureForm {
+            kind: if asked.kind.is_empty() { "video".to_owned() } else { asked.kind.clone() },
+            id: asked.id.clone(),
+            action: "hide".to_owned(),
+            reason: String::new(),
+            tell: true,
+        },
+        operates: viewer.is(Rank::Admin),
+        error: None,
+    })
+}
 
-    fn standing_view(&self, standing: &EffectiveMeasure) -> MeasureView {
-        let mine = standing.nodes == [self.key.node_id()];
-        let by = standing.by.as_deref().map_or_else(|| self.names(standing), actor);
-        let said = tr(match (mine, standing.told) {
-            (true, true) => "measure-told",
-            (true, false) => "measure-alone",
-            (false, _) => "audit-by",
-        });
-        let said = said.with("by", by).with("when", ago(standing.at.0)).to_string();
-        self.measure_view(&standing.target, standing.action, &standing.reason, said)
-    }
+fn standing_view(state: &AppState, standing: &EffectiveMeasure) -> MeasureView {
+    let mine = standing.nodes == [state.key.node_id()];
+    let by = standing.by.as_deref().map_or_else(|| state.videos.deciding_nodes(standing), actor);
+    let said = tr(match (mine, standing.told) {
+        (true, true) => "measure-told",
+        (true, false) => "measure-alone",
+        (false, _) => "audit-by",
+    });
+    let said = said.with("by", by).with("when", ago(standing.at.0)).to_string();
+    measure_view(state, &standing.target, standing.action, &standing.reason, said)
+}
 
-    fn word_view(&self, row: &MeasureRow) -> MeasureView {
-        let mut view = self.measure_view(&row.target, row.action, &row.reason, ago(row.at.0));
-        view.stands = self.catalogue.standings().of(&row.target).is_some();
-        view
-    }
+fn word_view(state: &AppState, row: &MeasureRow) -> MeasureView {
+    let mut view = measure_view(state, &row.target, row.action, &row.reason, ago(row.at.0));
+    view.stands = state.catalogue.standings().of(&row.target).is_some();
+    view
+}
 
-    fn measure_view(&self, target: &Target, action: Action, reason: &str, said: String) -> MeasureView {
-        let (kind, id) = spelled(target);
-        let href = match target {
-            Target::Video(id) => self.catalogue.video(id).ok().flatten().map(|row| watch_path(&row)),
-            Target::Creator { site, id } => Some(creators::path(site, id)),
-            Target::Person(_) | Target::Node(_) => None,
-        };
-        MeasureView {
-            kind: kind.to_owned(),
-            id,
-            what: self.target_name(target),
-            href,
-            action: action.name().to_owned(),
-            reason: reason.to_owned(),
-            said,
-            stands: true,
-        }
+fn measure_view(
+    state: &AppState,
+    target: &Target,
+    action: Action,
+    reason: &str,
+    said: String,
+) -> MeasureView {
+    let (kind, id) = spelled(target);
+    let href = match target {
+        Target::Video(id) => state.catalogue.video(id).ok().flatten().map(|row| watch_path(&row)),
+        Target::Creator { site, id } => Some(creators::path(site, id)),
+        Target::Person(_) | Target::Node(_) => None,
+    };
+    MeasureView {
+        kind: kind.to_owned(),
+        id,
+        what: state.decisions.target_name(target),
+        href,
+        action: action.name().to_owned(),
+        reason: reason.to_owned(),
+        said,
+        stands: true,
     }
 }

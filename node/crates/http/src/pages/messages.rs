@@ -12,7 +12,7 @@ use horahora_web::{MessagePage, StateView, tr};
 use crate::{
     auth::{audit::RestartAfterwards, guard},
     error::{PageError, Problem},
-    state::{AppState, Shared},
+    state::{AppState, Shared, frame::page_frame},
 };
 
 /// Header that the page scripts send with their requests to the API.
@@ -41,7 +41,7 @@ pub(crate) async fn errors_for_people(State(state): Shared, request: Request, ne
         return response;
     };
     let mut page = MessagePage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         title: tr("message-error").into(),
         message: text,
         action: Some((tr("message-all").into(), "/".to_owned())),
@@ -57,7 +57,7 @@ pub(crate) async fn errors_for_people(State(state): Shared, request: Request, ne
 /// Restarts the node, and shows a page that waits until the node answers again.
 pub(super) fn restart_page(state: &AppState, headers: &HeaderMap, then: &str) -> Response {
     let page = MessagePage {
-        frame: state.frame(headers),
+        frame: page_frame(state, headers),
         title: tr("message-restart").into(),
         message: tr("message-restart-why").into(),
         action: None,

@@ -9,6 +9,7 @@ use axum::{
 };
 use bytes::Bytes;
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests::{Filter, Queue};
 use horahora_ledger::{apply, approval::VerdictRow, groups::View};
 use horahora_protocol::{
@@ -22,29 +23,29 @@ use horahora_system::secrets;
 use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
 
 use crate::{
-    api::approvals::{ApprovalsQuery, CreatorName, Judgement, SHOWN, STANDING, exceptions},
     auth::audit::ActionText,
     error::ApiError,
     format::{ago, duration},
-    pages::{creator_path, groups::extra_copies, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{creator_path, groups::extra_copies, outlook::outlook_words, reports::desk, watch_path},
+    services::approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// `GET /moderate`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(asked): Query<ApprovalsQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let page = state.moderate_page(viewer, &headers, &asked, None)?;
+    let page = moderate_page(&state, viewer, &headers, &asked, None)?;
     Ok(Html(horahora_web::moderate(&page)).into_response())
 }
 
 /// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
 pub(crate) async fn change(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ApiError> {
@@ -59,20 +60,20 @@ pub(crate) async fn change(
             "rank-needed",
             "Only admins of this node can change the rules of a group.",
         )),
-        "rules" => state.keep_rules(&group, &fields).await,
+        "rules" => keep_rules(&state, &group, &fields).await,
         // The estimate changes nothing.
         "outlook" => {
             let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = state.moderate_page(viewer, &headers, &asked, None)?;
+            let mut page = moderate_page(&state, viewer, &headers, &asked, None)?;
             page.rules = typed(&first, page.rules);
-            let view = state.group_or_own(&asked.group)?;
+            let view = state.memberships.group_or_own(&asked.group)?;
             page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
-                Ok(copies) => state.outlook_words(&view, copies).await?,
+                Ok(copies) => outlook_words(&state, &view, copies).await?,
                 Err(error) => vec![error.said()],
             };
             return Ok(Html(horahora_web::moderate(&page)).into_response());
         }
-        word => state.judge_form(&group, word, &fields, first("reason")).await,
+        word => judge_form(&state, &group, word, &fields, first("reason")).await,
     };
     match done {
         Ok(done) => {
@@ -82,7 +83,7 @@ pub(crate) async fn change(
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = state.moderate_page(viewer, &headers, &asked, Some(error.said()))?;
+            let mut page = moderate_page(&state, viewer, &headers, &asked, Some(error.said()))?;
             if first("do") == "rules" {
                 page.rules = typed(&first, page.rules);
             }
@@ -110,226 +111,221 @@ fn wrong_rules(key: &'static str) -> ApiError {
     ApiError::bad("bad-rules", tr(key)).with_text(tr(key))
 }
 
-impl AppState {
-    async fn judge_form(
-        &self,
-        group: &str,
-        word: &str,
-        fields: &[(String, String)],
-        reason: String,
-    ) -> Result<ActionText, ApiError> {
-        let all = |name: &str| {
-            fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect()
-        };
-        let creators: Vec<String> = all("creator");
-        let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
-        let said = Judgement {
-            group: group.to_owned(),
-            ruling: word.to_owned(),
-            videos: all("video"),
-            creators: creators
-                .map(|(site, id)| CreatorName { site: site.to_owned(), id: id.to_owned() })
-                .collect(),
-            tags: all("tag"),
-            reason,
-            step: all("step").into_iter().next().unwrap_or_default(),
-        };
-        if said.videos.is_empty() && said.creators.is_empty() && said.tags.is_empty() {
-            return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
-        }
-        let view = self.group_or_own(group)?;
-        self.say(&view.id, said).await.map(|(_, done)| done)
+async fn judge_form(
+    state: &AppState,
+    group: &str,
+    word: &str,
+    fields: &[(String, String)],
+    reason: String,
+) -> Result<ActionText, ApiError> {
+    let all =
+        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect();
+    let creators: Vec<String> = all("creator");
+    let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
+    let said = Judgement {
+        group: group.to_owned(),
+        ruling: word.to_owned(),
+        videos: all("video"),
+        creators: creators
+            .map(|(site, id)| CreatorName { site: site.to_owned(), id: id.to_owned() })
+            .collect(),
+        tags: all("tag"),
+        reason,
+        step: all("step").into_iter().next().unwrap_or_default(),
+    };
+    if said.videos.is_empty() && said.creators.is_empty() && said.tags.is_empty() {
+        return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
     }
+    let view = state.memberships.group_or_own(group)?;
+    state.approvals.judge(&view.id, said).await.map(|(_, done)| done)
+}
 
-    async fn keep_rules(&self, group: &str, fields: &[(String, String)]) -> Result<ActionText, ApiError> {
-        let view = self.group_or_own(group)?;
-        let all = |name: &str| {
-            fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.as_str()).collect()
-        };
-        let first = |name: &str| -> &str {
-            let values: Vec<_> = all(name);
-            values.first().copied().unwrap_or_default()
-        };
-        let approve = |name| match first(name) {
-            "never" => Ok(Approve::Never),
-            "new-creators" => Ok(Approve::NewCreators),
-            "always" => Ok(Approve::Always),
-            _ => Err(wrong_rules("error-rules-when")),
-        };
-        let needed = first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
-        let Some(needed) = needed else {
-            return Err(wrong_rules("error-rules-needed"));
-        };
-        let on: Vec<&str> = all("talk");
-        let mut exceptions = exceptions(first("exceptions").lines())?;
-        // The form of earlier versions counts only the extra copies.
-        let copies = match first("copies").trim().parse() {
-            Ok(extra) => extra,
-            Err(_) => {
-                exceptions
-                    .iter_mut()
-                    .for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
-                extra_copies(
-                    Some(first("total_copies")).filter(|total| !total.trim().is_empty()).or(Some("0")),
-                )?
-            }
-        };
-        let rules = Rules {
-            approve: approve("approve")?,
-            categories: categories_of(first("categories"))?,
-            show: approve("show")?,
-            further: needed - 1,
-            copies,
-            exceptions,
-            off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
-            ..view.group.rules.clone()
-        };
-        self.feeds.set_rules(&view.id, rules).await?;
-        Ok(ActionText::new(|| tr("did-rules").with("group", &view.name)))
-    }
-
-    fn moderate_page(
-        self: &Arc<Self>,
-        viewer: Viewer,
-        headers: &HeaderMap,
-        asked: &ApprovalsQuery,
-        error: Option<String>,
-    ) -> Result<ModeratePage, ApiError> {
-        // The page opens with the group that other pages preselect.
-        let home = self.feeds.home();
-        let mut groups = self.groups_for(viewer);
-        groups.retain(|view| self.groups.role(&view.id) >= Some(Role::Member));
-        groups.sort_by_key(|view| (view.id == home, self.joined(&view.id)));
-        let view = match groups.first() {
-            Some(first) if asked.group.is_empty() => Arc::clone(first),
-            _ => self.group_or_own(&asked.group)?,
-        };
-        let frame = self.frame(headers);
-        if !viewer.is(Rank::Moderator) {
-            return Ok(ModeratePage { frame, ..ModeratePage::default() });
+async fn keep_rules(
+    state: &AppState,
+    group: &str,
+    fields: &[(String, String)],
+) -> Result<ActionText, ApiError> {
+    let view = state.memberships.group_or_own(group)?;
+    let all =
+        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.as_str()).collect();
+    let first = |name: &str| -> &str {
+        let values: Vec<_> = all(name);
+        values.first().copied().unwrap_or_default()
+    };
+    let approve = |name| match first(name) {
+        "never" => Ok(Approve::Never),
+        "new-creators" => Ok(Approve::NewCreators),
+        "always" => Ok(Approve::Always),
+        _ => Err(wrong_rules("error-rules-when")),
+    };
+    let needed = first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
+    let Some(needed) = needed else {
+        return Err(wrong_rules("error-rules-needed"));
+    };
+    let on: Vec<&str> = all("talk");
+    let mut exceptions = exceptions(first("exceptions").lines())?;
+    // The form of earlier versions counts only the extra copies.
+    let copies = match first("copies").trim().parse() {
+        Ok(extra) => extra,
+        Err(_) => {
+            exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
+            extra_copies(Some(first("total_copies")).filter(|total| !total.trim().is_empty()).or(Some("0")))?
         }
-        let (filter, step) = (asked.filter(), asked.step()?);
-        let queue = self.requests.waiting(&view.id, step, &filter, SHOWN)?;
-        let needed = self.requests.approvals().needed(&view.id);
-        let group = |known: &Arc<View>| Choice {
-            value: known.id.to_string(),
-            label: known.name.clone(),
-            chosen: known.id == view.id,
-        };
-        let standing = self.requests.approvals().standing(&view.id, step, STANDING)?;
-        Ok(ModeratePage {
-            frame,
-            desk: self.desk(headers, step.name())?,
-            step: step.name().to_owned(),
-            group: view.id.to_string(),
-            groups: groups.iter().map(group).collect(),
-            lead: lead(&queue),
-            policy: policy(&view.group.rules, step, needed, &view.name),
-            categories: categories(&queue, &filter),
-            words: asked.q.clone(),
-            creators: queue.creators.iter().map(creator_choice).collect(),
-            tags: queue
-                .tags
-                .iter()
-                .map(|(tag, count)| Choice {
-                    value: tag.clone(),
-                    label: format!("{tag} ({count})"),
-                    chosen: false,
-                })
-                .collect(),
-            found: queue.found,
-            more: queue.more || queue.found > queue.videos.len() as u64,
-            videos: queue
-                .videos
-                .iter()
-                .map(|(video, category)| self.waiting_row(video, category.as_deref()))
-                .map(|row| self.with_approvals(row, &view.id, step, needed))
-                .collect::<Result<_, _>>()?,
-            standing: standing.iter().map(|row| self.standing_row(row)).collect(),
-            rules: RulesForm {
-                may: viewer.is(Rank::Admin) && view.group.role(&self.key.node_id()) == Some(Role::Admin),
-                approve: view.group.rules.approve.name().to_owned(),
-                show: view.group.rules.show.name().to_owned(),
-                needed: view.group.rules.further.saturating_add(1).to_string(),
-                copies: view.group.rules.copies.saturating_add(1).to_string(),
-                exceptions: view.group.rules.exceptions.iter().map(exception_line).collect(),
-                outlook: Vec::new(),
-                talk: talk(&view.group.rules),
-                categories: lines_of(&view.group.rules.categories),
-            },
-            error,
-        })
-    }
+    };
+    let rules = Rules {
+        approve: approve("approve")?,
+        categories: categories_of(first("categories"))?,
+        show: approve("show")?,
+        further: needed - 1,
+        copies,
+        exceptions,
+        off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
+        ..view.group.rules.clone()
+    };
+    state.feeds.set_rules(&view.id, rules).await?;
+    Ok(ActionText::new(|| tr("did-rules").with("group", &view.name)))
+}
 
-    /// Adds the number of approvals, if the group requires more than one.
-    fn with_approvals(
-        &self,
-        mut row: WaitingRow,
-        group: &GroupId,
-        step: Step,
-        needed: usize,
-    ) -> Result<WaitingRow, ApiError> {
-        if let (2.., Ok(id)) = (needed, row.id.parse()) {
-            let approve = self.requests.approvals().approvals(group, step, &id)?;
-            row.approvals = Some(tr("mod-approved-by").with("n", approve).with("needed", needed).into());
-        }
-        Ok(row)
+fn moderate_page(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: &ApprovalsQuery,
+    error: Option<String>,
+) -> Result<ModeratePage, ApiError> {
+    // The page opens with the group that other pages preselect.
+    let home = state.feeds.home();
+    let mut groups = state.visibility.groups_for(viewer);
+    groups.retain(|view| state.groups.role(&view.id) >= Some(Role::Member));
+    groups.sort_by_key(|view| (view.id == home, state.memberships.joined_at(&view.id)));
+    let view = match groups.first() {
+        Some(first) if asked.group.is_empty() => Arc::clone(first),
+        _ => state.memberships.group_or_own(&asked.group)?,
+    };
+    let frame = page_frame(state, headers);
+    if !viewer.is(Rank::Moderator) {
+        return Ok(ModeratePage { frame, ..ModeratePage::default() });
     }
+    let (filter, step) = (asked.filter(), asked.step()?);
+    let queue = state.requests.waiting(&view.id, step, &filter, approvals::SHOWN)?;
+    let needed = state.requests.approvals().needed(&view.id);
+    let group = |known: &Arc<View>| Choice {
+        value: known.id.to_string(),
+        label: known.name.clone(),
+        chosen: known.id == view.id,
+    };
+    let standing = state.requests.approvals().standing(&view.id, step, STANDING)?;
+    Ok(ModeratePage {
+        frame,
+        desk: desk(state, headers, step.name())?,
+        step: step.name().to_owned(),
+        group: view.id.to_string(),
+        groups: groups.iter().map(group).collect(),
+        lead: lead(&queue),
+        policy: policy(&view.group.rules, step, needed, &view.name),
+        categories: categories(&queue, &filter),
+        words: asked.q.clone(),
+        creators: queue.creators.iter().map(creator_choice).collect(),
+        tags: queue
+            .tags
+            .iter()
+            .map(|(tag, count)| Choice {
+                value: tag.clone(),
+                label: format!("{tag} ({count})"),
+                chosen: false,
+            })
+            .collect(),
+        found: queue.found,
+        more: queue.more || queue.found > queue.videos.len() as u64,
+        videos: queue
+            .videos
+            .iter()
+            .map(|(video, category)| waiting_row(state, video, category.as_deref()))
+            .map(|row| with_approvals(state, row, &view.id, step, needed))
+            .collect::<Result<_, _>>()?,
+        standing: standing.iter().map(|row| standing_row(state, row)).collect(),
+        rules: RulesForm {
+            may: viewer.is(Rank::Admin) && view.group.role(&state.key.node_id()) == Some(Role::Admin),
+            approve: view.group.rules.approve.name().to_owned(),
+            show: view.group.rules.show.name().to_owned(),
+            needed: view.group.rules.further.saturating_add(1).to_string(),
+            copies: view.group.rules.copies.saturating_add(1).to_string(),
+            exceptions: view.group.rules.exceptions.iter().map(exception_line).collect(),
+            outlook: Vec::new(),
+            talk: talk(&view.group.rules),
+            categories: lines_of(&view.group.rules.categories),
+        },
+        error,
+    })
+}
 
-    fn waiting_row(&self, video: &VideoRow, category: Option<&str>) -> WaitingRow {
-        let asked_by =
-            video.requests.first().and_then(|id| apply::requests::find(&self.store, id).ok().flatten());
-        let asked_by =
-            asked_by.map(|(_, row)| row.title.unwrap_or_else(|| secrets::hide(&row.url).into_owned()));
-        WaitingRow {
-            id: video.id.to_string(),
-            title: video.title.clone(),
-            href: watch_path(video),
-            origin: secrets::hide(&video.url).into_owned(),
-            site: video.id.site().to_owned(),
-            creator: video
-                .creator
-                .clone()
-                .or_else(|| video.creator_id.as_ref().map(|id| tr("mod-creator-id").with("id", id).into())),
-            creator_href: creator_path(video),
-            creator_value: video.creator_id.as_ref().map(|id| format!("{}/{id}", video.id.site())),
-            duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
-            category: category.map_or_else(|| tr("mod-general").into(), str::to_owned),
-            tags: video.tags.clone(),
-            approvals: None,
-            asked: asked_by
-                .map(|title| tr("mod-found-in").with("title", title).with("when", ago(video.added.0)).into())
-                .unwrap_or_else(|| ago(video.added.0)),
-        }
+/// Adds the number of approvals, if the group requires more than one.
+fn with_approvals(
+    state: &AppState,
+    mut row: WaitingRow,
+    group: &GroupId,
+    step: Step,
+    needed: usize,
+) -> Result<WaitingRow, ApiError> {
+    if let (2.., Ok(id)) = (needed, row.id.parse()) {
+        let approve = state.requests.approvals().approvals(group, step, &id)?;
+        row.approvals = Some(tr("mod-approved-by").with("n", approve).with("needed", needed).into());
     }
+    Ok(row)
+}
 
-    fn standing_row(&self, row: &VerdictRow) -> StandingRow {
-        let (name, value, what) = match &row.subject {
-            Subject::Video(id) => ("video", id.to_string(), self.video_title(id)),
-            Subject::Creator { site, id } => {
-                let names = self.catalogue.creator_names(site, id).unwrap_or_default();
-                let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
-                (
-                    "creator",
-                    format!("{site}/{id}"),
-                    tr("mod-by-creator").with("name", name).with("site", site).into(),
-                )
-            }
-            Subject::Tag(tag) => ("tag", tag.clone(), tr("mod-by-tag").with("tag", tag).into()),
-        };
-        let approved = row.ruling == Ruling::Approved;
-        let reason = if row.reason.is_empty() { String::new() } else { format!(": {}", row.reason) };
-        StandingRow {
-            name: name.to_owned(),
-            value,
-            what,
-            approved,
-            said: tr("mod-by")
-                .with("name", self.name_of(&row.by))
-                .with("when", ago(row.at.0))
-                .with("reason", reason)
-                .into(),
+fn waiting_row(state: &AppState, video: &VideoRow, category: Option<&str>) -> WaitingRow {
+    let asked_by =
+        video.requests.first().and_then(|id| apply::requests::find(&state.store, id).ok().flatten());
+    let asked_by = asked_by.map(|(_, row)| row.title.unwrap_or_else(|| secrets::hide(&row.url).into_owned()));
+    WaitingRow {
+        id: video.id.to_string(),
+        title: video.title.clone(),
+        href: watch_path(video),
+        origin: secrets::hide(&video.url).into_owned(),
+        site: video.id.site().to_owned(),
+        creator: video
+            .creator
+            .clone()
+            .or_else(|| video.creator_id.as_ref().map(|id| tr("mod-creator-id").with("id", id).into())),
+        creator_href: creator_path(video),
+        creator_value: video.creator_id.as_ref().map(|id| format!("{}/{id}", video.id.site())),
+        duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
+        category: category.map_or_else(|| tr("mod-general").into(), str::to_owned),
+        tags: video.tags.clone(),
+        approvals: None,
+        asked: asked_by
+            .map(|title| tr("mod-found-in").with("title", title).with("when", ago(video.added.0)).into())
+            .unwrap_or_else(|| ago(video.added.0)),
+    }
+}
+
+fn standing_row(state: &AppState, row: &VerdictRow) -> StandingRow {
+    let (name, value, what) = match &row.subject {
+        Subject::Video(id) => ("video", id.to_string(), state.names.video(id)),
+        Subject::Creator { site, id } => {
+            let names = state.catalogue.creator_names(site, id).unwrap_or_default();
+            let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
+            (
+                "creator",
+                format!("{site}/{id}"),
+                tr("mod-by-creator").with("name", name).with("site", site).into(),
+            )
         }
+        Subject::Tag(tag) => ("tag", tag.clone(), tr("mod-by-tag").with("tag", tag).into()),
+    };
+    let approved = row.ruling == Ruling::Approved;
+    let reason = if row.reason.is_empty() { String::new() } else { format!(": {}", row.reason) };
+    StandingRow {
+        name: name.to_owned(),
+        value,
+        what,
+        approved,
+        said: tr("mod-by")
+            .with("name", state.names.node(&row.by))
+            .with("when", ago(row.at.0))
+            .with("reason", reason)
+            .into(),
     }
 }
 

@@ -6,6 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{Html, IntoResponse, Redirect, Response},
 };
+use horahora_app::services::{peers::KnownNode, visibility::Viewer};
 use horahora_ledger::catalogue::Totals;
 use horahora_net::{Flow, Offence, Peer};
 use horahora_protocol::NodeId;
@@ -15,11 +16,13 @@ use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, Sta
 use serde::Deserialize;
 
 use crate::{
-    api::nodes::Known,
     error::ApiError,
     format::{ago, count},
-    pages::PageOptions,
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{
+        PageOptions,
+        groups::{followed_rows, group_views, join_views},
+    },
+    state::{AppState, Shared, frame::page_frame},
 };
 
 /// `GET /nodes`
@@ -29,7 +32,7 @@ pub(crate) async fn nodes(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
-    let page = state.nodes_page(&headers, FormOutcome { forms, ..FormOutcome::default() }).await?;
+    let page = nodes_page(&state, &headers, FormOutcome { forms, ..FormOutcome::default() }).await?;
     let html =
         if view.fragment.is_some() { horahora_web::nodes_live(&page) } else { horahora_web::nodes(&page) };
     Ok(Html(html).into_response())
@@ -52,7 +55,7 @@ pub(crate) async fn add_form(
         Err(error) => {
             let message = ApiError::from(error).said();
             let said = FormOutcome { address: add.address, error: Some(message), ..FormOutcome::default() };
-            let page = state.nodes_page(&headers, said).await?;
+            let page = nodes_page(&state, &headers, said).await?;
             Ok((StatusCode::BAD_REQUEST, Html(horahora_web::nodes(&page))).into_response())
         }
     }
@@ -69,7 +72,7 @@ pub(crate) async fn forget_form(
     State(state): Shared,
     Form(forget): Form<ForgetNodeForm>,
 ) -> Result<Response, ApiError> {
-    state.forget(&forget.node).await?;
+    state.memberships.forget_node(&forget.node).await?;
     Ok(Redirect::to("/nodes").into_response())
 }
 
@@ -83,183 +86,181 @@ pub(super) struct FormOutcome {
     pub(crate) ticket: Option<TicketView>,
 }
 
-impl AppState {
-    pub(super) async fn nodes_page(
-        &self,
-        headers: &HeaderMap,
-        said: FormOutcome,
-    ) -> Result<NodesPage, ApiError> {
-        let viewer = self.viewer(headers);
-        let known = self.known_nodes()?;
-        let connected = known.iter().filter(|known| known.peer.is_some()).count();
-        let away = known.len() - connected;
-        let state = |class: &str, icon: &str, word: &'static str| StateView {
-            class: class.to_owned(),
-            icon: icon.to_owned(),
-            word: tr(word).into(),
-        };
-        let lede = match (connected, away) {
-            _ if self.feeds.key_use().is_shared() => Lede {
-                state: state("bad", "warn", "nodes-key-shared"),
-                lead: tr("health-key-said").into(),
-                rest: tr("health-key-do").into(),
-            },
-            (0, 0) => Lede {
-                state: state("", "clock", "nodes-alone-word"),
-                lead: tr("nodes-alone-lead").into(),
-                rest: tr("nodes-alone-rest").into(),
-            },
-            (0, away) => Lede {
-                state: state("warn", "warn", "nodes-not-connected"),
-                lead: tr("nodes-none-connected").with("nodes", count(away, "count-known-nodes")).into(),
-                rest: tr("nodes-none-rest").into(),
-            },
-            (connected, 0) => Lede {
-                state: state("ok", "okc", "nodes-connected"),
-                lead: tr("nodes-all-connected").with("nodes", count(connected, "count-nodes")).into(),
-                rest: tr("nodes-all-rest").into(),
-            },
-            (connected, away) => Lede {
-                state: state("ok", "okc", "nodes-connected"),
-                lead: tr("nodes-some-connected")
-                    .with("connected", connected)
-                    .with("nodes", count(connected + away, "count-nodes"))
-                    .into(),
-                rest: tr("nodes-some-rest").into(),
-            },
-        };
-        let here = NodeRow {
-            name: self.name.clone(),
-            id: self.key.node_id().to_string(),
-            here: true,
-            connected: true,
-            state: state("ok", "okc", "nodes-up"),
-            version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
-            holds: holds(self.catalogue.totals()),
-            group: tr("nodes-own-group").with("name", &self.name).into(),
-            ..NodeRow::default()
-        };
-        let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
-        let refused = self.net.refusals().counts();
-        Ok(NodesPage {
-            frame: self.frame(headers),
-            lede,
-            here,
-            addresses: self.net.addresses(),
-            address: said.address,
-            error: said.error,
-            groups: self.group_views(viewer).await?,
-            followed: self.followed_rows(viewer)?,
-            joins: self.join_views(viewer)?,
-            forms: GroupForms {
-                make_videos: said.forms.make_videos.or((self
-                    .search
-                    .total(horahora_ledger::groups::Visibility::Trusted)?
-                    > 0)
-                .then_some(true)),
-                ..said.forms
-            },
-            ticket: said.ticket,
-            down: speed(sum(|flow| flow.rate_in)),
-            up: speed(sum(|flow| flow.rate_out)),
-            confined: match Strength::here() {
-                Strength::Whole => tr("sandbox-whole"),
-                Strength::Files => tr("sandbox-files"),
-                Strength::Limits => tr("sandbox-limits"),
-            }
-            .into(),
-            encoder: self.encoder_words(),
-            refusals: refused.iter().map(|(reason, n)| (refusal(*reason), *n)).collect(),
-            nodes: known.iter().map(|known| self.node_row(known, viewer)).collect::<Result<_, _>>()?,
-        })
-    }
-
-    fn encoder_words(&self) -> String {
-        let n = self.jobs.encoders();
-        match self.tools.now().and_then(|tools| tools.hardware) {
-            _ if n == 0 => tr("encoder-none"),
-            Some(card) => tr("encoder-card").with("n", n).with("card", card.name()),
-            None => tr("encoder-x264").with("n", n),
+pub(super) async fn nodes_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    said: FormOutcome,
+) -> Result<NodesPage, ApiError> {
+    let viewer = state.auth.viewer(headers);
+    let known = state.peers.known_nodes();
+    let connected = known.iter().filter(|known| known.peer.is_some()).count();
+    let away = known.len() - connected;
+    let status = |class: &str, icon: &str, word: &'static str| StateView {
+        class: class.to_owned(),
+        icon: icon.to_owned(),
+        word: tr(word).into(),
+    };
+    let lede = match (connected, away) {
+        _ if state.feeds.key_use().is_shared() => Lede {
+            state: status("bad", "warn", "nodes-key-shared"),
+            lead: tr("health-key-said").into(),
+            rest: tr("health-key-do").into(),
+        },
+        (0, 0) => Lede {
+            state: status("", "clock", "nodes-alone-word"),
+            lead: tr("nodes-alone-lead").into(),
+            rest: tr("nodes-alone-rest").into(),
+        },
+        (0, away) => Lede {
+            state: status("warn", "warn", "nodes-not-connected"),
+            lead: tr("nodes-none-connected").with("nodes", count(away, "count-known-nodes")).into(),
+            rest: tr("nodes-none-rest").into(),
+        },
+        (connected, 0) => Lede {
+            state: status("ok", "okc", "nodes-connected"),
+            lead: tr("nodes-all-connected").with("nodes", count(connected, "count-nodes")).into(),
+            rest: tr("nodes-all-rest").into(),
+        },
+        (connected, away) => Lede {
+            state: status("ok", "okc", "nodes-connected"),
+            lead: tr("nodes-some-connected")
+                .with("connected", connected)
+                .with("nodes", count(connected + away, "count-nodes"))
+                .into(),
+            rest: tr("nodes-some-rest").into(),
+        },
+    };
+    let here = NodeRow {
+        name: state.name.clone(),
+        id: state.key.node_id().to_string(),
+        here: true,
+        connected: true,
+        state: status("ok", "okc", "nodes-up"),
+        version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
+        holds: holds(state.catalogue.totals()),
+        group: tr("nodes-own-group").with("name", &state.name).into(),
+        ..NodeRow::default()
+    };
+    let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
+    let refused = state.net.refusals().counts();
+    Ok(NodesPage {
+        frame: page_frame(state, headers),
+        lede,
+        here,
+        addresses: state.net.addresses(),
+        address: said.address,
+        error: said.error,
+        groups: group_views(state, viewer).await?,
+        followed: followed_rows(state, viewer)?,
+        joins: join_views(state, viewer)?,
+        forms: GroupForms {
+            make_videos: said.forms.make_videos.or((state
+                .search
+                .total(horahora_ledger::groups::Visibility::Trusted)?
+                > 0)
+            .then_some(true)),
+            ..said.forms
+        },
+        ticket: said.ticket,
+        down: speed(sum(|flow| flow.rate_in)),
+        up: speed(sum(|flow| flow.rate_out)),
+        confined: match Strength::here() {
+            Strength::Whole => tr("sandbox-whole"),
+            Strength::Files => tr("sandbox-files"),
+            Strength::Limits => tr("sandbox-limits"),
         }
-        .into()
-    }
+        .into(),
+        encoder: encoder_words(state),
+        refusals: refused.iter().map(|(reason, n)| (refusal(*reason), *n)).collect(),
+        nodes: known.iter().map(|known| node_row(state, known, viewer)).collect::<Result<_, _>>()?,
+    })
+}
 
-    /// Current transfers between this node and another: the videos that this node receives, and the amount of data that it sends.
-    /// This node does not know which videos it sends, as the other node requests single pieces.
-    fn moves(&self, node: &NodeId, flow: &Flow, viewer: Viewer) -> Result<Vec<MoveRow>, ApiError> {
-        let mut rows = Vec::new();
-        for arrival in self.fetch.arrivals().into_iter().filter(|arrival| arrival.node == *node) {
-            let Some(made) = self.catalogue.manifest(&arrival.manifest)? else { continue };
-            let video: Option<VideoRow> = self.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
-            if video.as_ref().map(|video| self.shows(viewer, video)).transpose()? == Some(false) {
-                continue;
-            }
-            rows.push(MoveRow {
-                direction: Direction::In,
-                title: video.map_or_else(|| made.video.to_string(), |video| video.title),
-                href: Some(format!("/watch/{}", made.video.in_path())),
-                detail: pieces(arrival.blobs, arrival.bytes),
-                rate: speed(flow.rate_in),
-            });
-        }
-        if flow.rate_out > 0.0 {
-            rows.push(MoveRow {
-                direction: Direction::Out,
-                title: tr("move-asks").into(),
-                href: None,
-                detail: tr("move-since-start").with("pieces", pieces(flow.blobs_out, flow.bytes_out)).into(),
-                rate: speed(flow.rate_out),
-            });
-        }
-        Ok(rows)
+fn encoder_words(state: &AppState) -> String {
+    let n = state.jobs.encoders();
+    match state.tools.now().and_then(|tools| tools.hardware) {
+        _ if n == 0 => tr("encoder-none"),
+        Some(card) => tr("encoder-card").with("n", n).with("card", card.name()),
+        None => tr("encoder-x264").with("n", n),
     }
+    .into()
+}
 
-    fn node_row(&self, known: &Known, viewer: Viewer) -> Result<NodeRow, ApiError> {
-        let (class, icon, word) = match &known.peer {
-            Some(_) => ("ok", "okc", "nodes-connected"),
-            None => ("", "clock", "nodes-not-connected"),
-        };
-        let (me, groups) = (self.key.node_id(), self.groups_for(viewer));
-        let (inside, outside): (Vec<_>, Vec<_>) =
-            groups.iter().partition(|view| view.group.members.contains_key(&me));
-        let shared = inside.iter().filter(|view| view.group.members.contains_key(&known.id));
-        let shared: Vec<_> = shared.map(|view| view.name.as_str()).collect();
-        let followed = outside.iter().find(|view| view.group.founder == known.id);
-        let group = match (followed, &known.peer) {
-            _ if !shared.is_empty() => tr("node-in").with("groups", shared.join(", ")).into(),
-            (Some(view), _) => tr("node-followed").with("name", &view.name).into(),
-            (None, Some(peer)) if !peer.is_compatible => tr("node-mute").into(),
-            (None, Some(peer)) if peer.outgoing => tr("node-found").into(),
-            (None, _) => tr("node-came").into(),
-        };
-        let flow = known.flow;
-        let moving = |rate: f64| (rate > 0.0).then(|| speed(rate));
-        Ok(NodeRow {
-            name: self.name_of(&known.id),
-            id: known.id.to_string(),
-            here: false,
-            connected: known.peer.is_some(),
-            state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
-            since: match &known.peer {
-                Some(peer) => length(peer.since.0),
-                None if known.row.seen.0 == 0 => tr("node-never").into(),
-                None => tr("node-last-seen").with("ago", ago(known.row.seen.0)).into(),
-            },
-            // The text contains an IP address, so strangers must not see it.
-            link: known.peer.as_ref().filter(|_| viewer.is_insider()).map(link).unwrap_or_default(),
-            version: known
-                .peer
-                .as_ref()
-                .map(|peer| peer.software.replace("horahora/", "Horahora "))
-                .unwrap_or_default(),
-            holds: self.holds_of(&known.id, viewer).map(holds).unwrap_or_default(),
-            group,
-            down: moving(flow.rate_in),
-            up: moving(flow.rate_out),
-            moving: self.moves(&known.id, &flow, viewer)?,
-            can_forget: known.row.followed,
-        })
+/// Current transfers between this node and another: the videos that this node receives, and the amount of data that it sends.
+/// This node does not know which videos it sends, as the other node requests single pieces.
+fn moves(state: &AppState, node: &NodeId, flow: &Flow, viewer: Viewer) -> Result<Vec<MoveRow>, ApiError> {
+    let mut rows = Vec::new();
+    for arrival in state.fetch.arrivals().into_iter().filter(|arrival| arrival.node == *node) {
+        let Some(made) = state.catalogue.manifest(&arrival.manifest)? else { continue };
+        let video: Option<VideoRow> = state.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
+        if video.as_ref().map(|video| state.visibility.shows(viewer, video)).transpose()? == Some(false) {
+            continue;
+        }
+        rows.push(MoveRow {
+            direction: Direction::In,
+            title: video.map_or_else(|| made.video.to_string(), |video| video.title),
+            href: Some(format!("/watch/{}", made.video.in_path())),
+            detail: pieces(arrival.blobs, arrival.bytes),
+            rate: speed(flow.rate_in),
+        });
     }
+    if flow.rate_out > 0.0 {
+        rows.push(MoveRow {
+            direction: Direction::Out,
+            title: tr("move-asks").into(),
+            href: None,
+            detail: tr("move-since-start").with("pieces", pieces(flow.blobs_out, flow.bytes_out)).into(),
+            rate: speed(flow.rate_out),
+        });
+    }
+    Ok(rows)
+}
+
+fn node_row(state: &AppState, known: &KnownNode, viewer: Viewer) -> Result<NodeRow, ApiError> {
+    let (class, icon, word) = match &known.peer {
+        Some(_) => ("ok", "okc", "nodes-connected"),
+        None => ("", "clock", "nodes-not-connected"),
+    };
+    let (me, groups) = (state.key.node_id(), state.visibility.groups_for(viewer));
+    let (inside, outside): (Vec<_>, Vec<_>) =
+        groups.iter().partition(|view| view.group.members.contains_key(&me));
+    let shared = inside.iter().filter(|view| view.group.members.contains_key(&known.id));
+    let shared: Vec<_> = shared.map(|view| view.name.as_str()).collect();
+    let followed = outside.iter().find(|view| view.group.founder == known.id);
+    let group = match (followed, &known.peer) {
+        _ if !shared.is_empty() => tr("node-in").with("groups", shared.join(", ")).into(),
+        (Some(view), _) => tr("node-followed").with("name", &view.name).into(),
+        (None, Some(peer)) if !peer.is_compatible => tr("node-mute").into(),
+        (None, Some(peer)) if peer.outgoing => tr("node-found").into(),
+        (None, _) => tr("node-came").into(),
+    };
+    let flow = known.flow;
+    let moving = |rate: f64| (rate > 0.0).then(|| speed(rate));
+    Ok(NodeRow {
+        name: state.names.node(&known.id),
+        id: known.id.to_string(),
+        here: false,
+        connected: known.peer.is_some(),
+        state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
+        since: match &known.peer {
+            Some(peer) => length(peer.since.0),
+            None if known.row.seen.0 == 0 => tr("node-never").into(),
+            None => tr("node-last-seen").with("ago", ago(known.row.seen.0)).into(),
+        },
+        // The text contains an IP address, so strangers must not see it.
+        link: known.peer.as_ref().filter(|_| viewer.is_insider()).map(link).unwrap_or_default(),
+        version: known
+            .peer
+            .as_ref()
+            .map(|peer| peer.software.replace("horahora/", "Horahora "))
+            .unwrap_or_default(),
+        holds: state.peers.stored_by(&known.id, viewer).map(holds).unwrap_or_default(),
+        group,
+        down: moving(flow.rate_in),
+        up: moving(flow.rate_out),
+        moving: moves(state, &known.id, &flow, viewer)?,
+        can_forget: known.row.followed,
+    })
 }
 
 fn pieces(blobs: u64, bytes: u64) -> String {

@@ -1,14 +1,10 @@
 //! The home page's lists of popular videos and of videos that their site has deleted.
 
+use horahora_app::services::visibility::Viewer;
 use horahora_search::{Found, Page, Query, Sort};
 use horahora_web::Card;
 
-use crate::{
-    error::ApiError,
-    format::count,
-    pages::card,
-    state::{AppState, viewer::Viewer},
-};
+use crate::{error::ApiError, format::count, pages::card, state::AppState};
 
 /// Number of videos per list.
 const SHOWN: usize = 6;
@@ -43,51 +39,49 @@ impl Rows {
     }
 }
 
-impl AppState {
-    /// Adds the rankings for this viewer. One that would not fill a row is left out.
-    pub(super) async fn add_rankings(&self, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
-        let (here, everywhere) = (self.popular(viewer, true).await?, self.popular(viewer, false).await?);
-        // If no video was watched on other nodes, both rankings are the same.
-        let same = |(one, other): (&Card, &Card)| one.id == other.id && one.views == other.views;
-        let differ = here.len() != everywhere.len() || !here.iter().zip(&everywhere).all(same);
-        let full = |cards: Vec<Card>| if cards.len() < SHOWN { Vec::new() } else { cards };
-        rows.here = full(rows.others(here));
-        if differ {
-            rows.everywhere = full(rows.others(everywhere));
-        }
-        Ok(())
+/// Adds the rankings for this viewer. One that would not fill a row is left out.
+pub(super) async fn add_rankings(state: &AppState, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
+    let (here, everywhere) = (popular(state, viewer, true).await?, popular(state, viewer, false).await?);
+    // If no video was watched on other nodes, both rankings are the same.
+    let same = |(one, other): (&Card, &Card)| one.id == other.id && one.views == other.views;
+    let differ = here.len() != everywhere.len() || !here.iter().zip(&everywhere).all(same);
+    let full = |cards: Vec<Card>| if cards.len() < SHOWN { Vec::new() } else { cards };
+    rows.here = full(rows.others(here));
+    if differ {
+        rows.everywhere = full(rows.others(everywhere));
     }
+    Ok(())
+}
 
-    /// Adds the videos that were saved from deletion, however small the archive is.
-    pub(super) async fn add_rescued(&self, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
-        let query = Query { gone: true, sees: viewer.sees(), ..Query::default() };
-        let found =
-            self.found_rows(viewer, &self.search.find(query, Page { skip: 0, limit: FOUND }).await?)?;
-        rows.rescued =
-            rows.others(found.iter().map(|video| card(self, video)).filter(|card| card.rescued).collect());
-        Ok(())
-    }
+/// Adds the videos that were saved from deletion, however small the archive is.
+pub(super) async fn add_rescued(state: &AppState, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
+    let query = Query { gone: true, sees: viewer.sees(), ..Query::default() };
+    let found =
+        state.videos.found_rows(viewer, &state.search.find(query, Page { skip: 0, limit: FOUND }).await?)?;
+    rows.rescued =
+        rows.others(found.iter().map(|video| card(state, video)).filter(|card| card.rescued).collect());
+    Ok(())
+}
 
-    /// The most watched videos that this viewer may see, by views on this node or on all nodes.
-    async fn popular(&self, viewer: Viewer, here: bool) -> Result<Vec<Card>, ApiError> {
-        let (sort, recent) = match here {
-            true => (Sort::ViewsHere, &self.popular.here),
-            false => (Sort::Views, &self.popular.watched),
-        };
-        let find = async || {
-            let query = Query { sort, sees: viewer.sees(), ..Query::default() };
-            Ok(self.search.find(query, Page { skip: 0, limit: FOUND }).await?.ids)
-        };
-        let ids = recent.get(viewer, find).await?;
-        let mut cards = Vec::new();
-        for row in self.found_rows(viewer, &Found { ids, ..Found::default() })? {
-            let tally = self.community.tally(&row.id)?;
-            let views = if here { tally.viewed_on(&self.key.node_id()) } else { tally.viewed() };
-            if views > 0 {
-                let views = count(usize::try_from(views).unwrap_or(usize::MAX), "count-views");
-                cards.push(Card { views: Some(views), ..card(self, &row) });
-            }
+/// The most watched videos that this viewer may see, by views on this node or on all nodes.
+async fn popular(state: &AppState, viewer: Viewer, here: bool) -> Result<Vec<Card>, ApiError> {
+    let (sort, recent) = match here {
+        true => (Sort::ViewsHere, &state.popular.here),
+        false => (Sort::Views, &state.popular.watched),
+    };
+    let find = async || {
+        let query = Query { sort, sees: viewer.sees(), ..Query::default() };
+        Ok(state.search.find(query, Page { skip: 0, limit: FOUND }).await?.ids)
+    };
+    let ids = recent.get(viewer, find).await?;
+    let mut cards = Vec::new();
+    for row in state.videos.found_rows(viewer, &Found { ids, ..Found::default() })? {
+        let tally = state.community.tally(&row.id)?;
+        let views = if here { tally.viewed_on(&state.key.node_id()) } else { tally.viewed() };
+        if views > 0 {
+            let views = count(usize::try_from(views).unwrap_or(usize::MAX), "count-views");
+            cards.push(Card { views: Some(views), ..card(state, &row) });
         }
-        Ok(cards)
     }
+    Ok(cards)
 }

@@ -7,47 +7,53 @@ use horahora_storage::tables::VideoRow;
 use horahora_subtitles::replies::Reply;
 use horahora_web::{Comment, Origin, tr};
 
-use crate::{api::replies::files, error::ApiError, format::date, media, state::AppState};
+use crate::{
+    error::ApiError,
+    format::date,
+    media,
+    state::{
+        AppState,
+        replies::{read_replies, reply_files},
+    },
+};
 
 /// Number of threads that the page shows at first.
 const THREADS: usize = 20;
 
-impl AppState {
-    /// The archived comments. Only data on this node is read, so that the page does not wait for other nodes.
-    pub(super) async fn origin(
-        &self,
-        video: &VideoRow,
-        manifest: Option<&Manifest>,
-        all: bool,
-    ) -> Result<Option<Origin>, ApiError> {
-        let (Some(cid), Some(manifest)) = (video.manifest, manifest) else { return Ok(None) };
-        let replies = match self.replies.get(&cid) {
-            Some(replies) => replies,
-            None => {
-                let mut infos = Vec::new();
-                for file in files(manifest) {
-                    infos.extend(self.read_here(file).await);
-                }
-                self.replies(cid, infos).await?
+/// The archived comments. Only data on this node is read, so that the page does not wait for other nodes.
+pub(super) async fn origin(
+    state: &AppState,
+    video: &VideoRow,
+    manifest: Option<&Manifest>,
+    all: bool,
+) -> Result<Option<Origin>, ApiError> {
+    let (Some(cid), Some(manifest)) = (video.manifest, manifest) else { return Ok(None) };
+    let replies = match state.replies.get(&cid) {
+        Some(replies) => replies,
+        None => {
+            let mut infos = Vec::new();
+            for file in reply_files(manifest) {
+                infos.extend(read_here(state, file).await);
             }
-        };
-        let most = if all { usize::MAX } else { THREADS };
-        let threads = threads(&replies);
-        Ok((!replies.is_empty()).then(|| Origin {
-            site: video.id.site().to_owned(),
-            count: replies.len() as u64,
-            more: threads.len().saturating_sub(most) as u64,
-            comments: threads.into_iter().take(most).collect(),
-        }))
-    }
-
-    async fn read_here(&self, file: &File) -> Option<Vec<u8>> {
-        let mut bytes = Vec::new();
-        for chunk in file.chunks.iter().take_while(|_| bytes_fit(file)) {
-            bytes.extend_from_slice(&self.blobs.read_verified(chunk.cid).await.ok()?);
+            read_replies(state, cid, infos).await?
         }
-        Some(bytes)
+    };
+    let most = if all { usize::MAX } else { THREADS };
+    let threads = threads(&replies);
+    Ok((!replies.is_empty()).then(|| Origin {
+        site: video.id.site().to_owned(),
+        count: replies.len() as u64,
+        more: threads.len().saturating_sub(most) as u64,
+        comments: threads.into_iter().take(most).collect(),
+    }))
+}
+
+async fn read_here(state: &AppState, file: &File) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    for chunk in file.chunks.iter().take_while(|_| bytes_fit(file)) {
+        bytes.extend_from_slice(&state.blobs.read_verified(chunk.cid).await.ok()?);
     }
+    Some(bytes)
 }
 
 /// Whether a file of comments is small enough to read.

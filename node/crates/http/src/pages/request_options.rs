@@ -6,7 +6,7 @@ use horahora_web::Wish;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::{api::requests, error::ApiError, format::date};
+use crate::{error::ApiError, format::date, services::archiving::apply_options};
 
 const MEGABYTE: u64 = 1_000_000;
 
@@ -50,7 +50,7 @@ impl WishForm {
             "priority": if self.priority.is_empty() { "usual" } else { self.priority.as_str() },
             "max_bytes": size.unwrap_or_else(|_| text(&self.max_size)),
         });
-        requests::options(&wanted, Options::default())
+        apply_options(&wanted, Options::default())
     }
 
     /// The fields as they were entered, to show them again after an error.

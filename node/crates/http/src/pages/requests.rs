@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests::RequestView;
 use horahora_protocol::request::Stand;
 use horahora_sources::is_too_old;
@@ -15,11 +16,12 @@ use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::{self, requests},
     error::ApiError,
     format::{reason_details, reason_text, translated},
-    pages::{PageOptions, request_options::WishForm, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{PageOptions, archive::request_view, request_options::WishForm, watch_path},
+    params::{cursor, cursor_text},
+    services::archiving::{request_id, unknown_request},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// Number of videos per page.
@@ -30,14 +32,14 @@ const SEARCHED: usize = 1_000;
 /// `GET /archive/{id}`: a request with the state of each of its videos.
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
     Query(view): Query<PageOptions>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let cid = requests::address(&id)?;
-    let request = state.requests.get(&cid)?.ok_or_else(requests::unknown)?;
-    let after = view.after.as_deref().map(api::cursor).transpose()?;
+    let cid = request_id(&id)?;
+    let request = state.requests.get(&cid)?.ok_or_else(unknown_request)?;
+    let after = view.after.as_deref().map(cursor).transpose()?;
     let (videos, next) = state.requests.videos(&cid, after.as_deref(), VIDEOS)?;
     let line = |video: &VideoRow| JobRow {
         id: video.id.to_string(),
@@ -53,11 +55,15 @@ pub(crate) async fn page(
     let from = view.after.map(|after| format!("&after={after}")).unwrap_or_default();
     let left_out = request.left_out.clone().unwrap_or_default();
     let page = RequestPage {
-        frame: state.frame(&headers),
+        frame: page_frame(&state, &headers),
         here: format!("{path}?fragment=live{from}"),
-        row: state.request_view(&request, viewer, VIDEOS)?,
-        videos: videos.iter().filter(|row| state.shows(viewer, row).unwrap_or(false)).map(line).collect(),
-        more: next.map(|key| format!("{path}?after={}", api::cursor_text(&key))),
+        row: request_view(&state, &request, viewer, VIDEOS)?,
+        videos: videos
+            .iter()
+            .filter(|row| state.visibility.shows(viewer, row).unwrap_or(false))
+            .map(line)
+            .collect(),
+        more: next.map(|key| format!("{path}?after={}", cursor_text(&key))),
         left_out_more: left_out.count.saturating_sub(left_out.first.len() as u64),
         left_out: left_out.first.into_iter().map(|(name, why)| (name, translated(&why))).collect(),
     };
@@ -84,7 +90,7 @@ pub(crate) async fn change(
     Path(id): Path<String>,
     Form(change): Form<RequestForm>,
 ) -> Result<Response, ApiError> {
-    let cid = requests::address(&id)?;
+    let cid = request_id(&id)?;
     match change.what.as_str() {
         "pause" => state.requests.change(&cid, Some(Stand::Paused), None).await?,
         "resume" => state.requests.change(&cid, Some(Stand::Active), None).await?,
@@ -109,35 +115,33 @@ pub(super) struct Missing {
     pub(super) skipped: u64,
 }
 
-impl AppState {
-    /// Finds the videos of a list that could not be archived, and names up to `named` of them.
-    pub(super) fn missing(
-        &self,
-        request: &RequestView,
-        viewer: Viewer,
-        named: usize,
-    ) -> Result<Missing, ApiError> {
-        let mut missing = Missing { count: request.counts.failed, ..Missing::default() };
-        if missing.count == 0 || request.count < 2 {
-            return Ok(Missing::default());
-        }
-        let (videos, _) = self.requests.videos(&requests::address(&request.id)?, None, SEARCHED)?;
-        for video in videos.iter().filter(|video| has_failed(video) && !is_too_old(video)) {
-            if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
-                missing.skipped += 1;
-            } else if missing.first.len() < named && self.shows(viewer, video)? {
-                missing.first.push(MissingVideo {
-                    title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
-                    href: watch_path(video),
-                    why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
-                    details: reason_details(video.code, video.reason.as_ref()),
-                    step: next_step(video.code, viewer, &request.id),
-                });
-            }
-        }
-        missing.count = missing.count.saturating_sub(missing.skipped);
-        Ok(missing)
+/// Finds the videos of a list that could not be archived, and names up to `named` of them.
+pub(super) fn missing(
+    state: &AppState,
+    request: &RequestView,
+    viewer: Viewer,
+    named: usize,
+) -> Result<Missing, ApiError> {
+    let mut missing = Missing { count: request.counts.failed, ..Missing::default() };
+    if missing.count == 0 || request.count < 2 {
+        return Ok(Missing::default());
     }
+    let (videos, _) = state.requests.videos(&request_id(&request.id)?, None, SEARCHED)?;
+    for video in videos.iter().filter(|video| has_failed(video) && !is_too_old(video)) {
+        if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
+            missing.skipped += 1;
+        } else if missing.first.len() < named && state.visibility.shows(viewer, video)? {
+            missing.first.push(MissingVideo {
+                title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
+                href: watch_path(video),
+                why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+                details: reason_details(video.code, video.reason.as_ref()),
+                step: next_step(video.code, viewer, &request.id),
+            });
+        }
+    }
+    missing.count = missing.count.saturating_sub(missing.skipped);
+    Ok(missing)
 }
 
 fn has_failed(video: &VideoRow) -> bool {

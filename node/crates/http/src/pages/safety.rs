@@ -9,6 +9,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_archive::safety::{Assessment, SafetyState, Summary};
 use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
@@ -17,14 +18,12 @@ use horahora_web::{Action, Lede, SafetyMember, SafetyPage, SafetyRow, SafetySect
 use serde::Deserialize;
 
 use crate::{
-    api::{
-        self, node_id,
-        safety::{Remedy, loss, members, summary, version_name, videos_where},
-    },
     error::ApiError,
     format::ago,
     pages::{PageResult, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    params::{cursor, cursor_text, node_id},
+    services::{copies::version_name, remedy::Remedy},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 /// Number of videos on one page of a list.
@@ -46,7 +45,7 @@ pub(crate) async fn page(
     Query(selection): Query<Selection>,
     headers: HeaderMap,
 ) -> PageResult {
-    let (viewer, frame) = (state.viewer(&headers), state.frame(&headers));
+    let (viewer, frame) = (state.auth.viewer(&headers), page_frame(&state, &headers));
     let mut page = SafetyPage { frame, ..SafetyPage::default() };
     if selection.state.is_some() || selection.node.is_some() {
         add_selection(&state, viewer, &selection, &mut page).await?;
@@ -68,13 +67,17 @@ pub(crate) struct Change {
 }
 
 /// `POST /safety`
-pub(crate) async fn change(State(state): Shared, viewer: Viewer, Form(change): Form<Change>) -> PageResult {
+pub(crate) async fn change(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Form(change): Form<Change>,
+) -> PageResult {
     let videos = if change.video.is_empty() {
         let safety = parse_state(&change.state)?;
         let matches = move |found: &Assessment| is_listed(found) && found.state() == safety;
-        videos_where(&state, viewer, None, usize::from(u16::MAX), matches).await?.0
+        state.copies.videos_where(viewer, None, usize::from(u16::MAX), matches).await?.0
     } else {
-        vec![state.video_row(&change.video)?]
+        vec![state.videos.get(&change.video)?]
     };
     let me = state.key.node_id();
     for video in &videos {
@@ -83,7 +86,7 @@ pub(crate) async fn change(State(state): Shared, viewer: Viewer, Form(change): F
             "download" => _ = state.jobs.download_again(&video.id, true)?,
             "give-up" => state.jobs.safety().give_up(video)?,
             "keep"
-                if state.check_taken_down(video).is_ok()
+                if state.videos.check_taken_down(video).is_ok()
                     && state.jobs.safety().assess(video)?.is_some_and(lacks_copy) =>
             {
                 state.jobs.keep(video).await?;
@@ -118,7 +121,7 @@ pub(super) fn lost_state(assessment: &Assessment) -> StateView {
 pub(super) fn copies_text(state: &AppState, assessment: &Assessment) -> String {
     let copies = assessment.worst();
     let names =
-        |nodes: &[NodeId]| nodes.iter().map(|node| state.name_of(node)).collect::<Vec<_>>().join(", ");
+        |nodes: &[NodeId]| nodes.iter().map(|node| state.names.node(node)).collect::<Vec<_>>().join(", ");
     let text = match (copies.holders.len(), copies.former_holders.as_slice()) {
         (0, _) if assessment.is_deleted => tr("safety-copies-deleted"),
         (0, []) => tr("safety-copies-none"),
@@ -172,7 +175,7 @@ fn lede(state: &AppState, summary: &Summary) -> Lede {
     let of = |text: horahora_web::Text, safety| text.with("n", summary.count(safety)).to_string();
     let (lead, rest) = match worst {
         None => (tr("safety-empty").into(), String::new()),
-        Some(SafetyState::Lost) => (loss(state, summary).map(Into::into).unwrap_or_default(), share),
+        Some(SafetyState::Lost) => (state.copies.loss(summary).map(Into::into).unwrap_or_default(), share),
         Some(safety @ SafetyState::LastCopy) => (of(tr("safety-last"), safety), share),
         Some(safety @ SafetyState::TooFew) => (of(tr("safety-few"), safety), share),
         Some(safety @ SafetyState::Safe) => (of(tr("safety-all"), safety), String::new()),
@@ -181,7 +184,7 @@ fn lede(state: &AppState, summary: &Summary) -> Lede {
 }
 
 async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPage) -> Result<(), ApiError> {
-    let summary = summary(state).await?;
+    let summary = state.copies.summary().await?;
     page.lede = lede(state, &summary);
     let meanings =
         [tr("safety-means-lost"), tr("safety-means-last"), tr("safety-means-few"), tr("safety-means-safe")];
@@ -189,7 +192,8 @@ async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPa
     for (safety, meaning) in SafetyState::ALL.into_iter().zip(meanings) {
         let remedy = Remedy::for_state(state, &summary, safety).await?;
         let videos = summary.examples(safety).iter().filter_map(|id| state.catalogue.video(id).ok()?);
-        let videos: Vec<_> = videos.filter(|video| state.shows(viewer, video).unwrap_or(false)).collect();
+        let videos: Vec<_> =
+            videos.filter(|video| state.visibility.shows(viewer, video).unwrap_or(false)).collect();
         let action = remedy.as_ref().and_then(|remedy| action(remedy, ("state", safety.name().to_owned())));
         page.sections.push(SafetySection {
             name: safety.name(),
@@ -202,7 +206,7 @@ async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPa
         });
     }
     let peers = state.net.peers();
-    for node in members(state).await {
+    for node in state.copies.members().await {
         let presence = match state.net.book().get(&node).map(|row| row.seen).filter(|seen| seen.0 > 0) {
             _ if node == state.key.node_id() => tr("safety-this-node"),
             _ if peers.contains_key(&node) => tr("nodes-up"),
@@ -212,7 +216,7 @@ async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPa
         let only_here = summary.only_on.get(&node).copied().unwrap_or(0);
         page.members.push(SafetyMember {
             id: node.to_string(),
-            name: state.name_of(&node),
+            name: state.names.node(&node),
             presence: presence.into(),
             only_here,
         });
@@ -239,16 +243,16 @@ async fn add_selection(
             && safety.is_none_or(|safety| found.state() == safety)
             && node.is_none_or(|node| found.versions.iter().any(|copies| copies.holders == [node]))
     };
-    let after = selection.after.as_deref().map(api::cursor).transpose()?;
-    let (videos, next) = videos_where(state, viewer, after, PAGE, matches).await?;
+    let after = selection.after.as_deref().map(cursor).transpose()?;
+    let (videos, next) = state.copies.videos_where(viewer, after, PAGE, matches).await?;
     let (title, query) = match (node, safety.unwrap_or(SafetyState::Safe).name()) {
         (Some(node), _) => {
-            (tr("safety-only-on").with("name", state.name_of(&node)).into(), format!("node={node}"))
+            (tr("safety-only-on").with("name", state.names.node(&node)).into(), format!("node={node}"))
         }
         (None, name) => (StateView::of(name).word, format!("state={name}")),
     };
     (page.selection, page.selected) = (Some(title), rows(state, viewer, &videos)?);
-    page.next = next.map(|key| format!("/safety?{query}&after={}", api::cursor_text(&key)));
+    page.next = next.map(|key| format!("/safety?{query}&after={}", cursor_text(&key)));
     Ok(())
 }
 

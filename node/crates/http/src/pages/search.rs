@@ -12,14 +12,15 @@ use horahora_web::{Check, Choice, PageLink, SearchPage, tr};
 use url::form_urlencoded;
 
 use crate::{
-    api::search::{DEEPEST, SearchQuery},
     error::ApiError,
     format,
     pages::{
         self,
-        search::words::{lede, terms},
+        following::follow_button,
+        search::words::{group_term, lede, terms},
     },
-    state::{AppState, Shared, viewer::Viewer},
+    queries::search::{DEEPEST, SearchQuery},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 mod words;
@@ -30,12 +31,12 @@ const TAGS: usize = 6;
 /// `GET /search`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
-    asked.check_group(&state, viewer)?;
+    asked.check_group(&state.visibility, viewer)?;
     // The search box also accepts links. They lead to the archive page.
     if let Some(text) = link_in(&asked.text) {
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
@@ -53,13 +54,13 @@ pub(crate) async fn page(
     // Do not reveal the name of a creator without visible videos.
     let by = asked.by.as_ref().filter(|_| found.total > 0);
     let by = by.map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
-    let videos = state.found_rows(viewer, &found)?;
-    let mut frame = state.frame(&headers);
+    let videos = state.videos.found_rows(viewer, &found)?;
+    let mut frame = page_frame(&state, &headers);
     frame.query.clone_from(&asked.text);
     let page = SearchPage {
         frame,
         lede: lede(&asked, &found, took),
-        terms: terms(&asked, by.as_deref()).into_iter().chain(state.group_term(&asked)).collect(),
+        terms: terms(&asked, by.as_deref()).into_iter().chain(group_term(&state, &asked)).collect(),
         group: asked.group.clone().unwrap_or_default(),
         sites: sites
             .into_iter()
@@ -76,7 +77,7 @@ pub(crate) async fn page(
         next: next(&asked, found.total),
         at: asked.href(),
         feed: asked.feed_href(),
-        follow: state.follow_button(&headers, &asked, "search")?,
+        follow: follow_button(&state, &headers, &asked, "search")?,
         filters: asked.filters(),
         plain: asked.text.is_empty() && asked.filters() == 0,
     };
@@ -96,7 +97,7 @@ fn link_in(text: &str) -> Option<String> {
     }
 }
 
-fn card(state: &crate::state::AppState, video: &VideoRow) -> horahora_web::Card {
+fn card(state: &AppState, video: &VideoRow) -> horahora_web::Card {
     let tags = video.tags.iter().take(TAGS).cloned().collect();
     horahora_web::Card {
         tags,
@@ -167,23 +168,21 @@ fn next(asked: &SearchQuery, total: u64) -> Option<String> {
         .then(|| SearchQuery { page: asked.page + 1, ..asked.clone() }.href())
 }
 
-impl AppState {
-    /// A description of a search: first the keywords, then the filters.
-    pub(super) fn words(&self, asked: &SearchQuery) -> Result<String, ApiError> {
-        let by = asked.by.as_ref().map(|(site, id)| self.catalogue.creator_names(site, id)).transpose()?;
-        let words = terms(asked, by.as_deref()).into_iter();
-        let mut all: Vec<_> = words
-            .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })
-            .collect();
-        all.extend((!asked.sites.is_empty()).then(|| {
-            let or = format!(" {} ", tr("words-or"));
-            tr("words-on").with("sites", asked.sites.join(&or)).into()
-        }));
-        let length = lengths(asked, &Found::default()).into_iter().find(|one| one.on && one.value != "any");
-        all.extend(length.map(|length| length.label.to_lowercase()));
-        all.extend(asked.from.map(|year| tr("words-from").with("year", year.to_string()).into()));
-        all.extend(asked.to.map(|year| tr("words-until").with("year", year.to_string()).into()));
-        all.extend(asked.gone.then(|| tr("words-gone").into()));
-        Ok(all.join(", "))
-    }
+/// A description of a search: first the keywords, then the filters.
+pub(super) fn words(state: &AppState, asked: &SearchQuery) -> Result<String, ApiError> {
+    let by = asked.by.as_ref().map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
+    let words = terms(asked, by.as_deref()).into_iter();
+    let mut all: Vec<_> = words
+        .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })
+        .collect();
+    all.extend((!asked.sites.is_empty()).then(|| {
+        let or = format!(" {} ", tr("words-or"));
+        tr("words-on").with("sites", asked.sites.join(&or)).into()
+    }));
+    let length = lengths(asked, &Found::default()).into_iter().find(|one| one.on && one.value != "any");
+    all.extend(length.map(|length| length.label.to_lowercase()));
+    all.extend(asked.from.map(|year| tr("words-from").with("year", year.to_string()).into()));
+    all.extend(asked.to.map(|year| tr("words-until").with("year", year.to_string()).into()));
+    all.extend(asked.gone.then(|| tr("words-gone").into()));
+    Ok(all.join(", "))
 }

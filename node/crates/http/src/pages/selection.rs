@@ -32,8 +32,8 @@ pub(crate) async fn form(
     let first = |name: &str| all(name).into_iter().next().unwrap_or_default();
     let (videos, tags) = (all("video"), |name: &str| tags_of(&all(name).join(",")));
     let done = match first("do").as_str() {
-        "tags" => state.retag(&videos, tags("add"), tags("remove")).await?,
-        "hide" => state.hide_all(&headers, &videos, &first("reason")).await?,
+        "tags" => state.decisions.retag(&videos, tags("add"), tags("remove")).await?,
+        "hide" => hide_all(&state, &headers, &videos, &first("reason")).await?,
         _ => return Err(ApiError::bad("bad-change", "`do` must be tags or hide.")),
     };
     Ok((axum::Extension(done), Redirect::to(local(Some(&first("back"))))).into_response())
@@ -44,23 +44,21 @@ fn tags_of(text: &str) -> Vec<String> {
     text.split([',', '、']).map(|tag| tag.trim().to_owned()).filter(|tag| !tag.is_empty()).collect()
 }
 
-impl AppState {
-    async fn hide_all(
-        &self,
-        headers: &HeaderMap,
-        videos: &[String],
-        reason: &str,
-    ) -> Result<ActionText, ApiError> {
-        let ids = self.chosen(videos)?;
-        let (by, reason) = (self.sender_name(headers), reason.trim().to_owned());
-        let done = ActionText::new(|| {
-            tr("did-hide").with("what", self.called_together(&ids)).with("why", why(&reason))
-        });
-        for id in ids {
-            let (target, action) = (Target::Video(id), Action::Hide);
-            let decision = Decision { target, action, reason: reason.clone(), by: by.clone(), tell: false };
-            self.measures.decide(decision).await?;
-        }
-        Ok(done)
+async fn hide_all(
+    state: &AppState,
+    headers: &HeaderMap,
+    videos: &[String],
+    reason: &str,
+) -> Result<ActionText, ApiError> {
+    let ids = state.videos.selected(videos)?;
+    let (by, reason) = (state.auth.sender_name(headers), reason.trim().to_owned());
+    let done = ActionText::new(|| {
+        tr("did-hide").with("what", state.videos.describe_selection(&ids)).with("why", why(&reason))
+    });
+    for id in ids {
+        let (target, action) = (Target::Video(id), Action::Hide);
+        let decision = Decision { target, action, reason: reason.clone(), by: by.clone(), tell: false };
+        state.measures.decide(decision).await?;
     }
+    Ok(done)
 }

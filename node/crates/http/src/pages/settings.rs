@@ -22,17 +22,17 @@ use crate::{
     auth::audit::ActionText,
     error::ApiError,
     format::translated,
-    notices::TestResult,
     pages::{cleanup::cleanup_form, messages::restart_page},
+    services::notifier::TestResult,
     setting_names::{expected, words},
-    state::{AppState, Shared},
+    state::{AppState, Shared, frame::page_frame},
 };
 
 /// `GET /settings`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     let now = settings::read(&state.config.data_dir)?;
     let now = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
-    Ok(Html(view(&state.settings_page(&headers, &now, &Remarks::default()))).into_response())
+    Ok(Html(view(&settings_page(&state, &headers, &now, &Remarks::default()))).into_response())
 }
 
 /// `POST /settings`: saves all settings, sends a test notification, or restarts the node.
@@ -61,7 +61,7 @@ pub(crate) async fn change(
     // Show the form with its input again, so that nothing is lost.
     if !remarks.errors.is_empty() {
         let error = Some(tr("settings-wrong").with("n", remarks.errors.len()).into());
-        let page = SettingsPage { error, ..state.settings_page(&headers, &shown(&new), &remarks) };
+        let page = SettingsPage { error, ..settings_page(&state, &headers, &shown(&new), &remarks) };
         return Ok((StatusCode::BAD_REQUEST, Html(view(&page))).into_response());
     }
     let before = state.config.tuned.now().notify;
@@ -70,25 +70,25 @@ pub(crate) async fn change(
         if to.is_empty() {
             to.clone_from(&before);
         }
-        remarks.note_sent(state.send_test(&to).await);
-        return Ok(Html(view(&state.settings_page(&headers, &shown(&new), &remarks))).into_response());
+        remarks.note_sent(state.notifier.send_test(&to).await);
+        return Ok(Html(view(&settings_page(&state, &headers, &shown(&new), &remarks))).into_response());
     }
     to.retain(|address| !before.contains(address));
     to.iter().for_each(|address| state.notify.forget(address));
-    let done = match state.set(&new) {
+    let done = match state.settings.set(&new) {
         Ok(done) => done,
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let page = state.settings_page(&headers, &shown(&new), &remarks);
+            let page = settings_page(&state, &headers, &shown(&new), &remarks);
             let page = SettingsPage { error: Some(error.said()), ..page };
             return Ok((error.status, Html(view(&page))).into_response());
         }
         Err(error) => return Err(error),
     };
-    remarks.note_sent(state.test_results(&to).await);
+    remarks.note_sent(state.notifier.test_results(&to).await);
     let now = settings::read(&state.config.data_dir)?;
     let now = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
     let (saved, unsent) = (done.is_some(), remarks.errors.contains_key("notify"));
-    let page = SettingsPage { saved, unsent, ..state.settings_page(&headers, &now, &remarks) };
+    let page = SettingsPage { saved, unsent, ..settings_page(&state, &headers, &now, &remarks) };
     Ok(match done {
         Some(done) => (axum::Extension(done), Html(view(&page))).into_response(),
         None => Html(view(&page)).into_response(),
@@ -120,69 +120,67 @@ impl Remarks {
     }
 }
 
-impl AppState {
-    /// The page with the values of the configuration file or of the submitted form.
-    pub(super) fn settings_page(
-        &self,
-        headers: &HeaderMap,
-        now: &BTreeMap<String, String>,
-        remarks: &Remarks,
-    ) -> SettingsPage {
-        let field = |setting: &Setting| {
-            let fixed = self.config.given.text_of(setting.key);
-            let value = fixed.clone().or_else(|| now.get(setting.key).cloned()).unwrap_or_default();
-            let (kind, choices) = match setting.kind {
-                Kind::One(Notation::Number) => (FieldKind::Number, &[][..]),
-                // Not `FieldKind::Number`: the number keyboard of phones has no letters for units.
-                Kind::One(_) => (FieldKind::Text, &[][..]),
-                Kind::Lines(_) => (FieldKind::Lines, &[][..]),
-                Kind::Switch | Kind::InvertedSwitch => (FieldKind::Switch, &[][..]),
-                Kind::OneOf(choices) => (FieldKind::Choice, choices),
-            };
-            let choices = choices.iter().map(|(key, label)| Choice {
-                value: (*key).to_owned(),
-                label: words(&format!("choice-{}-{key}", setting.key), label),
-                chosen: *key == value,
-            });
-            let usage = (setting.key == "total_gb").then(|| self.usage_text()).flatten();
-            Field {
-                key: setting.key.to_owned(),
-                label: words(setting.key, setting.label),
-                help: words(&format!("{}-help", setting.key), setting.help),
-                kind,
-                choices: choices.collect(),
-                value: match setting.kind {
-                    Kind::InvertedSwitch => (value != "true").to_string(),
-                    _ => value,
-                },
-                fixed: fixed.is_some(),
-                error: remarks.errors.get(setting.key).cloned(),
-                note: remarks.notes.get(setting.key).cloned().or(usage),
-            }
+/// The page with the values of the configuration file or of the submitted form.
+pub(super) fn settings_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    now: &BTreeMap<String, String>,
+    remarks: &Remarks,
+) -> SettingsPage {
+    let field = |setting: &Setting| {
+        let fixed = state.config.given.text_of(setting.key);
+        let value = fixed.clone().or_else(|| now.get(setting.key).cloned()).unwrap_or_default();
+        let (kind, choices) = match setting.kind {
+            Kind::One(Notation::Number) => (FieldKind::Number, &[][..]),
+            // Not `FieldKind::Number`: the number keyboard of phones has no letters for units.
+            Kind::One(_) => (FieldKind::Text, &[][..]),
+            Kind::Lines(_) => (FieldKind::Lines, &[][..]),
+            Kind::Switch | Kind::InvertedSwitch => (FieldKind::Switch, &[][..]),
+            Kind::OneOf(choices) => (FieldKind::Choice, choices),
         };
-        let part = |(index, (title, settings)): (usize, &(&str, &[Setting]))| SettingsPart {
-            title: words(&format!("part-{index}"), title),
-            fields: settings.iter().map(field).collect(),
-        };
-        SettingsPage {
-            frame: self.frame(headers),
-            parts: SETTINGS.iter().enumerate().map(part).collect(),
-            file: self.config.data_dir.join("config.toml").display().to_string(),
-            saved: false,
-            unsent: false,
-            // Errors in the file are reported where it is read.
-            waiting: self.config.waiting().map(|keys| labels(&keys)).unwrap_or_default(),
-            error: None,
-            cleanup: self.cleanup().rules().map(cleanup_form).unwrap_or_default(),
+        let choices = choices.iter().map(|(key, label)| Choice {
+            value: (*key).to_owned(),
+            label: words(&format!("choice-{}-{key}", setting.key), label),
+            chosen: *key == value,
+        });
+        let usage = (setting.key == "total_gb").then(|| usage_text(state)).flatten();
+        Field {
+            key: setting.key.to_owned(),
+            label: words(setting.key, setting.label),
+            help: words(&format!("{}-help", setting.key), setting.help),
+            kind,
+            choices: choices.collect(),
+            value: match setting.kind {
+                Kind::InvertedSwitch => (value != "true").to_string(),
+                _ => value,
+            },
+            fixed: fixed.is_some(),
+            error: remarks.errors.get(setting.key).cloned(),
+            note: remarks.notes.get(setting.key).cloned().or(usage),
         }
+    };
+    let part = |(index, (title, settings)): (usize, &(&str, &[Setting]))| SettingsPart {
+        title: words(&format!("part-{index}"), title),
+        fields: settings.iter().map(field).collect(),
+    };
+    SettingsPage {
+        frame: page_frame(state, headers),
+        parts: SETTINGS.iter().enumerate().map(part).collect(),
+        file: state.config.data_dir.join("config.toml").display().to_string(),
+        saved: false,
+        unsent: false,
+        // Errors in the file are reported where it is read.
+        waiting: state.config.waiting().map(|keys| labels(&keys)).unwrap_or_default(),
+        error: None,
+        cleanup: state.cleaner.cleanup().rules().map(cleanup_form).unwrap_or_default(),
     }
+}
 
-    /// The part of its storage limit that the node uses. None without a limit.
-    fn usage_text(&self) -> Option<String> {
-        let SpaceLimit { used, most } = self.config.space.usage()?;
-        let text = if used < most { tr("settings-usage") } else { tr("settings-usage-full") };
-        Some(text.with("used", size(used)).with("most", size(most)).into())
-    }
+/// The part of its storage limit that the node uses. None without a limit.
+fn usage_text(state: &AppState) -> Option<String> {
+    let SpaceLimit { used, most } = state.config.space.usage()?;
+    let text = if used < most { tr("settings-usage") } else { tr("settings-usage-full") };
+    Some(text.with("used", size(used)).with("most", size(most)).into())
 }
 
 /// The submitted values in the form of the configuration file.

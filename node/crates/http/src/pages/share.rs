@@ -15,16 +15,21 @@ use horahora_web::Share;
 use serde::Deserialize;
 
 use crate::{
-    api::{search::SearchQuery, types::videos::Embedded},
     auth::client::base,
     error::ApiError,
-    pages::watch_path,
-    state::{AppState, Shared, viewer::Viewer},
+    oembed::Embedded,
+    pages::{
+        share::ids::{Ids, feed_ids},
+        watch::watch_page,
+        watch_path,
+    },
+    queries::search::SearchQuery,
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
 
 mod ids;
 
-use ids::Ids;
+pub(crate) use ids::begin_feed_ids;
 
 /// Number of entries in a feed.
 const ENTRIES: usize = 50;
@@ -47,7 +52,7 @@ pub(crate) struct OembedQuery {
 /// `GET /oembed?url=…`
 pub(crate) async fn oembed(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(wanted): Query<OembedQuery>,
     headers: HeaderMap,
 ) -> Result<Json<Embedded>, ApiError> {
@@ -58,8 +63,8 @@ pub(crate) async fn oembed(
     let unknown = || ApiError::not_found("unknown-video", "This node does not have this video.");
     let path = url::Url::parse(&wanted.url).map(|url| url.path().to_owned()).map_err(|_| unknown())?;
     let id = path.strip_prefix("/watch/").ok_or_else(unknown)?;
-    let row = state.video_row(&percent_encoding::percent_decode_str(id).decode_utf8_lossy())?;
-    if !state.shows(viewer, &row)? || row.manifest.is_none() {
+    let row = state.videos.get(&percent_encoding::percent_decode_str(id).decode_utf8_lossy())?;
+    if !state.visibility.shows(viewer, &row)? || row.manifest.is_none() {
         return Err(unknown());
     }
     let width = wanted.maxwidth.unwrap_or(SIZE.0).min(SIZE.0);
@@ -67,7 +72,7 @@ pub(crate) async fn oembed(
     let base = base(&headers);
     let most = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
     // oEmbed requires all three thumbnail fields or none.
-    let thumbnail = state.poster_size(&row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
+    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
     let source = format!("{base}{}", embed_path(&row));
     Ok(Json(Embedded {
         version: "1.0".to_owned(),
@@ -91,15 +96,15 @@ pub(crate) async fn embed(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let row = state.video_row(&id)?;
-    let page = state.watch_page(&row, &headers).await?;
+    let row = state.videos.get(&id)?;
+    let page = watch_page(&state, &row, &headers).await?;
     Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], Html(horahora_web::embed(&page))).into_response())
 }
 
 /// `GET /feeds/search.atom`: the results of a search as a feed, recently archived videos first.
 pub(crate) async fn atom(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
@@ -107,12 +112,12 @@ pub(crate) async fn atom(
     if asked.sort == Sort::Relevance {
         asked.sort = Sort::Added;
     }
-    asked.check_group(&state, viewer)?;
+    asked.check_group(&state.visibility, viewer)?;
     let found = state.search.find(asked.query(viewer), Page { skip: 0, limit: ENTRIES }).await?;
-    let rows = state.found_rows(viewer, &found)?;
+    let rows = state.videos.found_rows(viewer, &found)?;
     let title =
         if asked.text.is_empty() { state.name.clone() } else { format!("{} · {}", asked.text, state.name) };
-    let feed = feed(&base(&headers), state.feed_ids()?, &asked, &title, &rows);
+    let feed = feed(&base(&headers), feed_ids(&state)?, &asked, &title, &rows);
     Ok(([(header::CONTENT_TYPE, "application/atom+xml; charset=utf-8")], feed).into_response())
 }
 
@@ -184,30 +189,28 @@ fn frame_html(source: &str, width: u32, height: u32) -> String {
     )
 }
 
-impl AppState {
-    /// Width and height of a video's thumbnail. None if another node has it and does not send it in time.
-    async fn poster_size(&self, row: &VideoRow) -> Option<(u32, u32)> {
-        let cid = row.manifest.filter(|_| row.poster)?.to_string();
-        let read = async {
-            let manifest = self.manifest(&cid).await.ok()?;
-            self.whole(manifest.poster.as_ref()?, self.source(&cid).ok()?).await.ok()
-        };
-        let bytes = tokio::time::timeout(POSTER_WITHIN, read).await.ok()??;
-        let size = imagesize::blob_size(&bytes).ok()?;
-        Some((size.width.try_into().ok()?, size.height.try_into().ok()?))
-    }
+/// Width and height of a video's thumbnail. None if another node has it and does not send it in time.
+async fn poster_size(state: &AppState, row: &VideoRow) -> Option<(u32, u32)> {
+    let cid = row.manifest.filter(|_| row.poster)?.to_string();
+    let read = async {
+        let manifest = state.media.manifest(&cid).await.ok()?;
+        state.media.read(manifest.poster.as_ref()?, state.media.source(&cid).ok()?).await.ok()
+    };
+    let bytes = tokio::time::timeout(POSTER_WITHIN, read).await.ok()??;
+    let size = imagesize::blob_size(&bytes).ok()?;
+    Some((size.width.try_into().ok()?, size.height.try_into().ok()?))
+}
 
-    /// Addresses for sharing a video on other sites.
-    pub(super) fn share(row: &VideoRow, headers: &HeaderMap) -> Share {
-        let base = base(headers);
-        let url = format!("{base}{}", watch_path(row));
-        let query = url::form_urlencoded::Serializer::new(String::new()).append_pair("url", &url).finish();
-        Share {
-            poster: poster(&base, row),
-            oembed: format!("{base}/oembed?{query}"),
-            embed: frame_html(&format!("{base}{}", embed_path(row)), SIZE.0, SIZE.1),
-            url,
-        }
+/// Addresses for sharing a video on other sites.
+pub(super) fn share(row: &VideoRow, headers: &HeaderMap) -> Share {
+    let base = base(headers);
+    let url = format!("{base}{}", watch_path(row));
+    let query = url::form_urlencoded::Serializer::new(String::new()).append_pair("url", &url).finish();
+    Share {
+        poster: poster(&base, row),
+        oembed: format!("{base}/oembed?{query}"),
+        embed: frame_html(&format!("{base}{}", embed_path(row)), SIZE.0, SIZE.1),
+        url,
     }
 }
 

@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_ledger::groups::Visibility;
 use horahora_storage::tables::VideoRow;
 use horahora_system::settings::Publish;
@@ -14,10 +15,10 @@ use horahora_web::{AudienceView, GroupChoice, SafetyRow, SharingPage, Text, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::{sharing, types::safety::NewAudience},
     error::ApiError,
-    pages::{PageResult, watch_path},
-    state::{AppState, Shared, viewer::Viewer},
+    pages::{PageResult, group_mark, watch_path},
+    services::publishing::NewAudience,
+    state::{AppState, Shared, frame::page_frame},
 };
 
 /// Maximum number of personal videos that the page names.
@@ -44,7 +45,7 @@ pub(crate) async fn withdraw(
         state.sharing.mark_reviewed()?;
         return Ok(Redirect::to("/").into_response());
     }
-    let videos = sharing::withdraw_all(&state, decision.action == "personal").await?;
+    let videos = state.publishing.withdraw_all(decision.action == "personal").await?;
     render(&state, &headers, Some(tr("sharing-withdrawn").with("n", videos).into())).await
 }
 
@@ -54,8 +55,8 @@ pub(crate) async fn change(
     Path(id): Path<String>,
     Form(chosen): Form<NewAudience>,
 ) -> PageResult {
-    let video = state.video_row(&id)?;
-    sharing::change(&state, &video, &chosen.group).await?;
+    let video = state.videos.get(&id)?;
+    state.publishing.set_audience(&video, &chosen.group).await?;
     Ok(Redirect::to(&watch_path(&video)).into_response())
 }
 
@@ -68,7 +69,7 @@ pub(super) async fn choices(state: &AppState, named: &str, files: bool) -> Vec<G
         chosen: false,
     };
     let mut all = Vec::new();
-    for view in state.joined_groups().await {
+    for view in state.memberships.joined_groups().await {
         let label =
             if view.group.public { tr("audience-public-group") } else { tr("audience-private-group") };
         all.push(choice(&view.id.to_string(), label.with("name", &view.name), view.group.public));
@@ -94,9 +95,9 @@ pub(super) async fn audience(
     video: &VideoRow,
 ) -> Result<AudienceView, ApiError> {
     let (groups, is_public) =
-        (state.groups_of(video)?, state.catalogue.visibility(video)? == Visibility::Public);
-    let shown = groups.iter().filter(|group| state.shows_group(viewer, group));
-    let names: Vec<_> = shown.filter_map(|group| state.group_mark(group)).map(|mark| mark.name).collect();
+        (state.videos.groups_of(video)?, state.catalogue.visibility(video)? == Visibility::Public);
+    let shown = groups.iter().filter(|group| state.visibility.shows_group(viewer, group));
+    let names: Vec<_> = shown.filter_map(|group| group_mark(state, group)).map(|mark| mark.name).collect();
     let (short, sentence): (String, String) = match names.is_empty() {
         _ if is_public => (tr("audience-public").into(), tr("audience-public-long").into()),
         true => (tr("audience-private").into(), tr("audience-private-long").into()),
@@ -109,7 +110,7 @@ pub(super) async fn audience(
         if !state.sharing.public_groups_of(video)?.is_empty() {
             changes.push(("private".to_owned(), tr("audience-withdraw").into()));
         }
-        for view in state.joined_groups().await.iter().filter(|view| !groups.contains(&view.id)) {
+        for view in state.memberships.joined_groups().await.iter().filter(|view| !groups.contains(&view.id)) {
             let label = if view.group.public { tr("audience-add-public") } else { tr("audience-add") };
             changes.push((view.id.to_string(), label.with("name", &view.name).into()));
         }
@@ -129,7 +130,7 @@ async fn render(state: &AppState, headers: &HeaderMap, done: Option<String>) -> 
         Publish::Everything => tr("sharing-new-everything"),
     };
     let page = SharingPage {
-        frame: state.frame(headers),
+        frame: page_frame(state, headers),
         done,
         videos: content.archived as u64,
         personal: content.personal.len() as u64,

@@ -9,6 +9,7 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_sources::{COOKIES_THERE, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
 use horahora_web::{SiteRow, SitesPage, StateView, tr};
@@ -17,7 +18,7 @@ use serde::Deserialize;
 use crate::{
     error::ApiError,
     format::{self, size},
-    state::{AppState, Shared, viewer::Viewer},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -30,15 +31,15 @@ pub(crate) struct LinkTestQuery {
 /// `GET /sites`
 pub(crate) async fn page(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     Query(tried): Query<LinkTestQuery>,
     headers: HeaderMap,
 ) -> Response {
     let said = match tried.link.trim() {
-        link if viewer.is(Rank::Admin) && !link.is_empty() => Some(state.try_link(link).await),
+        link if viewer.is(Rank::Admin) && !link.is_empty() => Some(try_link(&state, link).await),
         _ => None,
     };
-    let mut page = state.sites_view(viewer, &headers, String::new(), None);
+    let mut page = sites_view(&state, viewer, &headers, String::new(), None);
     (page.tried, page.said) = (tried.link, said);
     Html(horahora_web::sites(&page)).into_response()
 }
@@ -56,15 +57,15 @@ pub(crate) struct SitesForm {
 /// `POST /sites`: the forms of the page.
 pub(crate) async fn change(
     State(state): Shared,
-    viewer: Viewer,
+    CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
     Form(change): Form<SitesForm>,
 ) -> Result<Response, ApiError> {
     let done = match change.what.as_str() {
-        "keep" => state.keep_cookies(&change.site, &change.cookies),
+        "keep" => state.archiving.save_cookies(&change.site, &change.cookies),
         "forget" => state.requests.ingest().forget_cookies(&change.site).map_err(ApiError::from),
         "resume" => {
-            state.resume(&change.site);
+            state.archiving.resume_site(&change.site);
             Ok(())
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be keep, forget or resume.")),
@@ -73,52 +74,50 @@ pub(crate) async fn change(
         Ok(()) => Ok(Redirect::to("/sites").into_response()),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let page = state.sites_page(viewer, &headers, change.site, Some(error.said()));
+            let page = sites_page(&state, viewer, &headers, change.site, Some(error.said()));
             Ok((error.status, page).into_response())
         }
         Err(error) => Err(error),
     }
 }
 
-impl AppState {
-    /// Opens a link with the node's cookies and proxy. Returns whether it works, and a text with the result.
-    async fn try_link(&self, text: &str) -> (bool, String) {
-        let link = match pasted_one(text) {
-            Ok(link) => link,
-            Err(error) => return (false, ApiError::from(error).said()),
-        };
-        match self.requests.inspect(&link, false).await {
-            Ok(Some(found)) if found.kind == Kind::Unsupported => (false, tr("site-nothing").into()),
-            Ok(Some(found)) => {
-                let what = found.title.or(found.id).unwrap_or(link);
-                (true, tr("site-had").with("what", what).into())
-            }
-            Ok(None) => (false, tr("site-tools").into()),
-            Err(error) => (false, ApiError::from(error).said()),
+/// Opens a link with the node's cookies and proxy. Returns whether it works, and a text with the result.
+async fn try_link(state: &AppState, text: &str) -> (bool, String) {
+    let link = match pasted_one(text) {
+        Ok(link) => link,
+        Err(error) => return (false, ApiError::from(error).said()),
+    };
+    match state.requests.inspect(&link, false).await {
+        Ok(Some(found)) if found.kind == Kind::Unsupported => (false, tr("site-nothing").into()),
+        Ok(Some(found)) => {
+            let what = found.title.or(found.id).unwrap_or(link);
+            (true, tr("site-had").with("what", what).into())
         }
+        Ok(None) => (false, tr("site-tools").into()),
+        Err(error) => (false, ApiError::from(error).said()),
     }
+}
 
-    fn sites_page(
-        self: &Arc<Self>,
-        viewer: Viewer,
-        headers: &HeaderMap,
-        asked: String,
-        error: Option<String>,
-    ) -> Html<String> {
-        Html(horahora_web::sites(&self.sites_view(viewer, headers, asked, error)))
-    }
+fn sites_page(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: String,
+    error: Option<String>,
+) -> Html<String> {
+    Html(horahora_web::sites(&sites_view(state, viewer, headers, asked, error)))
+}
 
-    fn sites_view(
-        self: &Arc<Self>,
-        viewer: Viewer,
-        headers: &HeaderMap,
-        asked: String,
-        error: Option<String>,
-    ) -> SitesPage {
-        let sites = if viewer.is(Rank::Admin) { self.requests.ingest().sites() } else { Vec::new() };
-        let sites = sites.iter().map(row).collect();
-        SitesPage { frame: self.frame(headers), sites, asked, error, tried: String::new(), said: None }
-    }
+fn sites_view(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: String,
+    error: Option<String>,
+) -> SitesPage {
+    let sites = if viewer.is(Rank::Admin) { state.requests.ingest().sites() } else { Vec::new() };
+    let sites = sites.iter().map(row).collect();
+    SitesPage { frame: page_frame(state, headers), sites, asked, error, tried: String::new(), said: None }
 }
 
 fn row(site: &SiteView) -> SiteRow {

@@ -11,9 +11,10 @@ use horahora_web::{AccountPage, TokenRow as TokenView, tr};
 use serde::Deserialize;
 
 use crate::{
-    api::tokens::Wanted,
     error::ApiError,
     format::{self, ago, date},
+    pages::account::account_view,
+    services::accounts::NewToken,
     state::{AppState, Shared},
 };
 
@@ -35,17 +36,19 @@ pub(crate) async fn form(
     headers: HeaderMap,
     Form(change): Form<TokenForm>,
 ) -> Result<Response, ApiError> {
-    let me = state.in_person(&headers)?;
+    let me = state.auth.in_person(&headers)?;
     let TokenForm { what, token, name, may, days } = change;
     let done = match what.as_str() {
         "end" => {
             state.people.end_token(&me.id, &token).await?;
             return Ok(Redirect::to("/account#tokens").into_response());
         }
-        "make" => state.make_token(&headers, &Wanted { name, may, days: days.trim().parse().ok() }).await,
+        "make" => {
+            state.accounts.make_token(&headers, &NewToken { name, may, days: days.trim().parse().ok() }).await
+        }
         _ => return Err(ApiError::bad("bad-change", "`do` must be make or end.")),
     };
-    let page = state.account_view(&me, &headers)?;
+    let page = account_view(&state, &me, &headers)?;
     // No redirect here: a token must not be part of an address.
     let (status, page) = match done {
         Ok(secret) => (StatusCode::OK, AccountPage { token: Some(secret), ..page }),
@@ -54,24 +57,22 @@ pub(crate) async fn form(
     Ok((status, Html(horahora_web::account(&page))).into_response())
 }
 
-impl AppState {
-    pub(super) fn token_views(&self, person: &PersonRow) -> Result<Vec<TokenView>, ApiError> {
-        let all = self.people.tokens_of(&person.id)?;
-        let view = |(id, row): &(String, TokenRow)| TokenView {
-            id: id.clone(),
-            name: row.name.clone(),
-            may: match row.scope.reads {
-                true => tr("token-reads").into(),
-                false => tr("token-may-what")
-                    .with("rank", format::rank(row.scope.rank.min(person.rank).name()))
-                    .into(),
-            },
-            until: date(row.until.0),
-            seen: row.seen.map_or_else(
-                || tr("token-unused").into(),
-                |seen| tr("token-used").with("ago", ago(seen.0)).into(),
-            ),
-        };
-        Ok(all.iter().map(view).collect())
-    }
+pub(super) fn token_views(state: &AppState, person: &PersonRow) -> Result<Vec<TokenView>, ApiError> {
+    let all = state.people.tokens_of(&person.id)?;
+    let view = |(id, row): &(String, TokenRow)| TokenView {
+        id: id.clone(),
+        name: row.name.clone(),
+        may: match row.scope.reads {
+            true => tr("token-reads").into(),
+            false => {
+                tr("token-may-what").with("rank", format::rank(row.scope.rank.min(person.rank).name())).into()
+            }
+        },
+        until: date(row.until.0),
+        seen: row.seen.map_or_else(
+            || tr("token-unused").into(),
+            |seen| tr("token-used").with("ago", ago(seen.0)).into(),
+        ),
+    };
+    Ok(all.iter().map(view).collect())
 }

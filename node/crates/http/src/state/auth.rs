@@ -6,10 +6,13 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use axum::http::{HeaderMap, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use horahora_accounts::{Login, LoginId, People, PersonRow, Rank};
+use horahora_app::services::visibility::Viewer;
 use horahora_system::identity;
 use subtle::ConstantTimeEq;
+
+use crate::{auth::audit::OPERATOR, error::ApiError};
 
 pub(crate) const COOKIE: &str = "horahora_session";
 /// Maximum number of unused login links. Each start and each `horahora login` creates one.
@@ -143,6 +146,32 @@ impl Auth {
             || name == "localhost"
             || name.ends_with(".localhost")
             || self.hosts.iter().any(|known| known.eq_ignore_ascii_case(name))
+    }
+
+    pub(crate) fn viewer(&self, headers: &HeaderMap) -> Viewer {
+        Viewer(self.who(headers).rank)
+    }
+
+    /// The account of the sender.
+    pub(crate) fn me(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+        let message = "You need an account to do this. Create one at /sign-up.";
+        self.who(headers)
+            .person
+            .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, "account-needed", message))
+    }
+
+    /// The account of the sender, if the request comes from a browser session. A stolen token must not be able to create more
+    /// tokens.
+    pub(crate) fn in_person(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+        let message = "Log in with a browser to do this. A token is not enough.";
+        let refused = || ApiError::new(StatusCode::FORBIDDEN, "session-needed", message);
+        self.me(headers)?;
+        self.who(headers).in_person().cloned().ok_or_else(refused)
+    }
+
+    /// The name of the sender in the moderation log.
+    pub(crate) fn sender_name(&self, headers: &HeaderMap) -> String {
+        self.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |person| person.name)
     }
 }
 

@@ -5,11 +5,12 @@ use axum::{
     response::{Html, IntoResponse, Response},
 };
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_web::{Frame, Me, MessagePage, StateView, ToolRow, tr};
 
 use crate::{
     format::translated,
-    state::{AppState, auth, viewer::Viewer},
+    state::{AppState, auth},
 };
 
 /// A page with a single message.
@@ -22,7 +23,7 @@ pub(crate) fn message_page(
     mark: &str,
 ) -> Response {
     let page = MessagePage {
-        frame: state.frame(headers),
+        frame: page_frame(state, headers),
         title: title.to_owned(),
         message: message.to_owned(),
         action: Some((tr("message-all").into(), "/".to_owned())),
@@ -38,45 +39,43 @@ pub(crate) fn no_such_video(state: &AppState, headers: &HeaderMap) -> Response {
     message_page(state, headers, StatusCode::NOT_FOUND, &title, &message, "gone")
 }
 
-impl AppState {
-    pub(crate) fn frame(&self, headers: &HeaderMap) -> Frame {
-        let who = self.auth.who(headers);
-        let theme = auth::cookie(headers, "theme").filter(|theme| matches!(*theme, "light" | "dark"));
-        let status = self.tools.status().borrow().clone();
-        let tools = status.iter().map(|tool| ToolRow {
-            name: tool.name.to_owned(),
-            state: tool.state.to_owned(),
-            progress: tool.progress,
-            message: translated(&tool.message),
-        });
-        Frame {
-            node_name: self.name.clone(),
-            group_name: self.group_name(self.viewer(headers)),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            theme: theme.unwrap_or("auto").to_owned(),
-            me: who
-                .person
-                .as_ref()
-                .map(|person| Me { name: person.name.clone(), rank: person.rank.name().to_owned() }),
-            logged_in: who.rank >= Some(Rank::Admin),
-            asks: who.rank >= Some(Rank::Trusted),
-            decides: who.rank >= Some(Rank::Moderator),
-            known: who.rank.is_some(),
-            query: String::new(),
-            tools: if self.tools.now().is_some() { vec![] } else { tools.collect() },
-        }
+pub(crate) fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
+    let who = state.auth.who(headers);
+    let theme = auth::cookie(headers, "theme").filter(|theme| matches!(*theme, "light" | "dark"));
+    let status = state.tools.status().borrow().clone();
+    let tools = status.iter().map(|tool| ToolRow {
+        name: tool.name.to_owned(),
+        state: tool.state.to_owned(),
+        progress: tool.progress,
+        message: translated(&tool.message),
+    });
+    Frame {
+        node_name: state.name.clone(),
+        group_name: group_name(state, state.auth.viewer(headers)),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        theme: theme.unwrap_or("auto").to_owned(),
+        me: who
+            .person
+            .as_ref()
+            .map(|person| Me { name: person.name.clone(), rank: person.rank.name().to_owned() }),
+        logged_in: who.rank >= Some(Rank::Admin),
+        asks: who.rank >= Some(Rank::Trusted),
+        decides: who.rank >= Some(Rank::Moderator),
+        known: who.rank.is_some(),
+        query: String::new(),
+        tools: if state.tools.now().is_some() { vec![] } else { tools.collect() },
     }
+}
 
-    /// Name of the group in the footer: the one joined first. Empty if the node joined none.
-    fn group_name(&self, viewer: Viewer) -> String {
-        let home = self.feeds.home();
-        let mut joined = self.groups_for(viewer);
-        joined.retain(|view| view.id != home && self.groups.role(&view.id).is_some());
-        let first = joined.iter().min_by_key(|view| self.joined(&view.id));
-        match (first, joined.len()) {
-            (None, _) => String::new(),
-            (Some(first), 1) => first.name.clone(),
-            (Some(first), all) => tr("group-and-more").with("name", &first.name).with("n", all - 1).into(),
-        }
+/// Name of the group in the footer: the one joined first. Empty if the node joined none.
+fn group_name(state: &AppState, viewer: Viewer) -> String {
+    let home = state.feeds.home();
+    let mut joined = state.visibility.groups_for(viewer);
+    joined.retain(|view| view.id != home && state.groups.role(&view.id).is_some());
+    let first = joined.iter().min_by_key(|view| state.memberships.joined_at(&view.id));
+    match (first, joined.len()) {
+        (None, _) => String::new(),
+        (Some(first), 1) => first.name.clone(),
+        (Some(first), all) => tr("group-and-more").with("name", &first.name).with("n", all - 1).into(),
     }
 }

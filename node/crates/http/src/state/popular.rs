@@ -2,10 +2,11 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_system::clock;
 
-use crate::{error::ApiError, state::viewer::Viewer};
+use crate::error::ApiError;
 
 /// Time until a cached row is refreshed.
 const FRESH_MS: u64 = 10_000;

@@ -28,6 +28,8 @@ const NAMES: &[(&str, &str)] = &[
     ("groups", "ledger::groups"),
     ("growing", "ledger::in_progress"),
     ("history", "replication::statistics"),
+    ("http::cleanup", "http::services::cleaner"),
+    ("http::notices", "http::services::notifier"),
     ("identity", "system::identity"),
     ("ingest", "archive::sources"),
     ("ingest::source", "system::source_url"),

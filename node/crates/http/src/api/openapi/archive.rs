@@ -2,17 +2,23 @@
 
 use horahora_protocol::car;
 
-use super::operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text};
-use crate::api::types::{
-    Id, Items, Nothing, Page,
-    approvals::{Judged, Queue},
-    asked,
-    groups::{Has, HolderState},
-    imports::ImportPreview,
-    measures::Freed,
-    requests::{Inspected, Request, RequestedVideo, Site, SiteTest},
-    talk,
-    videos::{Creator, Embedded, Found, Imported, Video, VideoInFull},
+use crate::{
+    api::{
+        openapi::operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
+        types::{
+            Id, Items, Nothing, Page,
+            approvals::{Judged, Queue},
+            asked,
+            groups::{Has, HolderState},
+            imports::ImportPreview,
+            measures::Freed,
+            people::Action,
+            requests::{Inspected, Request, RequestedVideo, Site, SiteTest},
+            talk,
+            videos::{Creator, Found, Imported, Video, VideoInFull},
+        },
+    },
+    oembed::Embedded,
 };
 
 /// Errors of a URL that cannot be archived.
@@ -266,6 +272,6 @@ pub(super) fn talk() -> Vec<Op> {
             .gives::<talk::UserReport>(200)
             .fails(400, "bad-report")
             .fails(404, "unknown-report"),
-        get("/api/v1/audit").paged().gives::<Page<crate::api::types::people::Action>>(200),
+        get("/api/v1/audit").paged().gives::<Page<Action>>(200),
     ]
 }

@@ -1,16 +1,18 @@
 //! Operations for other nodes and groups. Their descriptions are in `web/locales/api`.
 
-use super::operation::{Op, delete, get, number, post, switch};
-use crate::api::types::{
-    Nothing, asked,
-    groups::{
-        AddedNode, Audit, Brought, GroupState, Joined, MadeGroup, MadeTicket, Member, Nodes, Outlook, Policy,
-        Rules, Waits,
+use crate::{
+    api::{
+        openapi::operation::{Op, delete, get, number, post, switch},
+        types::{
+            Nothing, asked,
+            groups::{
+                AddedNode, Audit, Brought, GroupState, Joined, MadeGroup, MadeTicket, Member, Nodes, Outlook,
+                Policy, Rules, Waits,
+            },
+            safety::{ArchiveSafety, Audience, HandoverProgress, PublicContent, Withdrawal, Withdrawn},
+        },
     },
-    safety::{
-        ArchiveSafety, Audience, HandoverProgress, NewAudience, PublicContent, TicketPreview, Withdrawal,
-        Withdrawn,
-    },
+    services::{memberships::TicketPreview, publishing::NewAudience},
 };
 
 /// Other nodes and groups.

@@ -2,19 +2,21 @@
 
 use axum::http::Method;
 
-use super::operation::{Op, bytes, delete, get, number, one_of, post, put, text};
-use crate::api::types::{
-    Items, Nothing, asked,
-    cleanup::{CleanupRules, NewCleanup},
-    groups::NodeInfo,
-    measures::{LeftWith, Scrubbed},
-    people::{
-        Account, Changed, Export, Followed, House, HousePage, Invitation, List, LoginLink, MadeInvitation,
-        MadeToken, Person, Setting, Shelf, Token,
+use crate::api::{
+    openapi::operation::{Op, bytes, delete, get, number, one_of, post, put, text},
+    types::{
+        Items, Nothing, asked,
+        cleanup::{CleanupRules, NewCleanup},
+        groups::NodeInfo,
+        measures::{LeftWith, Scrubbed},
+        people::{
+            Account, Changed, Export, Followed, House, HousePage, Invitation, List, LoginLink,
+            MadeInvitation, MadeToken, Person, Setting, Shelf, Token,
+        },
+        requests::{Job, Report, Rests},
+        talk::{Upload, UserReport},
+        videos::Video,
     },
-    requests::{Job, Report, Rests},
-    talk::Upload,
-    videos::Video,
 };
 
 /// The user's own account.
@@ -66,9 +68,7 @@ pub(super) fn account() -> Vec<Op> {
             .done()
             .fails(403, "account-needed, session-needed")
             .fails(404, "unknown-token"),
-        get("/api/v1/account/reports")
-            .gives::<Items<crate::api::types::talk::UserReport>>(200)
-            .fails(403, "account-needed"),
+        get("/api/v1/account/reports").gives::<Items<UserReport>>(200).fails(403, "account-needed"),
     ]
 }
 

@@ -17,6 +17,7 @@ use utoipa::{
 };
 
 use crate::{
+    api::types::Nothing,
     auth::rights::{Need, need},
     error::Problem,
 };
@@ -131,7 +132,7 @@ impl Op {
 
     /// Adds an empty JSON object as body. The guard needs a JSON content type even without content.
     pub(super) fn takes_nothing(mut self) -> Self {
-        let (name, all) = shapes::<crate::api::types::Nothing>();
+        let (name, all) = shapes::<Nothing>();
         self.asked.extend(all);
         self.body(JSON, Ref::from_schema_name(name).into())
     }

@@ -9,13 +9,16 @@ use utoipa::{
     openapi::{OneOfBuilder, RefOr, Schema},
 };
 
-use super::{
-    approvals::Ruling,
-    groups::{Admitted, Approve, Category, Role, Step, Talk},
-    measures::{Against, MeasureAction},
-    people::{May, Rank, SignUp, Uploaders},
-    requests::{Priority, Stand},
-    talk::{Kind, Place, Vote},
+use crate::{
+    api::types::{
+        approvals::Ruling,
+        groups::{Admitted, Approve, Category, Role, Step, Talk},
+        measures::{Against, MeasureAction},
+        people::{May, Rank, SignUp, Uploaders},
+        requests::{Priority, Stand},
+        talk::{Kind, Vote},
+    },
+    services::comments::Place,
 };
 
 #[derive(ToSchema)]

@@ -45,23 +45,6 @@ pub(crate) struct HandoverProgress {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct TicketPreview {
-    pub(crate) name: String,
-    pub(crate) group: Option<GroupSize>,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct GroupSize {
-    pub(crate) private: bool,
-    pub(crate) members: u64,
-    pub(crate) videos: u64,
-    pub(crate) bytes: u64,
-    pub(crate) copies: u64,
-    pub(crate) share_bytes: u64,
-    pub(crate) free_bytes: u64,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct PublicContent {
     pub(crate) videos: u64,
     pub(crate) personal: u64,
@@ -79,11 +62,6 @@ pub(crate) struct Withdrawal {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Withdrawn {
     pub(crate) videos: u64,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-pub(crate) struct NewAudience {
-    pub(crate) group: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

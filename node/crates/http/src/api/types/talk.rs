@@ -5,6 +5,8 @@ use horahora_protocol::community;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::{api::types::groups::Talk, services::comments::Danmaku};
+
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Kind {
@@ -57,27 +59,6 @@ pub(crate) struct ReportAnswer {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Place {
-    /// It moves across the video.
-    Scroll,
-    /// At the top.
-    Top,
-    /// At the bottom.
-    Bottom,
-}
-
-impl From<community::Place> for Place {
-    fn from(place: community::Place) -> Self {
-        match place {
-            community::Place::Scroll => Self::Scroll,
-            community::Place::Top => Self::Top,
-            community::Place::Bottom => Self::Bottom,
-        }
-    }
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
 pub(crate) enum Vote {
     /// For the video.
     Up,
@@ -110,7 +91,7 @@ pub(crate) struct Comments {
     pub(crate) count: u64,
     pub(crate) votes: Votes,
     pub(crate) views: Views,
-    #[schema(value_type = Vec<super::groups::Talk>)]
+    #[schema(value_type = Vec<Talk>)]
     pub(crate) off: Vec<community::Talk>,
 }
 
@@ -142,20 +123,6 @@ pub(crate) struct Comment {
 pub(crate) struct AllDanmaku {
     pub(crate) form: String,
     pub(crate) comments: Vec<Danmaku>,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Danmaku {
-    pub(crate) t_ms: u64,
-    pub(crate) text: String,
-    pub(crate) colour: String,
-    pub(crate) place: Place,
-    pub(crate) size: String,
-    pub(crate) user: String,
-    pub(crate) sent_at: u64,
-    pub(crate) commands: Vec<String>,
-    pub(crate) id: String,
-    pub(crate) name: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

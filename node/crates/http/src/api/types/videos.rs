@@ -9,7 +9,7 @@ use utoipa::{
     openapi::{ObjectBuilder, RefOr, Schema},
 };
 
-use super::requests::{Job, State};
+use crate::api::types::requests::{Job, State};
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Found {
@@ -234,22 +234,6 @@ pub(crate) struct Creator {
 pub(crate) struct Name {
     pub(crate) name: String,
     pub(crate) since: u64,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Embedded {
-    pub(crate) version: String,
-    pub(crate) r#type: String,
-    pub(crate) title: String,
-    pub(crate) author_name: Option<String>,
-    pub(crate) provider_name: String,
-    pub(crate) provider_url: String,
-    pub(crate) thumbnail_url: Option<String>,
-    pub(crate) thumbnail_width: Option<u32>,
-    pub(crate) thumbnail_height: Option<u32>,
-    pub(crate) width: u32,
-    pub(crate) height: u32,
-    pub(crate) html: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

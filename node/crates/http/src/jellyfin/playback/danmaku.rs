@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use horahora_subtitles::danmaku::{Comment, Place, Size};
 
-use super::cues::{Cue, ass_clock, ass_text, vtt_text};
+use crate::jellyfin::playback::cues::{Cue, ass_clock, ass_text, vtt_text};
 
 /// Height of the screen in the units of the ASS file. Its width follows the video.
 const HEIGHT: f64 = 1080.0;
@@ -364,7 +364,7 @@ mod tests {
 
     #[test]
     fn codes_in_comments_are_text_in_every_format() {
-        use super::super::cues::Format;
+        use crate::jellyfin::playback::cues::Format;
 
         let comments =
             [comment(0, "<font color=red>a</font> {\\an8} \\N 0:0:1,0 --> 0:0:2,0", Place::Scroll)];

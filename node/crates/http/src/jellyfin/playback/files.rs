@@ -9,12 +9,14 @@ use axum::{
     http::{HeaderMap, HeaderValue, Uri, header},
     response::{IntoResponse, Response},
 };
-use futures::stream;
 
-use super::{Film, hls, streams::container};
 use crate::{
+    apps::query::Params,
     error::ApiError,
-    jellyfin::{access::Access, query::Params},
+    jellyfin::{
+        access::Access,
+        playback::{Film, film, hls, streams::container},
+    },
     media::{
         bytes::attachment,
         download::{self, Turn},
@@ -105,7 +107,7 @@ async fn requested_film(
 ) -> Result<(Access, Film), ApiError> {
     let (access, row) = Access::to_play(state, headers, &Params::read(uri.query()), id).await?;
     let message = "No node that can be reached has the file of this video.";
-    let film = state.film(access.viewer, row).await?;
+    let film = film(state, access.viewer, row).await?;
     Ok((access, film.ok_or_else(|| ApiError::not_found("unknown-file", message))?))
 }
 
@@ -121,7 +123,7 @@ pub(super) async fn bit_rate_test(params: Params) -> Result<Response, ApiError> 
     blake3::Hasher::new().finalize_xof().fill(&mut block);
     let block = Bytes::from(block);
     let parts = (0..size).step_by(BLOCK).map(move |at| block.slice(..BLOCK.min(size - at)));
-    let body = Body::from_stream(stream::iter(parts.map(Ok::<_, Infallible>)));
+    let body = Body::from_stream(futures::stream::iter(parts.map(Ok::<_, Infallible>)));
     let head = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
         (header::CONTENT_LENGTH, size.to_string()),

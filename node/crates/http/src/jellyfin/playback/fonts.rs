@@ -10,8 +10,9 @@ use axum::{
 use tower_http::services::ServeFile;
 
 use crate::{
+    apps::query::Params,
     error::ApiError,
-    jellyfin::{access::Access, query::Params, types::MediaAttachment},
+    jellyfin::{access::Access, types::MediaAttachment},
     state::Shared,
 };
 

@@ -19,13 +19,16 @@ use horahora_protocol::{
 use horahora_storage::tables::VideoRow;
 use url::form_urlencoded;
 
-use super::{
-    Film, codecs,
-    streams::{Text, first_sound, pictures, sounds, texts},
-};
 use crate::{
+    apps::{ids::ItemId, query::Params},
     error::ApiError,
-    jellyfin::{access::Access, ids::ItemId, query::Params},
+    jellyfin::{
+        access::Access,
+        playback::{
+            Film, codecs, film,
+            streams::{Text, first_sound, pictures, sounds, texts},
+        },
+    },
     media::segments,
     state::{AppState, Shared, passes::Purpose},
 };
@@ -199,7 +202,7 @@ pub(super) async fn main(
     params: &Params,
 ) -> Result<Response, ApiError> {
     let (id, pass) = (ItemId::of_video(&row.id).to_string(), access.query());
-    let Film { cid, manifest, .. } = state.film(access.viewer, row).await?.ok_or_else(unknown)?;
+    let Film { cid, manifest, .. } = film(state, access.viewer, row).await?.ok_or_else(unknown)?;
     Ok(m3u8(main_playlist(&id, &cid, &manifest, &StreamOptions::read(params), &pass)))
 }
 
@@ -235,7 +238,7 @@ fn segment_access(
     let access = Access::check(state, headers, params, Purpose::Playback, &row)
         .map_err(|error| if error.status.is_client_error() { unknown() } else { error })?;
     // Another capture of a public video may be private.
-    let is_open = state.shows_groups(access.viewer, &state.catalogue.groups_of_manifest(&cid)?);
+    let is_open = state.visibility.shows_groups(access.viewer, &state.catalogue.groups_of_manifest(&cid)?);
     if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open {
         return Err(unknown());
     }

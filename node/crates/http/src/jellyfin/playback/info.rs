@@ -11,22 +11,22 @@ use horahora_system::clock;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 
-use super::{
-    Film,
-    cues::Format,
-    fonts,
-    hls::StreamOptions,
-    profile::{Delivery, Profile},
-    streams::{self, is_copied, pictures},
-};
 use crate::{
+    apps::{ids::ItemId, query::Params, videos::app_video},
     auth::client::base,
     error::ApiError,
     jellyfin::{
         asker::AppUser,
         body::Body,
-        ids::ItemId,
-        query::Params,
+        playback::{
+            Film,
+            cues::Format,
+            film, fonts, has_danmaku,
+            hls::StreamOptions,
+            original::probed,
+            profile::{Delivery, Profile},
+            streams::{self, is_copied, pictures},
+        },
         types::{MediaSource, Page},
     },
     state::{AppState, Shared, passes::Purpose},
@@ -103,7 +103,7 @@ pub(super) async fn info(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Json<Info>, ApiError> {
-    let row = state.app_video(asker.viewer, &id).await?;
+    let row = app_video(&state, asker.viewer, &id).await?;
     let asked = Asked::read(&params, &body, asker.subtitles.clone());
     Ok(Json(playback_info(&state, &asker, row, &asked, &base(&headers)).await?))
 }
@@ -117,7 +117,7 @@ pub(super) async fn open(
     body: Body,
 ) -> Result<Json<Opened>, ApiError> {
     let id = params.text("itemId").or(body.text("ItemId")).unwrap_or_default();
-    let row = state.app_video(asker.viewer, id).await?;
+    let row = app_video(&state, asker.viewer, id).await?;
     let asked = Asked::read(&params, &body, asker.subtitles.clone());
     let info = playback_info(&state, &asker, row, &asked, &base(&headers)).await?;
     let none = || ApiError::not_found("unknown-file", "No node that can be reached has this video.");
@@ -130,7 +130,7 @@ pub(super) async fn segments(
     asker: AppUser,
     Path(id): Path<String>,
 ) -> Result<Json<Page<()>>, ApiError> {
-    state.app_video(asker.viewer, &id).await?;
+    app_video(&state, asker.viewer, &id).await?;
     Ok(Json(Page::all(Vec::new())))
 }
 
@@ -142,15 +142,15 @@ async fn playback_info(
     asked: &Asked,
     base: &str,
 ) -> Result<Info, ApiError> {
-    state.check_taken_down(&row)?;
+    state.videos.check_taken_down(&row)?;
     let (id, pass) = (ItemId::of_video(&row.id).to_string(), user.pass(state, Purpose::Playback, &row.id));
     // Some apps send only the session's ID with the stream, so it starts with the pass.
     let session = format!("{pass}{:08x}", u32::from_le_bytes(clock::random()));
     let query = format!("tag={pass}");
     let mut sources = Vec::new();
-    if let Some(film) = state.film(user.viewer, row).await? {
-        let probed = state.probed(&film).await;
-        let has_danmaku = state.has_danmaku(&film.row, &film.manifest);
+    if let Some(film) = film(state, user.viewer, row).await? {
+        let probed = probed(state, &film).await;
+        let has_danmaku = has_danmaku(state, &film.row, &film.manifest);
         let source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());
         let mut source = MediaSource { id: id.clone(), etag: Some(pass.clone()), ..source };
         choose(&mut source, &film, asked, &format!("PlaySessionId={session}&{query}"));

@@ -10,9 +10,10 @@ use horahora_accounts::{Playback, Shelf};
 use horahora_system::clock;
 
 use crate::{
+    apps::{query::Params, videos::app_video},
     auth::client::client,
     error::ApiError,
-    jellyfin::{asker::AppUser, body::Body, query::Params, types::TICKS_PER_MS},
+    jellyfin::{asker::AppUser, body::Body, item::user_data, types::TICKS_PER_MS},
     state::{AppState, Shared},
 };
 
@@ -22,6 +23,7 @@ const PAUSE_MS: u64 = 30 * 60_000;
 const BEGUN_MS: u64 = 1_000;
 
 type Done = Result<StatusCode, ApiError>;
+
 /// The sender of a report.
 type Sender = (ConnectInfo<SocketAddr>, HeaderMap);
 
@@ -32,7 +34,7 @@ pub(super) async fn nothing(_: AppUser) -> StatusCode {
 
 /// `POST /Sessions/Playing`. The first progress report follows within seconds.
 pub(super) async fn started(State(state): Shared, asker: AppUser, body: Body) -> Done {
-    state.app_video(asker.viewer, body.text("ItemId").unwrap_or_default()).await?;
+    app_video(&state, asker.viewer, body.text("ItemId").unwrap_or_default()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -45,7 +47,7 @@ pub(super) async fn progress(
     body: Body,
 ) -> Done {
     let id = body.text("ItemId").unwrap_or_default();
-    state.reached(&asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await
+    reached(&state, &asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await
 }
 
 /// `POST /Sessions/Playing/Stopped`
@@ -60,9 +62,9 @@ pub(super) async fn stopped(
         return Ok(StatusCode::NO_CONTENT);
     }
     let id = body.text("ItemId").unwrap_or_default();
-    let saved = state.played(&asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await?;
-    let video = state.app_video(asker.viewer, id).await?;
-    asker.tell(&state.user_data(&asker, &video)?);
+    let saved = played(&state, &asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await?;
+    let video = app_video(&state, asker.viewer, id).await?;
+    asker.tell(&user_data(&state, &asker, &video)?);
     Ok(saved)
 }
 
@@ -75,7 +77,7 @@ pub(super) async fn old_progress(
     Path(path): Path<BTreeMap<String, String>>,
     params: Params,
 ) -> Done {
-    state.reached(&asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
+    reached(&state, &asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
 }
 
 /// `DELETE /PlayingItems/{id}` of older apps
@@ -87,7 +89,7 @@ pub(super) async fn old_stopped(
     Path(path): Path<BTreeMap<String, String>>,
     params: Params,
 ) -> Done {
-    state.played(&asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
+    played(&state, &asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
 }
 
 /// The video in a path. Some of the paths also have the user.
@@ -99,38 +101,36 @@ fn in_ms(ticks: Option<u64>) -> Option<u64> {
     ticks.map(|ticks| ticks / TICKS_PER_MS)
 }
 
-impl AppState {
-    /// Saves a position during playback.
-    async fn reached(&self, asker: &AppUser, sender: Sender, id: &str, at_ms: Option<u64>) -> Done {
-        match at_ms.filter(|at| *at >= BEGUN_MS) {
-            Some(at) => self.played(asker, sender, id, Some(at)).await,
-            None => Ok(StatusCode::NO_CONTENT),
-        }
+/// Saves a position during playback.
+async fn reached(state: &AppState, asker: &AppUser, sender: Sender, id: &str, at_ms: Option<u64>) -> Done {
+    match at_ms.filter(|at| *at >= BEGUN_MS) {
+        Some(at) => played(state, asker, sender, id, Some(at)).await,
+        None => Ok(StatusCode::NO_CONTENT),
     }
+}
 
-    /// Saves a position. Without one, the video counts as watched to its end, as in Jellyfin.
-    async fn played(&self, asker: &AppUser, sender: Sender, id: &str, at_ms: Option<u64>) -> Done {
-        let video = self.app_video(asker.viewer, id).await?;
-        let (ConnectInfo(from), headers) = sender;
-        // Paused apps repeat their position, which may be older than that of another device.
-        if at_ms.is_some_and(|at| asker.repeats(&headers, &video.id, at)) {
-            return Ok(StatusCode::NO_CONTENT);
-        }
-        let before = self.people.progress(asker.me(), &video.id)?;
-        // Marks also set the time, but no position.
-        let is_new = before.is_none_or(|before| {
-            clock::now().ms_since(before.at) > PAUSE_MS || (before.position_ms == 0 && !before.watched)
-        });
-        if is_new {
-            self.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
-        }
-        if is_new || !self.people.is_on(asker.me(), Shelf::History, &video.id)? {
-            self.people.put_on(asker.me(), Shelf::History, &video.id)?;
-        }
-        let position_ms = at_ms.unwrap_or(video.duration_ms);
-        let (video, duration_ms) = (video.id, video.duration_ms);
-        // While the user's history is paused, nothing is saved.
-        self.people.play(asker.me(), &[Playback { video, position_ms, duration_ms, at: clock::now() }])?;
-        Ok(StatusCode::NO_CONTENT)
+/// Saves a position. Without one, the video counts as watched to its end, as in Jellyfin.
+async fn played(state: &AppState, asker: &AppUser, sender: Sender, id: &str, at_ms: Option<u64>) -> Done {
+    let video = app_video(state, asker.viewer, id).await?;
+    let (ConnectInfo(from), headers) = sender;
+    // Paused apps repeat their position, which may be older than that of another device.
+    if at_ms.is_some_and(|at| asker.repeats(&headers, &video.id, at)) {
+        return Ok(StatusCode::NO_CONTENT);
     }
+    let before = state.people.progress(asker.me(), &video.id)?;
+    // Marks also set the time, but no position.
+    let is_new = before.is_none_or(|before| {
+        clock::now().ms_since(before.at) > PAUSE_MS || (before.position_ms == 0 && !before.watched)
+    });
+    if is_new {
+        state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
+    }
+    if is_new || !state.people.is_on(asker.me(), Shelf::History, &video.id)? {
+        state.people.put_on(asker.me(), Shelf::History, &video.id)?;
+    }
+    let position_ms = at_ms.unwrap_or(video.duration_ms);
+    let (video, duration_ms) = (video.id, video.duration_ms);
+    // While the user's history is paused, nothing is saved.
+    state.people.play(asker.me(), &[Playback { video, position_ms, duration_ms, at: clock::now() }])?;
+    Ok(StatusCode::NO_CONTENT)
 }

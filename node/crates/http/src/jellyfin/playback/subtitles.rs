@@ -3,29 +3,33 @@
 use std::sync::Arc;
 
 use axum::{
-    Json,
     extract::{Path, State},
     http::HeaderMap,
     response::Response,
 };
+use horahora_app::services::visibility::Viewer;
 use horahora_subtitles::danmaku::{Comment, Place, Size, Whole};
 
-use super::{
-    Film,
-    cues::{self, Cue, Format},
-    danmaku, hls,
-    streams::{Text, pictures, texts},
-};
 use crate::{
-    api::{comments, types::talk},
+    apps::query::Params,
     error::ApiError,
-    jellyfin::{access::Access, query::Params, types::TICKS_PER_MS},
+    jellyfin::{
+        access::Access,
+        playback::{
+            Film,
+            cues::{self, Cue, Format},
+            danmaku, film, hls,
+            streams::{Text, pictures, texts},
+        },
+        types::TICKS_PER_MS,
+    },
     media::{
         conversion::{Conversion, Converted},
         danmaku::MergedDanmaku,
         files,
     },
-    state::{AppState, Shared, viewer::Viewer},
+    services::comments::{self, Danmaku},
+    state::{AppState, Shared},
 };
 
 /// The part of the subtitles that an app requests.
@@ -106,7 +110,7 @@ async fn text(
     let (access, row) = Access::to_play(&state, &headers, &params, &id).await?;
     let (viewer, pass) = (access.viewer, access.query());
     let unknown = || ApiError::not_found("unknown-file", "The video does not have this subtitle track.");
-    let film = state.film(viewer, row).await?.ok_or_else(unknown)?;
+    let film = film(&state, viewer, row).await?.ok_or_else(unknown)?;
     if name == "subtitles.m3u8" {
         return Ok(hls::subtitle_playlist(film.manifest.meta.duration_ms, &pass));
     }
@@ -146,9 +150,8 @@ async fn converted_danmaku(
     format: Format,
     part: Part,
 ) -> Result<Converted, ApiError> {
-    let id = Path(film.row.id.to_string());
-    let Json(posted) = comments::danmaku(State(Arc::clone(state)), viewer, id).await?;
-    let posted: Vec<_> = posted.comments.into_iter().map(comment).collect();
+    let posted: Vec<_> =
+        state.comments.danmaku_for_players(viewer, &film.row)?.into_iter().map(comment).collect();
     let size = pictures(&film.manifest).next().map_or((0, 0), |best| (best.width, best.height));
     let merged = MergedDanmaku::new(film.cid, &film.manifest);
     // The comments of users depend on the viewer, so they are part of the key.
@@ -172,15 +175,15 @@ async fn converted_danmaku(
 }
 
 /// A comment of a user in the form of the archived ones.
-fn comment(said: talk::Danmaku) -> Comment {
+fn comment(said: Danmaku) -> Comment {
     Comment {
         t_ms: said.t_ms,
         text: said.text,
         colour: said.colour,
         place: match said.place {
-            talk::Place::Scroll => Place::Scroll,
-            talk::Place::Top => Place::Top,
-            talk::Place::Bottom => Place::Bottom,
+            comments::Place::Scroll => Place::Scroll,
+            comments::Place::Top => Place::Top,
+            comments::Place::Bottom => Place::Bottom,
         },
         size: Size::Medium,
         user: said.user,

@@ -9,10 +9,14 @@ use axum::{
 };
 use horahora_protocol::manifest::Storyboard;
 
-use super::Film;
 use crate::{
+    apps::query::Params,
     error::ApiError,
-    jellyfin::{access::Access, query::Params, types::TrickplayInfo},
+    jellyfin::{
+        access::Access,
+        playback::{Film, film},
+        types::TrickplayInfo,
+    },
     media::storyboard,
     state::Shared,
 };
@@ -47,7 +51,7 @@ pub(super) async fn file(
     let (access, row) = Access::to_play(&state, &headers, &params, &id).await?;
     let (viewer, pass) = (access.viewer, access.query());
     let none = || ApiError::not_found("unknown-file", "The video has no preview images of this size.");
-    let Film { cid, manifest, .. } = state.film(viewer, row).await?.ok_or_else(none)?;
+    let Film { cid, manifest, .. } = film(&state, viewer, row).await?.ok_or_else(none)?;
     let board = manifest.storyboard.as_ref().filter(|board| board.width == width).ok_or_else(none)?;
     if file == "tiles.m3u8" {
         let kind = [(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")];

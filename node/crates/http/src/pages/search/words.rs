@@ -7,7 +7,7 @@ use horahora_search::{
 };
 use horahora_web::{Lede, StateView, Term, tr};
 
-use crate::{api::search::SearchQuery, format::count, state::AppState};
+use crate::{format::count, queries::search::SearchQuery, state::AppState};
 
 /// The first sentence of the page: "1,284 videos match 音MAD and piano, without 実況."
 pub(super) fn lede(asked: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
@@ -76,15 +76,13 @@ pub(super) fn terms(asked: &SearchQuery, creator: Option<&[NameRow]>) -> Vec<Ter
     (0..parts.len()).map(one).chain(by).collect()
 }
 
-impl AppState {
-    /// The search term of the selected group.
-    pub(super) fn group_term(&self, asked: &SearchQuery) -> Option<Term> {
-        let id = asked.group.as_ref()?;
-        let view = id.parse().ok().and_then(|group| self.groups.get(&group));
-        let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
-        let without = SearchQuery { group: None, page: 1, ..asked.clone() }.href();
-        Some(Term { not: false, text: tr("term-group").with("name", name).into(), without })
-    }
+/// The search term of the selected group.
+pub(super) fn group_term(state: &AppState, asked: &SearchQuery) -> Option<Term> {
+    let id = asked.group.as_ref()?;
+    let view = id.parse().ok().and_then(|group| state.groups.get(&group));
+    let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
+    let without = SearchQuery { group: None, page: 1, ..asked.clone() }.href();
+    Some(Term { not: false, text: tr("term-group").with("name", name).into(), without })
 }
 
 #[cfg(test)]

@@ -37,23 +37,21 @@ impl Ids {
     }
 }
 
-impl AppState {
-    pub(super) fn feed_ids(&self) -> Result<Ids, StoreError> {
-        let since = self.store.get(&FEED_IDS, FEED_IDS_KEY)?.unwrap_or_default();
-        Ok(Ids { since, node: self.key.node_id() })
-    }
+pub(super) fn feed_ids(state: &AppState) -> Result<Ids, StoreError> {
+    let since = state.store.get(&FEED_IDS, FEED_IDS_KEY)?.unwrap_or_default();
+    Ok(Ids { since, node: state.key.node_id() })
+}
 
-    /// Stores at the first start from which time on videos have hashes as IDs.
-    pub(crate) fn begin_feed_ids(&self) -> Result<(), StoreError> {
-        if self.store.get(&FEED_IDS, FEED_IDS_KEY)?.is_some() {
-            return Ok(());
-        }
-        let is_new = self.store.scan(&VIDEOS, b"", None, 1)?.is_empty();
-        let since = if is_new { Timestamp::default() } else { clock::now() };
-        let mut batch = Batch::default();
-        batch.put(&FEED_IDS, FEED_IDS_KEY, &since);
-        self.store.write(batch)
+/// Stores at the first start from which time on videos have hashes as IDs.
+pub(crate) fn begin_feed_ids(state: &AppState) -> Result<(), StoreError> {
+    if state.store.get(&FEED_IDS, FEED_IDS_KEY)?.is_some() {
+        return Ok(());
     }
+    let is_new = state.store.scan(&VIDEOS, b"", None, 1)?.is_empty();
+    let since = if is_new { Timestamp::default() } else { clock::now() };
+    let mut batch = Batch::default();
+    batch.put(&FEED_IDS, FEED_IDS_KEY, &since);
+    state.store.write(batch)
 }
 
 fn urn(name: &str) -> String {

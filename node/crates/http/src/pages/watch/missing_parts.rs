@@ -8,8 +8,8 @@ use horahora_system::clock;
 use horahora_web::{MissingPartsNote, StateView, tr};
 
 use crate::{
-    api::missing_parts::{Missing, reason},
     format::until,
+    services::missing_parts::{Missing, reason},
     state::AppState,
 };
 

@@ -1,15 +1,16 @@
 //! The safety of a video on its watch page.
 
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_archive::safety::SafetyState;
 use horahora_storage::tables::VideoRow;
 use horahora_web::{StateView, WatchPage, tr};
 
 use crate::{
-    api::safety::Remedy,
     error::ApiError,
     pages::safety::{action, copies_text, lost_state},
-    state::{AppState, viewer::Viewer},
+    services::remedy::Remedy,
+    state::AppState,
 };
 
 /// Adds the safety state to a page. A lost video loses its player and everything that looks complete.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt};
 use axum::http::{HeaderMap, HeaderValue};
 use percent_encoding::percent_decode_str;
 
-use super::{paths::APP, query::Params};
+use crate::apps::{paths::APP, query::Params};
 
 /// Maximum length of each text in characters. IDs of browsers have about 200, and differ only at their end.
 const LONGEST: usize = 500;
@@ -49,7 +49,7 @@ impl fmt::Display for Device {
 
 /// Reads `MediaBrowser Client="…", Token="…"`. Commas and equals signs within quotes belong to the value. Values can be
 /// percent-encoded. The names are in lower case.
-pub(super) fn fields(header: &HeaderValue) -> BTreeMap<String, String> {
+pub(crate) fn fields(header: &HeaderValue) -> BTreeMap<String, String> {
     // Some apps send names in UTF-8.
     let text = String::from_utf8_lossy(header.as_bytes());
     let Some((scheme, list)) = text.trim().split_once(' ') else { return BTreeMap::new() };

@@ -9,11 +9,13 @@ use horahora_system::{
 };
 use horahora_web::{Finding, tr};
 
-use super::finding;
-use crate::format::{translated, without_folders};
+use crate::{
+    format::{translated, without_folders},
+    services::health::finding,
+};
 
 /// Reports the installation of the tools and the result of their latest test.
-pub(super) fn tools(tools: &Tools) -> Finding {
+pub(crate) fn tools(tools: &Tools) -> Finding {
     let status = tools.status().borrow().clone();
     if let Some(tool) = status.iter().find(|tool| tool.problem().is_some()) {
         let text = tr("health-tools-waits").with("name", tool.name).with("why", translated(&tool.message));
@@ -44,13 +46,13 @@ pub(super) fn tools(tools: &Tools) -> Finding {
 }
 
 /// Reports a search index that cannot be updated.
-pub(super) fn search(search: &Search) -> Option<Finding> {
+pub(crate) fn search(search: &Search) -> Option<Finding> {
     let text = tr("health-search-failed").with("why", without_folders(&search.failure()?));
     Some(finding("bad", "health-search", text, Some(tr("health-search-do"))))
 }
 
 /// Reports secrets that other users of this computer can read.
-pub(super) fn permissions(data_dir: &Path) -> Option<Finding> {
+pub(crate) fn permissions(data_dir: &Path) -> Option<Finding> {
     let mut secrets = ["identity.key", "api-token"].into_iter();
     let name = secrets.find(|name| file_system::is_readable_by_all(&data_dir.join(name)))?;
     let text = tr("health-permissions-open").with("name", name);

@@ -4,11 +4,20 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::{HeaderMap, StatusCode};
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::VisibilityRules;
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
-use horahora_storage::tables::{VIDEOS, VideoRow};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{VIDEOS, VideoRow},
+};
 use horahora_system::clock;
 
-use crate::{error::ApiError, state::AppState};
+use crate::{
+    error::ApiError,
+    state::{NodeParts, auth::Auth},
+};
 
 /// Number of videos read at once.
 const PAGE: usize = 500;
@@ -19,9 +28,6 @@ const SHARE: u64 = 20;
 
 /// Cached list of the blobs.
 #[derive(Debug, Default)]
-pub struct Withheld(tokio::sync::Mutex<Found>);
-
-#[derive(Debug, Default)]
 struct Found {
     /// Revision of the moderation decisions that the list is based on.
     number: u64,
@@ -30,17 +36,39 @@ struct Found {
     blobs: Arc<BTreeSet<Cid>>,
 }
 
-impl AppState {
+/// Finds the blobs that a sender may not have.
+#[derive(Debug, Clone)]
+pub(crate) struct HiddenBlobs {
+    auth: Arc<Auth>,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    store: Store,
+    visibility: VisibilityRules,
+    cache: Arc<tokio::sync::Mutex<Found>>,
+}
+
+impl HiddenBlobs {
+    pub(crate) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+        Self {
+            auth: Arc::clone(&parts.auth),
+            blobs: parts.blobs.clone(),
+            catalogue: parts.catalogue.clone(),
+            store: parts.store.clone(),
+            visibility: visibility.clone(),
+            cache: Arc::default(),
+        }
+    }
+
     /// The manifests and blobs of all hidden videos.
-    async fn withheld(&self) -> Result<Arc<BTreeSet<Cid>>, ApiError> {
-        if !self.may_hold_back() {
+    async fn all(&self) -> Result<Arc<BTreeSet<Cid>>, ApiError> {
+        if !self.visibility.may_hold_back() {
             return Ok(Arc::default());
         }
-        let mut found = self.withheld.0.lock().await;
+        let mut found = self.cache.lock().await;
         let (number, now) = (self.catalogue.standings().number(), clock::steady());
         let believed = FRESH_MS.max(found.took * SHARE);
         if found.number != number || now.ms_since(found.at) > believed {
-            let blobs = Arc::new(self.find_withheld().await?);
+            let blobs = Arc::new(self.find().await?);
             *found = Found { number, at: clock::steady(), took: clock::steady().ms_since(now), blobs };
         }
         Ok(Arc::clone(&found.blobs))
@@ -48,27 +76,27 @@ impl AppState {
 
     /// The blobs that a sender may not have. Moderators may have all.
     pub(crate) async fn withheld_from(&self, asker: &HeaderMap) -> Result<Arc<BTreeSet<Cid>>, ApiError> {
-        if self.viewer(asker).is(Rank::Moderator) { Ok(Arc::default()) } else { self.withheld().await }
+        if self.auth.viewer(asker).is(Rank::Moderator) { Ok(Arc::default()) } else { self.all().await }
     }
 
     /// Returns an error if the sender may not have a blob.
-    pub(crate) async fn check_withheld(&self, cid: &Cid, asker: &HeaderMap) -> Result<(), ApiError> {
+    pub(crate) async fn check(&self, cid: &Cid, asker: &HeaderMap) -> Result<(), ApiError> {
         // Usually nothing is hidden, and identifying the sender takes longer.
-        if !self.may_hold_back() || !self.withheld_from(asker).await?.contains(cid) {
+        if !self.visibility.may_hold_back() || !self.withheld_from(asker).await?.contains(cid) {
             return Ok(());
         }
         let message = "This data belongs to a video that is hidden on this node.";
         Err(ApiError::new(StatusCode::FORBIDDEN, "hidden", message))
     }
 
-    async fn find_withheld(&self) -> Result<BTreeSet<Cid>, ApiError> {
+    async fn find(&self) -> Result<BTreeSet<Cid>, ApiError> {
         let (mut blobs, mut after) = (BTreeSet::new(), None::<Vec<u8>>);
         loop {
             let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(blobs) };
             after = Some(last.clone());
             for (_, video) in page {
-                if self.held_back(&video)?.is_none() {
+                if self.visibility.held_back(&video)?.is_none() {
                     continue;
                 }
                 for revision in

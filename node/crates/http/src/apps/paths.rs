@@ -5,7 +5,7 @@
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Uri, header, uri::PathAndQuery};
 
-use super::{device::fields, query::Params};
+use crate::apps::{device::fields, query::Params};
 
 /// First parts of the paths of Jellyfin.
 const FIRST: [&str; 55] = [
@@ -70,7 +70,7 @@ const SHARED: [&str; 2] = ["library", "search"];
 /// Older apps put one of these before all paths. Many Jellyfin servers are below the last one, so people may type it.
 const OLD: [&str; 3] = ["emby", "mediabrowser", "jellyfin"];
 /// The description of the app, once `Authorization` has the token.
-pub(super) const APP: HeaderName = HeaderName::from_static("x-emby-authorization");
+pub(crate) const APP: HeaderName = HeaderName::from_static("x-emby-authorization");
 /// Headers with only the token.
 const TOKENS: [&str; 2] = ["x-emby-token", "x-mediabrowser-token"];
 

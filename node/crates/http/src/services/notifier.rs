@@ -1,17 +1,19 @@
 //! Sends notifications when the health checks find a problem and when it is resolved.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use futures::future::join_all;
-use horahora_storage::db::{Batch, Table};
+use horahora_app::config::Config;
+use horahora_storage::db::{Batch, Store, Table};
 use horahora_system::{
     clock,
-    notify::{Grade, Trouble, Troubles, news},
+    notify::{Grade, Notify, Trouble, Troubles, news},
     tasks::Tasks,
+    tools::Tools,
 };
 use horahora_web::{Finding, tr};
 
-use crate::{check_names::title_of, cleanup, error::ApiError, state::AppState};
+use crate::{check_names::title_of, error::ApiError, services::health::Health, state::NodeParts};
 
 /// The known problems and whether a notification was sent, with one row per notification address.
 const NOTICES: Table<Troubles> = Table::named("meta");
@@ -32,32 +34,54 @@ pub(crate) struct TestResult {
     pub error: Option<String>,
 }
 
-/// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
-/// Also starts the clean-up tasks, because they
-/// need the same state.
-pub fn notify(state: &Arc<AppState>, tasks: &Tasks) {
-    cleanup::start(state, tasks);
-    let (state, mut changes) = (Arc::clone(state), state.config.tuned.changes());
-    tasks.spawn("notices", async move {
-        // Addresses that were set before the start do not get a welcome message.
-        let (mut known, mut lost) = (changes.borrow_and_update().notify.clone(), state.lost.clone());
-        loop {
-            tokio::select! {
-            () = tokio::time::sleep(EVERY) => {}
-            Ok(()) = lost.changed() => {}
-            changed = changes.changed() => if changed.is_err() { return },
-            }
-            let to = changes.borrow_and_update().notify.clone();
-            // An address that returns later gets a welcome message again.
-            known.retain(|address| to.contains(address));
-            if let Err(error) = state.tell(&to, &known).await {
-                tracing::error!("notifications failed: {}", error.message);
-            }
-        }
-    });
+/// Notifies the admin about the health of the node.
+#[derive(Debug, Clone)]
+pub(crate) struct Notifier {
+    config: Config,
+    lost: tokio::sync::watch::Receiver<u64>,
+    name: String,
+    notify: Notify,
+    store: Store,
+    tools: Tools,
+    health: Health,
 }
 
-impl AppState {
+impl Notifier {
+    pub(crate) fn new(parts: &NodeParts, health: &Health) -> Self {
+        Self {
+            config: parts.config.clone(),
+            lost: parts.lost.clone(),
+            name: parts.name.clone(),
+            notify: parts.notify.clone(),
+            store: parts.store.clone(),
+            tools: parts.tools.clone(),
+            health: health.clone(),
+        }
+    }
+
+    /// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
+    pub(crate) fn start(&self, tasks: &Tasks) {
+        let (notifier, mut changes, mut lost) =
+            (self.clone(), self.config.tuned.changes(), self.lost.clone());
+        tasks.spawn("notices", async move {
+            // Addresses that were set before the start do not get a welcome message.
+            let mut known = changes.borrow_and_update().notify.clone();
+            loop {
+                tokio::select! {
+                    () = tokio::time::sleep(EVERY) => {}
+                    Ok(()) = lost.changed() => {}
+                    changed = changes.changed() => if changed.is_err() { return },
+                }
+                let to = changes.borrow_and_update().notify.clone();
+                // An address that returns later gets a welcome message again.
+                known.retain(|address| to.contains(address));
+                if let Err(error) = notifier.send_changes(&to, &known).await {
+                    tracing::error!("notifications failed: {}", error.message);
+                }
+            }
+        });
+    }
+
     /// Sends a test notification to each address, which does not have to be in the settings.
     pub(crate) async fn send_test(&self, to: &[String]) -> Vec<TestResult> {
         let results = join_all(to.iter().map(|address| self.send_one_test(address))).await;
@@ -93,20 +117,20 @@ impl AppState {
     }
 
     /// Sends each address the changes since its last notification. After a failure only that address is tried again at the next check.
-    async fn tell(self: &Arc<Self>, to: &[String], known: &[String]) -> Result<(), ApiError> {
+    async fn send_changes(&self, to: &[String], known: &[String]) -> Result<(), ApiError> {
         self.notify.keep(to);
-        self.forget_notices(to)?;
+        self.forget_removed_addresses(to)?;
         if to.is_empty() {
             return Ok(());
         }
-        let (_, findings) = self.examine().await?;
+        let (_, findings) = self.health.examine().await?;
         for address in to {
-            self.tell_one(address, known.contains(address), &findings).await?;
+            self.send_changes_to(address, known.contains(address), &findings).await?;
         }
         Ok(())
     }
 
-    async fn tell_one(&self, to: &str, is_known: bool, findings: &[Finding]) -> Result<(), ApiError> {
+    async fn send_changes_to(&self, to: &str, is_known: bool, findings: &[Finding]) -> Result<(), ApiError> {
         let grade = |finding: &Finding| match finding.state.as_str() {
             "ok" => None,
             "bad" => Some((finding.name.to_owned(), Grade::Bad)),
@@ -149,7 +173,7 @@ impl AppState {
     }
 
     /// Deletes the rows of addresses that are no longer in the settings.
-    fn forget_notices(&self, to: &[String]) -> Result<(), ApiError> {
+    fn forget_removed_addresses(&self, to: &[String]) -> Result<(), ApiError> {
         let keys: Vec<_> = to.iter().map(|address| notices_key(address)).collect();
         let mut batch = Batch::default();
         for (key, _) in self.store.scan(&NOTICES, &[NOTICES_KEY, b"/"].concat(), None, usize::MAX)? {

@@ -5,7 +5,7 @@ use std::{convert::Infallible, str::FromStr};
 use axum::{extract::FromRequestParts, http::request::Parts};
 use url::form_urlencoded;
 
-use super::ids::ItemId;
+use crate::apps::ids::ItemId;
 
 /// Maximum number of values in a list. Apps ask for at most 100 items at once.
 const VALUES: usize = 1_000;
@@ -22,7 +22,7 @@ impl Params {
     }
 
     /// Adds a value, which counts if the address has none of that name.
-    pub(super) fn with_default(mut self, name: &str, value: String) -> Self {
+    pub(crate) fn with_default(mut self, name: &str, value: String) -> Self {
         self.0.push((name.to_owned(), value));
         self
     }
@@ -81,7 +81,7 @@ impl Params {
 
 /// The large parts of items that an app wants.
 #[derive(Debug, Clone, Default)]
-pub(super) enum Fields {
+pub(crate) enum Fields {
     #[default]
     All,
     /// Names in lower case.
@@ -89,14 +89,14 @@ pub(super) enum Fields {
 }
 
 impl Fields {
-    pub(super) fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         match self {
             Self::All => true,
             Self::Only(names) => names.iter().any(|wanted| wanted == name),
         }
     }
 
-    pub(super) fn need_manifest(&self) -> bool {
+    pub(crate) fn need_manifest(&self) -> bool {
         ["overview", "mediastreams", "mediasources", "chapters", "trickplay"]
             .iter()
             .any(|name| self.has(name))

@@ -1,0 +1,172 @@
+//! The status of other nodes: members of groups, and all known nodes.
+
+use std::sync::Arc;
+
+use horahora_ledger::{
+    catalogue::{Catalogue, Totals},
+    feeds::Feeds,
+    groups::{Groups, View},
+};
+use horahora_net::{FeedSync, Flow, Net, Peer};
+use horahora_protocol::{
+    NodeId, NodeKey, Timestamp,
+    group::{GroupId, Role},
+};
+use horahora_storage::{db::StoreError, tables::PeerRow};
+use horahora_system::clock;
+
+use crate::services::{names::Names, visibility::Viewer};
+
+/// Time without news after which a member counts as offline. Members report to the group about once a minute.
+const SILENT_MS: u64 = 5 * 60_000;
+
+/// Maximum number of offline nodes in the list.
+const AWAY: usize = 100;
+
+/// A member, as far as this node knows it.
+#[derive(Debug)]
+pub struct MemberStatus {
+    pub node: NodeId,
+    pub name: String,
+    pub role: Role,
+    pub via: NodeId,
+    pub here: bool,
+    pub connected: bool,
+    /// Type of the connection: `direct` or `relayed`.
+    pub kind: Option<&'static str>,
+    pub address: Option<String>,
+    pub software: Option<String>,
+    pub seen: Option<Timestamp>,
+    pub head: Option<u64>,
+    /// Number of complete videos, number of partly stored videos, and their size in bytes.
+    pub holds: Option<(u64, u64, u64)>,
+    pub free: Option<u64>,
+    pub forked: bool,
+}
+
+impl MemberStatus {
+    /// Whether the member is online but not connected to this node: other nodes had a message from it recently.
+    pub fn is_heard_of(&self) -> bool {
+        !self.connected && self.seen.is_some_and(|seen| clock::now().ms_since(seen) < SILENT_MS)
+    }
+}
+
+/// Another node, connected or offline.
+#[derive(Debug)]
+pub struct KnownNode {
+    pub id: NodeId,
+    pub row: PeerRow,
+    pub peer: Option<Peer>,
+    pub flow: Flow,
+}
+
+/// Reports which nodes are online, and how much they store.
+#[derive(Debug, Clone)]
+pub struct Peers {
+    catalogue: Catalogue,
+    feeds: Feeds,
+    groups: Groups,
+    key: Arc<NodeKey>,
+    net: Net,
+    sync: FeedSync,
+    names: Names,
+}
+
+impl Peers {
+    pub fn new(
+        catalogue: &Catalogue,
+        feeds: &Feeds,
+        groups: &Groups,
+        key: &Arc<NodeKey>,
+        net: &Net,
+        sync: &FeedSync,
+        names: &Names,
+    ) -> Self {
+        Self {
+            catalogue: catalogue.clone(),
+            feeds: feeds.clone(),
+            groups: groups.clone(),
+            key: Arc::clone(key),
+            net: net.clone(),
+            sync: sync.clone(),
+            names: names.clone(),
+        }
+    }
+
+    /// The members of a group: this node first, then sorted by id.
+    pub async fn members(&self, view: &View) -> Result<Vec<MemberStatus>, StoreError> {
+        let me = self.key.node_id();
+        let (peers, now) = (self.net.peers(), clock::now());
+        let (heads, own) = (self.feeds.remote_heads(&view.id)?, self.feeds.own_head_in(&view.id).await);
+        let totals = self.catalogue.totals_in(&view.id);
+        let mut all = Vec::new();
+        for (node, member) in &view.group.members {
+            let (presence, peer) = (self.sync.presence_in(&view.id, node), peers.get(node));
+            let feeds = heads.iter().filter(|(feed, _)| feed.node == *node);
+            let last = feeds.max_by_key(|(feed, _)| feed.incarnation);
+            let here = *node == me;
+            all.push(MemberStatus {
+                node: *node,
+                name: self.names.node(node),
+                role: member.role,
+                via: member.via,
+                here,
+                connected: here || peer.is_some(),
+                kind: peer.map(|peer| peer.kind()),
+                address: peer.map(|peer| peer.address.clone()),
+                software: match here {
+                    true => Some(concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned()),
+                    false => presence.as_ref().map(|said| said.software.clone()),
+                },
+                seen: match (here || peer.is_some(), &presence) {
+                    (true, _) => Some(now),
+                    (false, Some(said)) => Some(said.at.min(now)),
+                    (false, None) => self.net.book().get(node).map(|row| row.seen).filter(|seen| seen.0 > 0),
+                },
+                head: if here { own.map(|(_, head)| head.seq) } else { last.map(|(_, head)| head.seq) },
+                holds: match here {
+                    true => Some((totals.whole, totals.part, totals.bytes)),
+                    false => presence.as_ref().map(|said| (said.videos, said.parts, said.bytes)),
+                },
+                free: if here { Some(self.sync.free()) } else { presence.as_ref().map(|said| said.free) },
+                forked: view.group.forks.contains_key(node),
+            });
+        }
+        all.sort_by_key(|member| !member.here);
+        Ok(all)
+    }
+
+    /// Connected nodes, the longest connection first, then offline nodes, the latest seen first.
+    pub fn known_nodes(&self) -> Vec<KnownNode> {
+        let mut peers = self.net.peers();
+        let flows = self.net.traffic().flows();
+        let flow = |id: &NodeId| flows.get(id).copied().unwrap_or_default();
+        let mut all: Vec<_> = self
+            .net
+            .book()
+            .all()
+            .into_iter()
+            .map(|(id, row)| KnownNode { peer: peers.remove(&id), flow: flow(&id), id, row })
+            .filter(|known| known.peer.is_some() || (known.row.followed && !known.row.ignored))
+            .collect();
+        all.extend(peers.into_iter().map(|(id, peer)| KnownNode {
+            flow: flow(&id),
+            peer: Some(peer),
+            row: PeerRow::default(),
+            id,
+        }));
+        all.sort_by_key(|known| match &known.peer {
+            Some(peer) => (0, peer.since.0, known.id),
+            None => (1, u64::MAX - known.row.seen.0, known.id),
+        });
+        let connected = all.iter().filter(|known| known.peer.is_some()).count();
+        all.truncate(connected + AWAY);
+        all
+    }
+
+    /// The amount of data that a node reports, for the groups that the viewer may see.
+    pub fn stored_by(&self, node: &NodeId, viewer: Viewer) -> Option<Totals> {
+        let shown = |group: &GroupId| viewer.is_insider() || self.groups.is_public(group);
+        self.sync.holds(node, |group| self.groups.get(group).is_none() || shown(group))
+    }
+}

@@ -1,0 +1,111 @@
+//! Comments, danmaku and votes, filtered for a viewer.
+
+use horahora_ledger::{catalogue::Catalogue, groups::Groups};
+use horahora_protocol::community::Talk;
+use horahora_storage::{
+    db::StoreError,
+    tables::{SaidRow, Tally, VideoRow},
+};
+
+use crate::{
+    comments::Community,
+    services::visibility::{Viewer, VisibilityRules},
+};
+
+/// Maximum number of comments shown. Older ones are left out.
+pub const MAX_COMMENTS: usize = 2_000;
+/// Number of comments that are read to find those that the viewer may see.
+const LOOKED_AT: usize = 10_000;
+/// Maximum number of danmaku comments sent to a player.
+const DRAWN: usize = 20_000;
+
+/// Reads the posts of users that a viewer may see and that their groups allow.
+#[derive(Debug, Clone)]
+pub struct VisibleComments {
+    catalogue: Catalogue,
+    community: Community,
+    groups: Groups,
+    visibility: VisibilityRules,
+}
+
+impl VisibleComments {
+    pub fn new(
+        catalogue: &Catalogue,
+        community: &Community,
+        groups: &Groups,
+        visibility: &VisibilityRules,
+    ) -> Self {
+        Self {
+            catalogue: catalogue.clone(),
+            community: community.clone(),
+            groups: groups.clone(),
+            visibility: visibility.clone(),
+        }
+    }
+
+    pub fn comments(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<SaidRow>, StoreError> {
+        // Filter first, so that hidden comments do not take the place of visible ones.
+        let mut rows = self.community.comments(&video.id, LOOKED_AT)?;
+        rows.retain(|row| self.may_see(viewer, row));
+        rows.truncate(MAX_COMMENTS);
+        Ok(rows)
+    }
+
+    /// The number of comments. If the video is also in private groups, counts only comments that the viewer can see.
+    pub fn count(
+        &self,
+        viewer: Viewer,
+        video: &VideoRow,
+        all: u64,
+        rows: &[SaidRow],
+    ) -> Result<u64, StoreError> {
+        let groups = self.catalogue.groups_of_video(video)?;
+        if groups.iter().all(|group| self.visibility.shows_group(viewer, group)) {
+            return Ok(all);
+        }
+        Ok(rows.iter().filter(|row| row.gone.is_none()).count() as u64)
+    }
+
+    /// The danmaku comments that the viewer may see.
+    pub fn danmaku(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<SaidRow>, StoreError> {
+        let mut rows = self.community.danmaku(&video.id, 2 * DRAWN)?;
+        rows.retain(|row| self.shows_post(viewer, row));
+        rows.truncate(DRAWN);
+        Ok(rows)
+    }
+
+    /// Votes, views and numbers of comments, without those that are switched off.
+    pub fn tally(&self, video: &VideoRow) -> Result<Tally, StoreError> {
+        let mut tally = self.community.tally(&video.id)?;
+        for talk in self.disabled_features(video)? {
+            match talk {
+                Talk::Comments => tally.comments = 0,
+                Talk::Danmaku => tally.danmaku = 0,
+                Talk::Votes => (tally.up, tally.down) = (0, 0),
+                Talk::Views => tally.views.clear(),
+            }
+        }
+        Ok(tally)
+    }
+
+    /// The functions that are switched off for a video.
+    pub fn disabled_features(&self, video: &VideoRow) -> Result<Vec<Talk>, StoreError> {
+        let mut off = Vec::new();
+        for talk in Talk::ALL {
+            if !self.community.lets(video, talk)? {
+                off.push(talk);
+            }
+        }
+        Ok(off)
+    }
+
+    fn shows_post(&self, viewer: Viewer, row: &SaidRow) -> bool {
+        row.gone.is_none() && self.catalogue.standings().of_said(row).is_none() && self.may_see(viewer, row)
+    }
+
+    /// Whether the viewer sees a group with this entry, and the group has not switched off entries of this type.
+    fn may_see(&self, viewer: Viewer, row: &SaidRow) -> bool {
+        let lets = |group| row.what.talk().is_none_or(|talk| self.groups.lets_talk(group, talk));
+        row.groups.iter().any(|group| self.visibility.shows_group(viewer, group) && lets(group))
+    }
+}

@@ -1,0 +1,12 @@
+//! The parameters of a user's favourites, history and other personal lists.
+
+use serde::Deserialize;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ShelfQuery {
+    /// `history`, `later` or `unfinished`. Otherwise the favourites.
+    pub(crate) of: String,
+    /// Number of videos to skip.
+    pub(crate) from: usize,
+}

@@ -1,0 +1,179 @@
+//! Sign-up, sessions, invitations and access tokens.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use axum::http::HeaderMap;
+use horahora_accounts::{AccountExport, AccountSource, People, PeopleError, PersonRow, Rank, Scope};
+use horahora_protocol::NodeId;
+use horahora_storage::db::Store;
+use serde::Deserialize;
+
+use crate::{
+    auth::{
+        client,
+        session::{agent, session_cookie},
+        sign_up::Credentials,
+    },
+    error::ApiError,
+    state::{
+        NodeParts,
+        auth::{self, Auth},
+    },
+};
+
+/// Maximum validity of an invitation in days, and maximum number of uses.
+const MAX_INVITATION_DAYS: u64 = 365;
+const MAX_INVITATION_USES: u32 = 1_000;
+pub(crate) const LOCK_REASON: &str = "The node's admin locked this account.";
+
+/// Default validity of a token in days.
+const DEFAULT_TOKEN_DAYS: u64 = 365;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct NewToken {
+    pub(crate) name: String,
+    /// `read` or a role.
+    pub(crate) may: String,
+    pub(crate) days: Option<u64>,
+}
+
+/// Creates accounts and logs their users in and out.
+#[derive(Debug, Clone)]
+pub(crate) struct Accounts {
+    auth: Arc<Auth>,
+    people: People,
+    store: Store,
+}
+
+impl Accounts {
+    pub(crate) fn new(parts: &NodeParts) -> Self {
+        Self { auth: Arc::clone(&parts.auth), people: parts.people.clone(), store: parts.store.clone() }
+    }
+
+    /// Creates an account and logs its owner in. Returns both the account and the session cookie.
+    pub(crate) async fn create(
+        &self,
+        typed: &Credentials,
+        headers: &HeaderMap,
+    ) -> Result<(PersonRow, String), ApiError> {
+        let who = self.auth.who(headers);
+        let operates = who.rank >= Some(Rank::Admin) && who.person.is_none();
+        let door =
+            if operates { AccountSource::Operator(Rank::Admin) } else { AccountSource::SignUp(&typed.code) };
+        let luggage =
+            typed.account.as_ref().map(|account| AccountExport::read(account.to_string().as_bytes()));
+        let person = match (luggage.transpose()?, door) {
+            (Some(luggage), door) => self.people.move_in(&typed.name, &typed.password, door, luggage).await?,
+            (None, AccountSource::Operator(rank)) => {
+                self.people.make(&typed.name, &typed.password, rank).await?
+            }
+            (None, AccountSource::SignUp(code)) => {
+                self.people.sign_up(&typed.name, &typed.password, code).await?
+            }
+        };
+        let cookie = self.start_session(&person, headers).await?;
+        Ok((person, cookie))
+    }
+
+    pub(crate) async fn remove(
+        &self,
+        person: &PersonRow,
+        password: &str,
+        from: &str,
+    ) -> Result<(), PeopleError> {
+        self.people.log_in(&person.name, password, from).await?;
+        self.people.remove(&person.id).await
+    }
+
+    pub(crate) async fn log_in(
+        &self,
+        typed: &Credentials,
+        from: &SocketAddr,
+        headers: &HeaderMap,
+    ) -> Result<(PersonRow, String), ApiError> {
+        let person = self
+            .people
+            .log_in(&typed.name, &typed.password, &client::client(from.ip(), headers).to_string())
+            .await?;
+        let cookie = self.start_session(&person, headers).await?;
+        Ok((person, cookie))
+    }
+
+    /// Starts a session and ends the previous one, so that an old cookie cannot be taken over.
+    async fn start_session(&self, person: &PersonRow, headers: &HeaderMap) -> Result<String, ApiError> {
+        if let Some(old) = auth::cookie(headers, auth::COOKIE) {
+            self.people.end_session(old).await?;
+        }
+        let secret = self.people.open_session(Some(person), agent(headers)).await?;
+        Ok(session_cookie(&secret, headers))
+    }
+
+    /// Starts a new session for a person who just changed their password.
+    pub(crate) async fn restart_session(
+        &self,
+        person: &PersonRow,
+        headers: &HeaderMap,
+    ) -> Result<String, ApiError> {
+        let person = self.people.get(&person.id)?.ok_or(PeopleError::Unknown)?;
+        self.start_session(&person, headers).await
+    }
+
+    /// Ends the session and returns the cookie that removes it from the browser.
+    pub(crate) async fn end_session(&self, headers: &HeaderMap) -> Result<String, ApiError> {
+        if let Some(secret) = auth::cookie(headers, auth::COOKIE) {
+            self.people.end_session(secret).await?;
+        }
+        Ok(session_cookie("", headers))
+    }
+
+    pub(crate) async fn invite(
+        &self,
+        headers: &HeaderMap,
+        rank: &str,
+        uses: u32,
+        days: u64,
+    ) -> Result<String, ApiError> {
+        if !(1..=MAX_INVITATION_USES).contains(&uses) || !(1..=MAX_INVITATION_DAYS).contains(&days) {
+            return Err(bad_invitation());
+        }
+        let by = self.auth.who(headers).person.map(|person| person.id);
+        let code = self.people.invite(read_rank(rank)?, uses, days, by)?;
+        self.store.durable().await?;
+        Ok(code)
+    }
+
+    pub(crate) async fn make_token(
+        &self,
+        headers: &HeaderMap,
+        wanted: &NewToken,
+    ) -> Result<String, ApiError> {
+        let me = self.auth.in_person(headers)?;
+        let scope = match wanted.may.as_str() {
+            "read" => Scope { rank: me.rank, reads: true },
+            rank => {
+                let rank = Rank::of(rank).ok_or_else(|| {
+                    ApiError::bad("bad-token", "`may` must be read, viewer, trusted, moderator or admin.")
+                })?;
+                Scope { rank: rank.min(me.rank), reads: false }
+            }
+        };
+        Ok(self
+            .people
+            .make_token(&me, &wanted.name, scope, wanted.days.unwrap_or(DEFAULT_TOKEN_DAYS))
+            .await?)
+    }
+}
+
+pub(crate) fn person_id(text: &str) -> Result<NodeId, ApiError> {
+    text.parse().map_err(|_| PeopleError::Unknown.into())
+}
+
+pub(crate) fn read_rank(name: &str) -> Result<Rank, ApiError> {
+    Rank::of(name)
+        .ok_or_else(|| ApiError::bad("bad-rank", "The role must be viewer, trusted, moderator or admin."))
+}
+
+pub(crate) fn bad_invitation() -> ApiError {
+    ApiError::bad("bad-invitation", "An invitation can be valid for 1 to 365 days and for 1 to 1,000 people.")
+}

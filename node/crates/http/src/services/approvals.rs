@@ -1,0 +1,160 @@
+//! Approval of videos, creators and tags for a group.
+
+use horahora_app::services::names::Names;
+use horahora_archive::requests::{Filter, Requests, ruling};
+use horahora_protocol::{
+    approval::{Ruling, Step, Subject, Verdict},
+    copying::{Exception, NoException},
+    group::GroupId,
+    limits,
+};
+use horahora_web::tr;
+use serde::Deserialize;
+
+use crate::{
+    auth::audit::{ActionText, why},
+    error::ApiError,
+    state::NodeParts,
+};
+
+/// Default number of videos in the queue. One decision can cover twice as many.
+pub(crate) const SHOWN: usize = 100;
+/// Maximum number of decisions returned.
+pub(crate) const STANDING: usize = 100;
+/// Number of subjects that an entry of the moderation log names.
+const NAMED: usize = 3;
+
+/// Filters for the queue.
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct ApprovalsQuery {
+    #[serde(default)]
+    pub(crate) group: String,
+    pub(crate) category: Option<String>,
+    #[serde(default)]
+    pub(crate) q: String,
+    pub(crate) limit: Option<usize>,
+    /// Approval step: `fetch` or `show`.
+    #[serde(default)]
+    pub(crate) step: String,
+}
+
+impl ApprovalsQuery {
+    pub(crate) fn step(&self) -> Result<Step, ApiError> {
+        step(&self.step)
+    }
+
+    pub(crate) fn filter(&self) -> Filter {
+        let category = self.category.clone().filter(|category| category != "*");
+        Filter { category, words: self.q.clone() }
+    }
+}
+
+/// A decision about videos, creators or tags.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Judgement {
+    #[serde(default)]
+    pub(crate) group: String,
+    pub(crate) ruling: String,
+    #[serde(default)]
+    pub(crate) videos: Vec<String>,
+    #[serde(default)]
+    pub(crate) creators: Vec<CreatorName>,
+    #[serde(default)]
+    pub(crate) tags: Vec<String>,
+    #[serde(default)]
+    pub(crate) reason: String,
+    #[serde(default)]
+    pub(crate) step: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CreatorName {
+    pub(crate) site: String,
+    pub(crate) id: String,
+}
+
+/// Publishes approvals and refusals.
+#[derive(Debug, Clone)]
+pub(crate) struct Approvals {
+    requests: Requests,
+    names: Names,
+}
+
+impl Approvals {
+    pub(crate) fn new(parts: &NodeParts, names: &Names) -> Self {
+        Self { requests: parts.requests.clone(), names: names.clone() }
+    }
+
+    pub(crate) async fn judge(
+        &self,
+        group: &GroupId,
+        said: Judgement,
+    ) -> Result<(usize, ActionText), ApiError> {
+        let Some(ruling) = ruling(&said.ruling) else {
+            return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
+        };
+        let mut subjects = Vec::new();
+        for id in &said.videos {
+            let id = id
+                .parse()
+                .map_err(|error| ApiError::bad("bad-verdict", format!("{id} is not a video ID: {error}.")))?;
+            subjects.push(Subject::Video(id));
+        }
+        let creators =
+            said.creators.into_iter().map(|CreatorName { site, id }| Subject::Creator { site, id });
+        subjects.extend(creators);
+        subjects.extend(said.tags.iter().map(|tag| Subject::tag(tag)));
+        let count = subjects.len();
+        let (reason, step) = (said.reason.trim().to_owned(), step(&said.step)?);
+        let key = match ruling {
+            Ruling::Approved => "did-approve",
+            Ruling::Refused => "did-refuse",
+            Ruling::Open => "did-reopen",
+        };
+        let done = ActionText::new(|| {
+            tr(key).with("what", self.describe_subjects(&subjects)).with("why", why(&reason))
+        });
+        self.requests.judge(*group, Verdict { v: 1, subjects, ruling, reason, step }).await?;
+        Ok((count, done))
+    }
+
+    fn describe_subjects(&self, subjects: &[Subject]) -> String {
+        let name = |subject: &Subject| match subject {
+            Subject::Video(id) => self.names.video(id),
+            Subject::Creator { site, id } => format!("{site}/{id}"),
+            Subject::Tag(tag) => format!("#{tag}"),
+        };
+        let names: Vec<_> = subjects.iter().take(NAMED).map(name).collect();
+        let names = names.join(", ");
+        match subjects.len().saturating_sub(NAMED) {
+            0 => names,
+            more => tr("did-more").with("names", names).with("n", more as u64).to_string(),
+        }
+    }
+}
+
+/// Parses an approval step. The default is `fetch`.
+fn step(name: &str) -> Result<Step, ApiError> {
+    match name {
+        "" | "fetch" => Ok(Step::Fetch),
+        "show" => Ok(Step::Show),
+        _ => Err(ApiError::bad("bad-verdict", "`step` must be fetch or show.")),
+    }
+}
+
+/// Parses exceptions from a group's number of copies, such as `3 tag:piano`.
+pub(crate) fn exceptions<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<Exception>, ApiError> {
+    let texts = texts.filter(|text| !text.trim().is_empty());
+    let read: Vec<Exception> = texts
+        .map(|text| {
+            text.parse().map_err(|error: NoException| ApiError::bad("bad-rules", format!("{error}.")))
+        })
+        .collect::<Result<_, _>>()?;
+    if read.len() > limits::EXCEPTIONS {
+        let message = format!("A group can have at most {} exceptions.", limits::EXCEPTIONS);
+        return Err(ApiError::bad("bad-rules", message));
+    }
+    Ok(read)
+}

@@ -1,0 +1,235 @@
+//! Requests to archive videos, and access to their sites.
+
+use std::str::FromStr;
+
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::{Viewer, VisibilityRules};
+use horahora_archive::{
+    jobs::Jobs,
+    requests::{RequestView, Requests},
+};
+use horahora_ledger::apply::requests::is_local;
+use horahora_protocol::{Cid, Timestamp, group::GroupId, request::Options};
+use horahora_sources::COOKIES_BYTES;
+use horahora_system::{
+    clock, read_text, secrets,
+    settings::written,
+    source_url::{SourceError, pasted},
+};
+use horahora_web::tr;
+use serde_json::Value;
+use url::Url;
+
+use crate::{error::ApiError, state::NodeParts};
+
+/// Submits and lists requests, and resumes paused sites.
+#[derive(Debug, Clone)]
+pub(crate) struct Archiving {
+    jobs: Jobs,
+    requests: Requests,
+    visibility: VisibilityRules,
+}
+
+impl Archiving {
+    pub(crate) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+        Self { jobs: parts.jobs.clone(), requests: parts.requests.clone(), visibility: visibility.clone() }
+    }
+
+    /// Requests that the viewer may see, newest first, and the key of the next page.
+    pub(crate) fn requests_page(
+        &self,
+        viewer: Viewer,
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), ApiError> {
+        let shown = |request: &RequestView| {
+            viewer.is_insider()
+                || Cid::from_str(&request.id)
+                    .is_ok_and(|id| self.visibility.is_public_request(&id).unwrap_or(false))
+        };
+        let (mut items, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        // The key of the next page contains the id of the last request. This is always one that the viewer may see.
+        loop {
+            let (found, next) = self.requests.page(after.as_deref(), limit - items.len())?;
+            items.extend(found.into_iter().filter(shown).map(|view| without_secrets(viewer, view)));
+            if next.is_none() || items.len() == limit {
+                return Ok((items, next));
+            }
+            after = next;
+        }
+    }
+
+    /// Requests all links in a pasted text and returns the first request. A rejected link does not stop the others.
+    pub(crate) async fn request_pasted(
+        &self,
+        text: &str,
+        group: Option<GroupId>,
+        wish: impl Fn(Options) -> Result<Options, ApiError>,
+    ) -> Result<Cid, ApiError> {
+        let links = pasted(text)?;
+        let (mut requested, mut refused) = (Vec::new(), None);
+        for link in &links {
+            match self.requests.submit(link, group, &wish).await {
+                Ok(id) => requested.push(id),
+                Err(error) => refused = refused.or(Some((link, error))),
+            }
+        }
+        match (requested.first(), refused) {
+            (Some(id), None) => Ok(*id),
+            (_, Some((link, error))) if links.len() > 1 => {
+                let (done, all) = (requested.len(), links.len());
+                let text = tr("error-some-links").with("done", done).with("all", all).with("link", link);
+                let text = text.with("why", error.said());
+                let message = format!("Requested {done} of {all} links. {link}: {}", error.message);
+                Err(ApiError { message, ..error }.with_text(text))
+            }
+            (_, Some((_, error))) => Err(error),
+            (None, None) => Err(SourceError::NotAUrl.into()),
+        }
+    }
+
+    pub(crate) fn save_cookies(&self, site: &str, text: &str) -> Result<(), ApiError> {
+        if text.len() > COOKIES_BYTES {
+            let message = format!("A cookie file can have at most {} MiB.", COOKIES_BYTES >> 20);
+            return Err(ApiError::bad("bad-cookies", message));
+        }
+        Ok(self.requests.ingest().keep_cookies(site, text)?)
+    }
+
+    pub(crate) fn resume_site(&self, site: &str) {
+        self.requests.ingest().reopen(&format!("https://{site}"));
+        self.jobs.wake();
+    }
+}
+
+/// Only admins see the secret in a link.
+pub(crate) fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestView {
+    if !viewer.is(Rank::Admin) {
+        view.url = secrets::hide(&view.url).into_owned();
+        view.title = view.title.map(|title| secrets::hide(&title).into_owned());
+    }
+    view
+}
+
+/// The path of a file or folder on this computer, or None for other links.
+pub(crate) fn local_path(url: &str) -> Option<String> {
+    let path = Url::parse(url).ok().filter(|url| is_local(url.as_str()))?.to_file_path().ok()?;
+    Some(read_text::path(&path))
+}
+
+/// The name of a file or folder without the folders above it. Other texts stay unchanged.
+pub(crate) fn without_path(text: &str) -> String {
+    if !is_local(text) {
+        return secrets::hide(text).into_owned();
+    }
+    let path = local_path(text).unwrap_or_default();
+    let name = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    if name.is_empty() { "/".to_owned() } else { name.to_owned() }
+}
+
+pub(crate) fn unknown_request() -> ApiError {
+    ApiError::not_found("unknown-request", "There is no request with this ID on this node.")
+}
+
+pub(crate) fn request_id(id: &str) -> Result<Cid, ApiError> {
+    Cid::from_str(id).map_err(|_| unknown_request())
+}
+
+/// Applies the options of a request body to existing ones.
+pub(crate) fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, ApiError> {
+    let bad =
+        |key: &str, form: &str| ApiError::bad("bad-option", format!("The option `{key}` must be {form}."));
+    // People type `1080p` and `2 GB` into the fields of the web interface.
+    let number = |key: &str, value: &Value| match value {
+        Value::Null => Ok(None),
+        Value::String(text) if key == "max_bytes" => {
+            written::bytes(text).map(Some).map_err(|_| bad(key, "a size such as 500 MB"))
+        }
+        Value::String(text) => written::amount(text)
+            .map(|number| Some(number.into()))
+            .map_err(|_| bad(key, "a whole number or null")),
+        value => value.as_u64().map(Some).ok_or_else(|| bad(key, "a whole number or null")),
+    };
+    let small = |key: &str, value: &Value| {
+        let number = number(key, value)?.map(u32::try_from).transpose();
+        number.map_err(|_| bad(key, "a whole number below 4,294,967,296"))
+    };
+    let switch = |key: &str, value: &Value| value.as_bool().ok_or_else(|| bad(key, "true or false"));
+    let fields =
+        wanted.as_object().ok_or_else(|| ApiError::bad("bad-option", "`options` must be an object."))?;
+    for (key, value) in fields {
+        match key.as_str() {
+            "follow" => options.follow = switch(key, value)?,
+            "comments" => options.comments = switch(key, value)?,
+            "media" => options.media = switch(key, value)?,
+            "priority" => {
+                options.priority = serde_json::from_value(value.clone())
+                    .map_err(|_| bad(key, "\"low\", \"usual\" or \"high\""))?;
+            }
+            "newest" => options.newest = small(key, value)?.filter(|newest| *newest > 0),
+            "max_height" => options.max_height = small(key, value)?.filter(|height| *height > 0),
+            "max_bytes" => options.max_bytes = number(key, value)?.filter(|bytes| *bytes > 0),
+            "since" => {
+                options.since = match value.as_str() {
+                    Some(day) => Some(
+                        clock::midnight("%Y-%m-%d", day.trim())
+                            .ok_or_else(|| bad(key, "a date such as 2024-02-29"))?,
+                    ),
+                    None => number(key, value)?.map(Timestamp),
+                }
+            }
+            "title" => {
+                let words = value.as_str().map(str::trim);
+                if words.is_none() && !value.is_null() {
+                    return Err(bad(key, "text or null"));
+                }
+                options.title = words.filter(|words| !words.is_empty()).map(str::to_owned);
+            }
+            _ => return Err(ApiError::bad("bad-option", format!("There is no option `{key}`."))),
+        }
+    }
+    Ok(options)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn invalid_dates_are_rejected() {
+        let day = |text: &str| clock::midnight("%Y-%m-%d", text).map(|at| at.0 / 86_400_000);
+        assert_eq!(day("1970-01-01"), Some(0));
+        assert_eq!(day("2000-02-29"), Some(11_016));
+        assert_eq!(day("2026-11-26"), Some(20_783));
+        for wrong in ["2023-02-29", "1969-12-31", "2024-13-01", "2024-00-10", "2024-01-00", "soon", "2024-1"]
+        {
+            assert_eq!(day(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn names_of_folders_contain_no_path() {
+        for (text, name) in [
+            ("file:///srv/My%20Films/", "My Films"),
+            ("file:///", "/"),
+            ("https://example.org/a/b", "https://example.org/a/b"),
+            ("A film", "A film"),
+        ] {
+            assert_eq!(without_path(text), name);
+        }
+    }
+
+    #[test]
+    fn missing_options_keep_their_value() {
+        let known = Options { newest: Some(5), comments: false, ..Options::default() };
+        let wanted = json!({ "max_height": 480, "title": "  ", "since": "1970-01-02", "newest": null });
+        let read = apply_options(&wanted, known).unwrap();
+        assert_eq!((read.max_height, read.title, read.newest), (Some(480), None, None));
+        assert_eq!((read.since, read.comments), (Some(Timestamp(86_400_000)), false));
+        for wrong in [json!({ "newest": -1 }), json!({ "quality": 1 }), json!([]), json!({ "since": "x" })] {
+            assert_eq!(apply_options(&wrong, Options::default()).unwrap_err().code, "bad-option");
+        }
+    }
+}

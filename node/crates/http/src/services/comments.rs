@@ -1,0 +1,162 @@
+//! Posting and removal of comments, danmaku and votes.
+
+use std::sync::Arc;
+
+use axum::http::HeaderMap;
+use horahora_accounts::Rank;
+use horahora_app::{
+    comments::{Community, CommunityError},
+    services::{visibility::Viewer, visible_comments::VisibleComments},
+};
+use horahora_ledger::catalogue::Catalogue;
+use horahora_protocol::{
+    Cid,
+    community::{self, What},
+};
+use horahora_storage::tables::{Gone, SaidRow, VideoRow};
+use horahora_web::tr;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::{
+    auth::audit::{ActionText, why},
+    error::ApiError,
+    services::videos::Videos,
+    state::{NodeParts, auth::Auth},
+};
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Place {
+    /// It moves across the video.
+    Scroll,
+    /// At the top.
+    Top,
+    /// At the bottom.
+    Bottom,
+}
+
+impl From<community::Place> for Place {
+    fn from(place: community::Place) -> Self {
+        match place {
+            community::Place::Scroll => Self::Scroll,
+            community::Place::Top => Self::Top,
+            community::Place::Bottom => Self::Bottom,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Danmaku {
+    pub(crate) t_ms: u64,
+    pub(crate) text: String,
+    pub(crate) colour: String,
+    pub(crate) place: Place,
+    pub(crate) size: String,
+    pub(crate) user: String,
+    pub(crate) sent_at: u64,
+    pub(crate) commands: Vec<String>,
+    pub(crate) id: String,
+    pub(crate) name: String,
+}
+
+/// Acts on the posts of users.
+#[derive(Debug, Clone)]
+pub(crate) struct Comments {
+    auth: Arc<Auth>,
+    catalogue: Catalogue,
+    community: Community,
+    videos: Videos,
+    visible_comments: VisibleComments,
+}
+
+impl Comments {
+    pub(crate) fn new(parts: &NodeParts, videos: &Videos, visible_comments: &VisibleComments) -> Self {
+        Self {
+            auth: Arc::clone(&parts.auth),
+            catalogue: parts.catalogue.clone(),
+            community: parts.community.clone(),
+            videos: videos.clone(),
+            visible_comments: visible_comments.clone(),
+        }
+    }
+
+    pub(crate) async fn post(
+        &self,
+        headers: &HeaderMap,
+        video: &VideoRow,
+        what: What,
+    ) -> Result<Cid, ApiError> {
+        Ok(self.community.say(&self.auth.me(headers)?, video, what).await?)
+    }
+
+    /// Removes a comment. If a moderator did it, returns the entry for the moderation log.
+    pub(crate) async fn remove(
+        &self,
+        headers: &HeaderMap,
+        target: &Cid,
+        reason: &str,
+    ) -> Result<Option<ActionText>, ApiError> {
+        let who = self.auth.who(headers);
+        let row = self.community.said(target)?.ok_or(CommunityError::Unknown)?;
+        let video = self.videos.get(row.video.as_str())?;
+        let mine = who.person.as_ref().is_some_and(|person| person.id == row.who);
+        if !mine && who.rank >= Some(Rank::Moderator) {
+            self.community.remove(target, reason).await?;
+            let words = || tr("did-hide-said").with("name", &row.name).with("title", &video.title);
+            return Ok(Some(ActionText::new(|| words().with("why", why(reason)))));
+        }
+        self.post(headers, &video, What::Erase { target: *target }).await?;
+        Ok(None)
+    }
+
+    /// The reason why a comment is hidden, if it is.
+    pub(crate) fn why_hidden(&self, row: &SaidRow) -> Option<String> {
+        let hidden = || self.catalogue.standings().of_said(row);
+        row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|standing| self.videos.why_hidden(&standing)))
+    }
+
+    /// The danmaku comments that the viewer may see, in the form that players read.
+    pub(crate) fn danmaku_for_players(
+        &self,
+        viewer: Viewer,
+        video: &VideoRow,
+    ) -> Result<Vec<Danmaku>, ApiError> {
+        Ok(self.visible_comments.danmaku(viewer, video)?.iter().filter_map(for_player).collect())
+    }
+}
+
+pub(crate) fn post_id(text: &str) -> Result<Cid, ApiError> {
+    text.parse().map_err(|_| CommunityError::Unknown.into())
+}
+
+fn for_player(row: &SaidRow) -> Option<Danmaku> {
+    let What::Danmaku { at_ms, text, colour, place } = &row.what else { return None };
+    let colour = format!("#{colour:06x}");
+    // Niconico's commands for the position, for players that use its renderer.
+    let command = match place {
+        community::Place::Scroll => "naka",
+        community::Place::Top => "ue",
+        community::Place::Bottom => "shita",
+    };
+    Some(Danmaku {
+        t_ms: *at_ms,
+        text: text.clone(),
+        commands: vec![command.to_owned(), colour.clone()],
+        colour,
+        place: (*place).into(),
+        size: "medium".to_owned(),
+        user: row.who.to_string(),
+        sent_at: row.at.0,
+        id: row.id.to_string(),
+        name: row.name.clone(),
+    })
+}
+
+pub(crate) fn why_gone(gone: &Gone) -> String {
+    match gone {
+        Gone::Erased => tr("talk-taken-back").into(),
+        Gone::Removed(reason) if reason.is_empty() => tr("talk-removed").into(),
+        Gone::Removed(reason) => tr("talk-removed-why").with("reason", reason).into(),
+    }
+}

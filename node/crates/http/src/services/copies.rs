@@ -1,0 +1,197 @@
+//! The copies of videos on this node and on others.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use horahora_app::services::{
+    names::Names,
+    visibility::{Viewer, VisibilityRules},
+};
+use horahora_archive::{
+    jobs::Jobs,
+    safety::{Assessment, SafetyState, Summary},
+};
+use horahora_ledger::{
+    catalogue::{Catalogue, Version},
+    groups::{Groups, View},
+};
+use horahora_net::fetch::Fetch;
+use horahora_protocol::{NodeId, NodeKey, manifest::Manifest};
+use horahora_replication::mirror::{Mirror, Why};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{Text, tr};
+use tokio::task::spawn_blocking;
+
+use crate::{
+    error::ApiError,
+    format::{date, duration},
+    services::{memberships::Memberships, videos::Videos},
+    state::NodeParts,
+};
+
+/// Time limit for answers of other nodes, so that the page does not wait longer.
+const PATIENCE: Duration = Duration::from_millis(700);
+
+/// A node with a full or partial copy of a video.
+pub(crate) struct Holder {
+    pub(crate) node: NodeId,
+    pub(crate) name: String,
+    pub(crate) here: bool,
+    pub(crate) blobs: u64,
+    pub(crate) of: u64,
+}
+
+impl Holder {
+    pub(crate) fn is_whole(&self) -> bool {
+        self.blobs >= self.of
+    }
+}
+
+/// Reports who stores a video, and which videos are at risk.
+#[derive(Debug, Clone)]
+pub(crate) struct Copies {
+    catalogue: Catalogue,
+    fetch: Fetch,
+    groups: Groups,
+    jobs: Jobs,
+    key: Arc<NodeKey>,
+    mirror: Mirror,
+    name: String,
+    memberships: Memberships,
+    names: Names,
+    videos: Videos,
+    visibility: VisibilityRules,
+}
+
+impl Copies {
+    pub(crate) fn new(
+        parts: &NodeParts,
+        memberships: &Memberships,
+        names: &Names,
+        videos: &Videos,
+        visibility: &VisibilityRules,
+    ) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            fetch: parts.fetch.clone(),
+            groups: parts.groups.clone(),
+            jobs: parts.jobs.clone(),
+            key: Arc::clone(&parts.key),
+            mirror: parts.mirror.clone(),
+            name: parts.name.clone(),
+            memberships: memberships.clone(),
+            names: names.clone(),
+            videos: videos.clone(),
+            visibility: visibility.clone(),
+        }
+    }
+
+    /// Nodes with a copy: this node first, then connected nodes that report one.
+    pub(crate) async fn holders(
+        &self,
+        row: &VideoRow,
+        manifest: Option<&Manifest>,
+    ) -> Result<Vec<Holder>, ApiError> {
+        let me = self.key.node_id();
+        let (Some(cid), Some(manifest)) = (row.manifest, manifest) else { return Ok(Vec::new()) };
+        let held = self.catalogue.holding(&cid)?;
+        let of = manifest.blobs().len() as u64;
+        let here = Holder { node: me, name: self.name.clone(), here: true, blobs: held.blobs, of };
+        let others = tokio::time::timeout(PATIENCE, self.fetch.holders(cid)).await.unwrap_or_default();
+        let others = others.into_iter().map(|(node, held)| Holder {
+            node,
+            name: self.names.node(&node),
+            here: false,
+            blobs: held.blobs,
+            of,
+        });
+        let mut all: Vec<_> = (held.blobs > 0).then_some(here).into_iter().chain(others).collect();
+        all.sort_by_key(|holder| (!holder.here, !holder.is_whole(), holder.name.clone()));
+        Ok(all)
+    }
+
+    /// The highest number of additional copies that the video's groups want.
+    pub(crate) fn wanted(&self, row: &VideoRow) -> Result<u32, ApiError> {
+        let groups = self.videos.groups_of(row)?;
+        let views = groups.iter().filter_map(|group| self.groups.get(group));
+        let wanted = views.map(|view| self.catalogue.copies_of(&view.group.rules, row));
+        Ok(wanted.collect::<Result<Vec<_>, _>>()?.into_iter().max().unwrap_or(0))
+    }
+
+    /// Explains why this node does or does not store a copy.
+    pub(crate) fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
+        Ok(match self.mirror.why(row)? {
+            Why::NoPolicy | Why::NoHolder
+                if self.jobs.safety().assess(row)?.is_some_and(|found| !found.has_any_copy()) =>
+            {
+                tr("mirror-lost")
+            }
+            Why::NoHolder => tr("mirror-no-holder"),
+            Why::NoPolicy => tr("mirror-free"),
+            Why::Deleted => tr("mirror-deleted"),
+            Why::Here => match self.wanted(row)? {
+                0 => tr("mirror-free"),
+                wanted => tr("mirror-here").with("wanted", wanted + 1),
+            },
+            Why::Enough(there, wanted) => tr("mirror-enough").with("there", there).with("wanted", wanted),
+            Why::Others => tr("mirror-others"),
+            Why::Placed => tr("mirror-placed"),
+            Why::NoRoom => tr("mirror-no-room"),
+        })
+    }
+
+    /// The totals of the archive.
+    pub(crate) async fn summary(&self) -> Result<Arc<Summary>, ApiError> {
+        let safety = self.jobs.safety().clone();
+        Ok(spawn_blocking(move || safety.summary()).await.map_err(ApiError::ours)??)
+    }
+
+    /// This node, then the other members of its groups.
+    pub(crate) async fn members(&self) -> Vec<NodeId> {
+        let (me, joined) = (self.key.node_id(), self.memberships.joined_groups().await);
+        let of_group = |view: &Arc<View>| {
+            view.group.members.keys().copied().filter(|node| view.group.counts(node)).collect::<Vec<_>>()
+        };
+        let others: BTreeSet<_> = joined.iter().flat_map(of_group).filter(|node| *node != me).collect();
+        [me].into_iter().chain(others).collect()
+    }
+
+    /// Videos that the viewer may see and whose copies match, newest first, and the key of the next page.
+    pub(crate) async fn videos_where(
+        &self,
+        viewer: Viewer,
+        after: Option<Vec<u8>>,
+        limit: usize,
+        matches: impl Fn(&Assessment) -> bool + Send + 'static,
+    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+        let (safety, videos, visibility) =
+            (self.jobs.safety().clone(), self.videos.clone(), self.visibility.clone());
+        // A rare state can take a pass over the whole archive.
+        let find = move || {
+            let census = safety.census();
+            videos.matching(after.as_deref(), limit, |row| {
+                census.assess(row).ok().flatten().is_some_and(|found| matches(&found))
+                    && visibility.shows(viewer, row).unwrap_or(false)
+            })
+        };
+        spawn_blocking(find).await.map_err(ApiError::ours)?
+    }
+
+    /// The sentence about lost videos, with the nodes that had them. `None` if nothing is lost.
+    pub(crate) fn loss(&self, summary: &Summary) -> Option<Text> {
+        let lost = summary.count(SafetyState::Lost);
+        let names: Vec<_> = summary.lost_with.iter().take(5).map(|node| self.names.node(node)).collect();
+        let text = if names.is_empty() {
+            tr("safety-loss")
+        } else {
+            tr("safety-loss-with").with("names", names.join(", "))
+        };
+        (lost > 0).then(|| text.with("n", lost))
+    }
+}
+
+/// Describes a version so that a user can tell it from the others.
+pub(crate) fn version_name(version: &Version) -> String {
+    let name = if version.height > 0 { tr("version-name") } else { tr("version-name-audio") };
+    let name = name.with("length", duration(version.duration_ms)).with("height", version.height.to_string());
+    name.with("date", date(version.fetched_at().0)).into()
+}

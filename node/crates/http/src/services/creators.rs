@@ -1,0 +1,167 @@
+//! Creators: their archived videos, and requests for their uploads.
+
+use horahora_app::services::visibility::{Viewer, VisibilityRules};
+use horahora_archive::requests::{RequestView, Requests, uploads_of};
+use horahora_ledger::{
+    apply::requests::default_options,
+    catalogue::{Catalogue, NameRow},
+    feeds::Feeds,
+    groups::Groups,
+};
+use horahora_protocol::request::Options;
+use horahora_storage::tables::VideoRow;
+use horahora_system::clock::{self, DAY_MS};
+
+use crate::{error::ApiError, services::memberships::Memberships, state::NodeParts};
+
+/// Number of a creator's latest videos that estimates are based on.
+const SAMPLE: usize = 30;
+/// Shortest time between the first and the last of them for an estimate of the uploads per month.
+const SPAN_MS: u64 = 7 * DAY_MS;
+/// Average length of a month.
+const MONTH_MS: f64 = 30.44 * DAY_MS as f64;
+/// Maximum number of videos to look at when only new uploads are wanted. Some sites list videos without dates, and each of
+/// those costs several requests.
+const NEWEST: u32 = 10;
+
+/// An estimate from the archived videos of a creator. A value is `None` if there are too few videos.
+pub(crate) struct UploadEstimate {
+    pub(crate) per_month: Option<f64>,
+    pub(crate) mean_bytes: Option<u64>,
+}
+
+/// A creator's names and videos, as far as the viewer may see them.
+pub(crate) struct CreatorVideos {
+    pub(crate) names: Vec<NameRow>,
+    pub(crate) videos: Vec<VideoRow>,
+    pub(crate) next: Option<Vec<u8>>,
+}
+
+/// Lists and archives the videos of a creator.
+#[derive(Debug, Clone)]
+pub(crate) struct Creators {
+    catalogue: Catalogue,
+    feeds: Feeds,
+    groups: Groups,
+    requests: Requests,
+    memberships: Memberships,
+    visibility: VisibilityRules,
+}
+
+impl Creators {
+    pub(crate) fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            feeds: parts.feeds.clone(),
+            groups: parts.groups.clone(),
+            requests: parts.requests.clone(),
+            memberships: memberships.clone(),
+            visibility: visibility.clone(),
+        }
+    }
+
+    pub(crate) fn get(
+        &self,
+        viewer: Viewer,
+        site: &str,
+        id: &str,
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<CreatorVideos, ApiError> {
+        let (videos, next) = self.shown_by(viewer, (site, id), after, limit)?;
+        // An empty page after the last video is not an error if the creator has videos.
+        if videos.is_empty() && (after.is_none() || self.shown_by(viewer, (site, id), None, 1)?.0.is_empty())
+        {
+            let message = "No videos of this creator are archived here.";
+            return Err(ApiError::not_found("unknown-creator", message));
+        }
+        let names = self.catalogue.creator_names(site, id)?;
+        Ok(CreatorVideos { names, videos, next })
+    }
+
+    /// A creator's videos that the viewer may see, and the key of the next page. The key is from a visible video, so it reveals
+    /// nothing.
+    fn shown_by(
+        &self,
+        viewer: Viewer,
+        (site, id): (&str, &str),
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+        let (mut videos, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        while videos.len() < limit {
+            let found = self.catalogue.creator_videos(site, id, after.as_deref(), limit - videos.len())?;
+            let Some((last, _)) = found.last() else { return Ok((videos, None)) };
+            after = Some(last.clone());
+            let shown = found.into_iter().map(|(_, row)| row);
+            videos.extend(shown.filter(|row| self.visibility.shows(viewer, row).unwrap_or(false)));
+        }
+        Ok((videos, after))
+    }
+
+    /// Estimates how much a creator uploads.
+    pub(crate) fn estimate_uploads(
+        &self,
+        viewer: Viewer,
+        site: &str,
+        id: &str,
+    ) -> Result<UploadEstimate, ApiError> {
+        let (videos, _) = self.shown_by(viewer, (site, id), None, SAMPLE)?;
+        let published: Vec<_> = videos.iter().filter_map(|video| video.published_at).collect();
+        let span = published.iter().max().zip(published.iter().min());
+        let span = span.map_or(0, |(last, first)| last.ms_since(*first));
+        let per_month = (published.len() > 2 && span >= SPAN_MS)
+            .then(|| (published.len() - 1) as f64 * MONTH_MS / span as f64);
+        let mut sizes = Vec::new();
+        for manifest in videos.iter().filter_map(|video| video.manifest) {
+            sizes.push(self.catalogue.holding(&manifest)?.of_bytes);
+        }
+        sizes.retain(|bytes| *bytes > 0);
+        let mean_bytes = sizes.iter().sum::<u64>().checked_div(sizes.len() as u64);
+        Ok(UploadEstimate { per_month, mean_bytes })
+    }
+
+    /// Addresses of a creator's uploads on the original site, and the request for one of them that the viewer may see.
+    pub(crate) fn uploads_request(
+        &self,
+        viewer: Viewer,
+        site: &str,
+        id: &str,
+    ) -> Result<(Vec<String>, Option<RequestView>), ApiError> {
+        let names = self.catalogue.creator_names(site, id)?;
+        let sources = uploads_of(site, id, names.iter().filter_map(|row| row.url.as_deref()));
+        let mut groups: Vec<_> = self.visibility.groups_for(viewer).iter().map(|view| view.id).collect();
+        groups.extend(viewer.is_insider().then(|| self.groups.local()));
+        let request = self.requests.for_any(&sources, &groups)?;
+        Ok((sources, request))
+    }
+
+    /// Archives the new uploads of a creator from now on, and the existing ones if they are wanted.
+    pub(crate) async fn archive_uploads(
+        &self,
+        viewer: Viewer,
+        site: &str,
+        id: &str,
+        existing: bool,
+    ) -> Result<(), ApiError> {
+        let (sources, request) = self.uploads_request(viewer, site, id)?;
+        let Some(source) = request.as_ref().map(|request| &request.url).or(sources.first()) else {
+            let message = "This site has no address with all uploads of the creator.";
+            return Err(ApiError::bad("unsupported-source", message));
+        };
+        let since = (request.is_none() && !existing).then(clock::now);
+        let group = match &request {
+            Some(request) => request.group.parse().ok().filter(|group| *group != self.feeds.home()),
+            None => self.memberships.joined_groups().await.first().map(|view| view.id),
+        };
+        let wish = |known: Options| {
+            Ok::<_, ApiError>(match (&request, existing) {
+                (None, _) => Options { since, newest: since.map(|_| NEWEST), ..default_options() },
+                (Some(_), true) => Options { follow: true, since: None, newest: None, ..known },
+                (Some(_), false) => Options { follow: true, ..known },
+            })
+        };
+        self.requests.submit(source, group, wish).await?;
+        Ok(())
+    }
+}

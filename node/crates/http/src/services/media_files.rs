@@ -1,0 +1,162 @@
+//! Manifests and files of videos, from this node or from others.
+
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use horahora_archive::jobs::Jobs;
+use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
+use horahora_media::mpd::Presentation;
+use horahora_net::fetch::{Fetch, Source};
+use horahora_protocol::manifest::{File, Manifest, Rendition};
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{CAPTURES, CaptureRow},
+};
+use horahora_system::clock;
+
+use crate::{
+    error::ApiError,
+    media::{
+        self, LARGEST_READ, MediaResult, PlayableCapture,
+        bytes::{self, Content, answer},
+        piece_of,
+    },
+    services::videos::Videos,
+    state::NodeParts,
+};
+
+/// Loads manifests and files, and responds with their data.
+#[derive(Debug, Clone)]
+pub(crate) struct MediaFiles {
+    blobs: Blobs,
+    catalogue: Catalogue,
+    fetch: Fetch,
+    growing: CapturesInProgress,
+    jobs: Jobs,
+    store: Store,
+    videos: Videos,
+}
+
+impl MediaFiles {
+    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+        Self {
+            blobs: parts.blobs.clone(),
+            catalogue: parts.catalogue.clone(),
+            fetch: parts.fetch.clone(),
+            growing: parts.growing.clone(),
+            jobs: parts.jobs.clone(),
+            store: parts.store.clone(),
+            videos: videos.clone(),
+        }
+    }
+
+    /// Loads a manifest, from other nodes if necessary.
+    pub(crate) async fn manifest(&self, cid: &str) -> Result<Arc<Manifest>, ApiError> {
+        Ok(self.fetch.manifest(media::address(cid)?).await?)
+    }
+
+    /// The nodes to ask for the blobs of a manifest.
+    pub(crate) fn source(&self, cid: &str) -> Result<Source, ApiError> {
+        let cid = media::address(cid)?;
+        let made = self.catalogue.manifest(&cid)?;
+        if let Some(made) = &made
+            && self.videos.deleted(&made.video)?.is_some()
+        {
+            let message = "This node's copy was deleted. Other nodes may have one.";
+            return Err(ApiError::new(StatusCode::GONE, "deleted-here", message));
+        }
+        let maker = made.map(|made| made.by);
+        Ok(Source { manifest: Some(cid), capture: None, maker })
+    }
+
+    /// The draft of an unfinished capture, or else its first manifest.
+    pub(crate) async fn draft(&self, capture: &str) -> Result<Manifest, ApiError> {
+        let row = self.store.get(&CAPTURES, &media::address(capture)?.to_bytes())?;
+        let unknown =
+            || ApiError::not_found("unknown-capture", "There is no capture with this ID on this node.");
+        let row = row.ok_or_else(unknown)?;
+        match (row.draft, row.revisions.first()) {
+            (Some(draft), _) => Ok(draft),
+            (None, Some(first)) => Ok(Arc::unwrap_or_clone(self.manifest(&first.to_string()).await?)),
+            (None, None) => Err(unknown()),
+        }
+    }
+
+    /// The playable part of a capture, finished or not.
+    pub(crate) async fn playable(&self, capture: &str) -> Result<PlayableCapture, ApiError> {
+        let cid = media::address(capture)?;
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
+        if let (None, Some(elsewhere)) = (&row, self.growing.elsewhere(&cid)) {
+            let presentation = Presentation::Growing { began: elsewhere.began, now: clock::now() };
+            let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
+            return Ok(PlayableCapture { renditions: elsewhere.renditions, presentation, source });
+        }
+        let began = row.as_ref().map_or_else(clock::now, |row| row.started);
+        let draft = self.draft(capture).await?;
+        if !draft.original.is_empty() {
+            let maker = row.as_ref().and_then(|row| row.by);
+            let source = Source {
+                manifest: row.and_then(|row| row.revisions.first().copied()),
+                capture: Some(cid),
+                maker,
+            };
+            return Ok(PlayableCapture {
+                renditions: draft.renditions,
+                presentation: Presentation::Static,
+                source,
+            });
+        }
+        let presentation = Presentation::Growing { began, now: clock::now() };
+        Ok(PlayableCapture { renditions: self.jobs.growing(&cid)?, presentation, source: Source::default() })
+    }
+
+    pub(crate) async fn segment(
+        &self,
+        renditions: &[Rendition],
+        source: Source,
+        piece: (&str, &str),
+        asked: &HeaderMap,
+    ) -> MediaResult {
+        let (blob, media_type) = piece_of(renditions, piece)?;
+        let tag = blob.cid.to_string();
+        let content = Content { parts: vec![blob], tag, media_type, save_as: None, source, found: None };
+        answer(&self.blobs, &self.fetch, content, asked).await
+    }
+
+    /// Reads a whole file, unless it is too large.
+    pub(crate) async fn read(&self, file: &File, source: Source) -> Result<Vec<u8>, ApiError> {
+        if file.bytes > LARGEST_READ {
+            return Err(ApiError::new(
+                StatusCode::UNPROCESSABLE_ENTITY,
+                "too-large",
+                format!("This file is too large to be converted. The limit is {} MB.", LARGEST_READ >> 20),
+            ));
+        }
+        let mut bytes = Vec::new();
+        for chunk in &file.chunks {
+            self.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
+            bytes.extend_from_slice(&self.blobs.read_verified(chunk.cid).await?);
+        }
+        Ok(bytes)
+    }
+
+    pub(crate) async fn file(
+        &self,
+        file: Option<&File>,
+        source: Source,
+        save_as: Option<String>,
+        asked: &HeaderMap,
+    ) -> MediaResult {
+        let file =
+            file.ok_or_else(|| ApiError::not_found("unknown-file", "The video does not have this file."))?;
+        let ids: String = file.chunks.iter().map(|chunk| chunk.cid.to_string()).collect();
+        let tag = blake3::hash(ids.as_bytes()).to_hex().to_string();
+        // yt-dlp converts text to UTF-8, whatever the site sent.
+        let charset = if file.media_type.starts_with("text/") { "; charset=utf-8" } else { "" };
+        let media_type = HeaderValue::try_from(format!("{}{charset}", file.media_type));
+        let media_type = media_type.unwrap_or(bytes::ANY_DATA);
+        let content = Content { parts: file.chunks.clone(), tag, media_type, save_as, source, found: None };
+        answer(&self.blobs, &self.fetch, content, asked).await
+    }
+}

@@ -1,0 +1,269 @@
+//! The groups of this node: lookup, tickets, roles, and the removal of members.
+
+use std::{str::FromStr, sync::Arc, time::Duration};
+
+use axum::http::StatusCode;
+use horahora_app::config::Config;
+use horahora_archive::sharing::{Added, Sharing};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    feeds::{Feeds, MembershipError},
+    groups::{Groups, View},
+};
+use horahora_net::{FeedSync, Net};
+use horahora_protocol::{
+    Cid, NodeId, NodeKey, Timestamp,
+    group::{GroupId, Role, fold::Gone},
+};
+use horahora_replication::{
+    handover::{Handovers, Membership, Progress, Stage},
+    mirror::{Mirror, Outlook},
+};
+use horahora_storage::{
+    db::Store,
+    tables::{GROUPS, GroupRow},
+};
+use horahora_system::{clock, events::Events};
+use horahora_web::{Text, tr};
+use serde::Serialize;
+use serde_json::json;
+use tokio::time::timeout;
+use utoipa::ToSchema;
+
+use crate::{error::ApiError, params::node_id, state::NodeParts};
+
+/// Number of other members whose addresses a ticket has. If this node is offline, new nodes can join through them.
+const MORE_NODES: usize = 3;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct TicketPreview {
+    pub(crate) name: String,
+    pub(crate) group: Option<GroupSize>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct GroupSize {
+    pub(crate) private: bool,
+    pub(crate) members: u64,
+    pub(crate) videos: u64,
+    pub(crate) bytes: u64,
+    pub(crate) copies: u64,
+    pub(crate) share_bytes: u64,
+    pub(crate) free_bytes: u64,
+}
+
+/// Finds and changes the groups of this node.
+#[derive(Debug, Clone)]
+pub(crate) struct Memberships {
+    catalogue: Catalogue,
+    config: Config,
+    feeds: Feeds,
+    groups: Groups,
+    handovers: Handovers,
+    key: Arc<NodeKey>,
+    live: Events,
+    mirror: Mirror,
+    net: Net,
+    sharing: Sharing,
+    store: Store,
+    sync: FeedSync,
+}
+
+impl Memberships {
+    pub(crate) fn new(parts: &NodeParts) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            config: parts.config.clone(),
+            feeds: parts.feeds.clone(),
+            groups: parts.groups.clone(),
+            handovers: parts.handovers.clone(),
+            key: Arc::clone(&parts.key),
+            live: parts.live.clone(),
+            mirror: parts.mirror.clone(),
+            net: parts.net.clone(),
+            sharing: parts.sharing.clone(),
+            store: parts.store.clone(),
+            sync: parts.sync.clone(),
+        }
+    }
+
+    pub(crate) fn group(&self, id: &str) -> Result<Arc<View>, ApiError> {
+        let found = Cid::from_str(id).ok().and_then(|id| self.groups.get(&id));
+        found.ok_or_else(|| MembershipError::UnknownGroup.into())
+    }
+
+    /// The group with this id, or the node's own group if the id is empty.
+    pub(crate) fn group_or_own(&self, id: &str) -> Result<Arc<View>, ApiError> {
+        if id.is_empty() { self.group(&self.feeds.home().to_string()) } else { self.group(id) }
+    }
+
+    /// The group for new videos that a user named: an id, `private` for only this node, or `public` for the node's own public group.
+    /// An empty text leaves it to the setting `publish`.
+    pub(crate) fn destination(&self, named: &str) -> Result<Option<GroupId>, ApiError> {
+        Ok(match named {
+            "" => None,
+            "private" => Some(self.groups.local()),
+            "public" => Some(self.feeds.home()),
+            id => Some(self.group(id)?.id),
+        })
+    }
+
+    /// The time at which this node joined a group.
+    pub(crate) fn joined_at(&self, group: &GroupId) -> Option<Timestamp> {
+        let row: Option<GroupRow> = self.store.get(&GROUPS, &group.to_bytes()).ok().flatten();
+        row.map(|row| row.since)
+    }
+
+    /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
+    /// videos, because people who join a group want to archive with it.
+    pub(crate) async fn joined_groups(&self) -> Vec<Arc<View>> {
+        let own = [self.feeds.home(), self.groups.local()];
+        let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
+        let mut groups: Vec<_> = writable.filter_map(|id| self.groups.get(&id)).collect();
+        groups.sort_by_key(|view| self.joined_at(&view.id));
+        groups
+    }
+
+    /// This node's role in a group: `admin`, `member`, `follower`, `left` or `removed`. Public groups without a role count as
+    /// `follower`.
+    pub(crate) fn role_in(&self, view: &View) -> &'static str {
+        let me = self.key.node_id();
+        match (view.group.role(&me), view.group.gone.get(&me)) {
+            (Some(role), _) => role.name(),
+            (None, Some(Gone::Left)) => "left",
+            (None, Some(Gone::Removed)) => "removed",
+            (None, None) => "follower",
+        }
+    }
+
+    pub(crate) fn ticket(
+        &self,
+        group: &GroupId,
+        role: Role,
+        expires_s: u64,
+        uses: u32,
+    ) -> Result<(String, horahora_protocol::Timestamp), ApiError> {
+        let expires = clock::now().plus_ms(expires_s * 1000);
+        let mut addresses = for_others(self.net.addresses());
+        let view = self.groups.get(group).ok_or(MembershipError::UnknownGroup)?;
+        let peers = self.net.peers();
+        let fellows = view.group.members.keys().filter(|node| peers.contains_key(node)).take(MORE_NODES);
+        for node in fellows {
+            let known = self.net.book().get(node).unwrap_or_default();
+            let named = known.addresses.iter().take(2).map(|address| match address.contains("/p2p/") {
+                true if address.ends_with(&node.to_string()) => address.clone(),
+                _ => format!("{address}/p2p/{node}"),
+            });
+            addresses.extend(named);
+        }
+        addresses.truncate(horahora_protocol::limits::ADDRESSES);
+        let ticket = self.feeds.invite(group, role, expires, uses, addresses)?;
+        Ok((ticket.to_string(), expires))
+    }
+
+    /// The group of a ticket, without joining it.
+    pub(crate) async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
+        let (ticket, preview) = self.sync.preview(ticket).await?;
+        let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
+        let group = preview.map(|preview| GroupSize {
+            private: preview.private,
+            members: preview.members.into(),
+            videos: preview.videos,
+            bytes: preview.bytes,
+            copies: preview.copies.into(),
+            share_bytes: if keeps_copies { preview.share_bytes() } else { 0 },
+            free_bytes: self.config.share.room(self.catalogue.totals().bytes),
+        });
+        Ok(TicketPreview { name: ticket.name, group })
+    }
+
+    pub(crate) async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
+        let (mirror, view) = (self.mirror.clone(), view.clone());
+        let looked = tokio::task::spawn_blocking(move || mirror.outlook(&view, copies)).await;
+        Ok(looked.map_err(ApiError::ours)??)
+    }
+
+    /// Moves this node's own videos, follows and open requests to a group.
+    pub(crate) async fn add_own_videos(&self, view: &View, keep_public: bool) -> Result<Added, ApiError> {
+        Ok(self.sharing.add_all(view.id, keep_public).await.map_err(MembershipError::Feeds)?)
+    }
+
+    /// Sets the role of a node in a group.
+    pub(crate) async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
+        let (view, node) = (self.group(group)?, node_id(node)?);
+        Ok(self.feeds.rule(&view.id, &node, Some(role)).await?)
+    }
+
+    /// Sets whether members can invite nodes.
+    pub(crate) async fn set_policy(&self, group: &str, members_invite: bool) -> Result<(), ApiError> {
+        Ok(self.feeds.set_policy(&self.group(group)?.id, members_invite).await?)
+    }
+
+    /// Removes a group that this node is not in.
+    pub(crate) async fn forget_group(&self, group: &str) -> Result<(), ApiError> {
+        let view = self.group(group)?;
+        if self.groups.role(&view.id).is_some() {
+            let message = "This node is a member of the group. Leave the group first.";
+            return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
+        }
+        self.feeds.drop_group(&view.id).await?;
+        self.live.tell("video", json!({}));
+        Ok(())
+    }
+
+    pub(crate) async fn forget_node(&self, node: &str) -> Result<(), ApiError> {
+        let unknown = || ApiError::not_found("unknown-node", "There is no known node with this ID.");
+        let node: NodeId = node.parse().map_err(|_| unknown())?;
+        self.net.book().get(&node).ok_or_else(unknown)?;
+        self.net.forget(&node).await;
+        self.feeds.unfollow(&node).await?;
+        self.live.tell("node", json!({}));
+        self.live.tell("video", json!({}));
+        Ok(())
+    }
+
+    /// A member that is to be removed.
+    pub(crate) fn other_member(&self, group: &str, node: &str) -> Result<Membership, ApiError> {
+        let member = (self.group(group)?.id, node_id(node)?);
+        let own = MembershipError::NotAllowed(
+            "only an admin who is closer to the group's founder than that node can change its role",
+        );
+        if member.1 == self.key.node_id() { Err(own.into()) } else { Ok(member) }
+    }
+
+    /// Starts to take a member out of its group, and waits for the end up to `limit`.
+    pub(crate) async fn begin_handover(
+        &self,
+        member: Membership,
+        force: bool,
+        limit: Duration,
+    ) -> Result<Progress, ApiError> {
+        let mut progress = self.handovers.begin(member, !force).await?;
+        self.live.tell("node", json!({}));
+        let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;
+        Ok(progress.borrow().clone())
+    }
+}
+
+/// Addresses for a ticket: no loopback addresses if there are others, and always a relayed one.
+fn for_others(all: Vec<String>) -> Vec<String> {
+    let (relayed, mut direct): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|address| address.contains("/p2p-circuit"));
+    let here = |address: &String| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/");
+    if !direct.iter().all(here) {
+        direct.retain(|address| !here(address));
+    }
+    direct.truncate(4);
+    direct.extend(relayed.into_iter().take(2));
+    direct
+}
+
+/// The reason why a handover failed, if it did.
+pub(crate) fn handover_failure(progress: &Progress) -> Option<Text> {
+    let reason = match progress.stage {
+        Stage::Offline => tr("handover-offline"),
+        Stage::Stalled => tr("handover-stalled"),
+        Stage::Copying | Stage::Done | Stage::Cancelled => return None,
+    };
+    Some(reason.with("n", progress.remaining.len()))
+}

@@ -1,0 +1,81 @@
+//! Changes to who sees the videos that this node archived.
+
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
+use horahora_app::config::Config;
+use horahora_archive::sharing::Sharing;
+use horahora_ledger::{catalogue::Catalogue, feeds::MembershipError, groups::Groups};
+use horahora_storage::tables::VideoRow;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+use crate::{
+    error::ApiError,
+    services::{memberships::Memberships, settings::Settings, videos::Videos},
+    state::NodeParts,
+};
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct NewAudience {
+    pub(crate) group: String,
+}
+
+/// Adds videos to groups and withdraws them.
+#[derive(Debug, Clone)]
+pub(crate) struct Publishing {
+    catalogue: Catalogue,
+    config: Config,
+    groups: Groups,
+    sharing: Sharing,
+    memberships: Memberships,
+    settings: Settings,
+    videos: Videos,
+}
+
+impl Publishing {
+    pub(crate) fn new(
+        parts: &NodeParts,
+        memberships: &Memberships,
+        settings: &Settings,
+        videos: &Videos,
+    ) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            config: parts.config.clone(),
+            groups: parts.groups.clone(),
+            sharing: parts.sharing.clone(),
+            memberships: memberships.clone(),
+            settings: settings.clone(),
+            videos: videos.clone(),
+        }
+    }
+
+    /// Withdraws a video from the public with `private`. Otherwise adds it to the named group.
+    pub(crate) async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<(), ApiError> {
+        if self.catalogue.own_captures(video)?.is_empty() {
+            let message =
+                "This node did not archive this video. Only the node that did can change who sees it.";
+            return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
+        }
+        match self.memberships.destination(group)?.ok_or(MembershipError::UnknownGroup)? {
+            group if group == self.groups.local() => {
+                Ok(self.sharing.withdraw(video).await.map_err(MembershipError::from)?)
+            }
+            group => {
+                self.videos.check_taken_down(video)?;
+                Ok(self.sharing.add(std::slice::from_ref(&video.id), group).await?)
+            }
+        }
+    }
+
+    /// Withdraws the node's public videos. Without `only_personal`, new videos stay private as well, unless the setting is fixed.
+    pub(crate) async fn withdraw_all(&self, only_personal: bool) -> Result<usize, ApiError> {
+        if !only_personal && !self.config.given.sets("publish") {
+            self.settings.set(&BTreeMap::from([("publish".to_owned(), "nothing".to_owned())]))?;
+        }
+        let videos = self.sharing.withdraw_all(only_personal).await.map_err(MembershipError::from)?;
+        self.sharing.mark_reviewed()?;
+        Ok(videos)
+    }
+}

@@ -1,0 +1,99 @@
+//! Advice for videos that have too few copies.
+
+use std::sync::Arc;
+
+use horahora_archive::safety::{Assessment, SafetyState, Summary};
+use horahora_ledger::groups::View;
+use horahora_protocol::group::Role;
+use horahora_storage::tables::{State as JobState, VideoRow};
+use horahora_web::{Text, tr};
+
+use crate::{error::ApiError, state::AppState};
+
+/// The action that makes a video safer.
+#[derive(Debug, Clone)]
+pub(crate) enum Remedy {
+    /// Its site may still offer it.
+    Download,
+    /// Only a file or a former member can bring it back.
+    FindFile,
+    /// The disk of this node is missing.
+    MountDisk,
+    /// It is in no group with other members, and this node has joined none.
+    CreateGroup,
+    /// It is in no group with other members, but this node has joined one.
+    AddToGroup(Arc<View>),
+    /// Its group keeps no copies.
+    KeepTwoCopies(Arc<View>),
+    /// Its group has fewer available members than it wants copies.
+    Invite(Arc<View>),
+    /// This node has no copy.
+    KeepHere,
+    /// Other members are to copy it.
+    Wait,
+}
+
+impl Remedy {
+    /// Chooses the action for a video that is not safe.
+    pub(crate) async fn of(state: &AppState, video: &VideoRow, assessment: &Assessment) -> Self {
+        let (copies, joined) = (assessment.worst(), state.memberships.joined_groups().await);
+        let group = joined.iter().find(|view| copies.version.groups.contains(&view.id)).cloned();
+        let census = state.jobs.safety().census();
+        let me = state.key.node_id();
+        let available = |view: &View| {
+            view.group.members.keys().filter(|node| **node == me || census.counts(&view.id, node)).count()
+        };
+        let is_unavailable = matches!(video.state, JobState::Gone | JobState::Refused);
+        match group {
+            _ if state.config.space.missing().is_some() => Self::MountDisk,
+            _ if copies.holders.is_empty() && copies.on_site && !is_unavailable => Self::Download,
+            _ if copies.holders.is_empty() => Self::FindFile,
+            Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
+                Self::KeepTwoCopies(view)
+            }
+            _ if !copies.holders.contains(&me) => Self::KeepHere,
+            Some(view) if !view.group.rules.wants_copies() => Self::KeepTwoCopies(view),
+            Some(view) if available(&view) < copies.wanted => Self::Invite(view),
+            Some(_) => Self::Wait,
+            None => {
+                let private = joined.iter().find(|view| !view.group.public);
+                let public =
+                    joined.first().filter(|_| !state.jobs.audience().is_personal(video).unwrap_or(true));
+                private.or(public).cloned().map_or(Self::CreateGroup, Self::AddToGroup)
+            }
+        }
+    }
+
+    /// The action for the videos in a state, judged by the first of them.
+    pub(crate) async fn for_state(
+        state: &AppState,
+        summary: &Summary,
+        safety: SafetyState,
+    ) -> Result<Option<Self>, ApiError> {
+        let mut chosen = None;
+        for id in summary.examples(safety).iter().filter(|_| safety != SafetyState::Safe) {
+            let Some(video) = state.catalogue.video(id)? else { continue };
+            let Some(assessment) = state.jobs.safety().assess(&video)? else { continue };
+            // Prefer something that the user can do.
+            if matches!(chosen, None | Some(Self::Wait | Self::FindFile)) {
+                chosen = Some(Self::of(state, &video, &assessment).await);
+            }
+        }
+        Ok(chosen)
+    }
+
+    /// The advice as a sentence.
+    pub(crate) fn advice(&self) -> Text {
+        match self {
+            Self::Download => tr("remedy-download"),
+            Self::FindFile => tr("remedy-find-file"),
+            Self::MountDisk => tr("health-disk-missing-do"),
+            Self::CreateGroup => tr("remedy-create-group"),
+            Self::AddToGroup(view) => tr("remedy-add").with("name", &view.name),
+            Self::KeepTwoCopies(view) => tr("remedy-two-copies").with("name", &view.name),
+            Self::Invite(view) => tr("remedy-invite").with("name", &view.name),
+            Self::KeepHere => tr("remedy-keep"),
+            Self::Wait => tr("remedy-wait"),
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Reports of videos and comments to the moderators.
+
+use std::sync::Arc;
+
+use axum::http::HeaderMap;
+use horahora_accounts::PersonRow;
+use horahora_app::{
+    comments::Community,
+    moderation::{About, Moderation},
+};
+use horahora_protocol::Cid;
+use horahora_storage::tables::ReportRow;
+use horahora_system::events::Events;
+use horahora_web::tr;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::{
+    auth::audit::{ActionText, why},
+    error::ApiError,
+    services::videos::Videos,
+    state::{NodeParts, auth::Auth},
+};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Reported {
+    /// Type of the report.
+    kind: String,
+    text: String,
+    /// Id of the reported comment. Without it the report is about the video.
+    comment: Option<String>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct GivenAnswer {
+    /// Id of the report, from a form.
+    pub(crate) report: String,
+    pub(crate) text: String,
+}
+
+/// Submits and answers reports.
+#[derive(Debug, Clone)]
+pub(crate) struct Reports {
+    auth: Arc<Auth>,
+    community: Community,
+    live: Events,
+    moderation: Moderation,
+    videos: Videos,
+}
+
+impl Reports {
+    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+        Self {
+            auth: Arc::clone(&parts.auth),
+            community: parts.community.clone(),
+            live: parts.live.clone(),
+            moderation: parts.moderation.clone(),
+            videos: videos.clone(),
+        }
+    }
+
+    pub(crate) async fn submit(
+        &self,
+        headers: &HeaderMap,
+        id: &str,
+        reported: &Reported,
+    ) -> Result<String, ApiError> {
+        let me = self.auth.me(headers)?;
+        let video = self.videos.visible(headers, id)?.id;
+        let unknown = || ApiError::not_found("unknown-act", "This comment does not exist.");
+        let comment = match reported.comment.as_deref().filter(|text| !text.is_empty()) {
+            Some(text) => {
+                let act: Cid = text.parse().map_err(|_| unknown())?;
+                Some(
+                    self.community
+                        .said(&act)?
+                        .filter(|row| row.video == video)
+                        .map(|_| act)
+                        .ok_or_else(unknown)?,
+                )
+            }
+            None => None,
+        };
+        let about = About { video, comment };
+        let id = self.moderation.report(&me, about, &reported.kind, &reported.text).await?;
+        self.live.tell("report", json!({ "id": id }));
+        Ok(id)
+    }
+
+    pub(crate) async fn answer(
+        &self,
+        headers: &HeaderMap,
+        id: &str,
+        text: &str,
+    ) -> Result<(ReportRow, ActionText), ApiError> {
+        let row = self.moderation.answer(id, &self.auth.sender_name(headers), text).await?;
+        self.live.tell("report", json!({ "id": id }));
+        let words = || tr("did-answer").with("name", &row.by_name).with("video", row.video.as_str());
+        let done = ActionText::new(|| words().with("why", why(text.trim())));
+        Ok((row, done))
+    }
+
+    pub(crate) fn of_user(&self, person: &PersonRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
+        let mut all = self.moderation.reports()?;
+        all.retain(|(_, row)| row.by == person.id);
+        Ok(all)
+    }
+}

@@ -1,0 +1,119 @@
+//! Changes that admins make to the node: settings, its own pages, and pauses.
+
+use std::collections::BTreeMap;
+
+use horahora_accounts::{HOUSE_PAGES, People};
+use horahora_app::config::{Config, settings};
+use horahora_archive::jobs::Jobs;
+use horahora_net::bandwidth::QuietHours;
+use horahora_system::events::Events;
+use horahora_web::tr;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::{auth::audit::ActionText, error::ApiError, state::NodeParts};
+
+/// Maximum size of a page in bytes.
+const MAX_PAGE_BYTES: usize = 100_000;
+
+const HOUR_MS: f64 = 3_600_000.0;
+/// Maximum length of a pause. Without a length it has no end.
+const LONGEST_H: f64 = 24.0 * 365.0;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct PageText {
+    pub(crate) text: String,
+}
+
+/// Validates and applies an admin's changes.
+#[derive(Debug, Clone)]
+pub(crate) struct Settings {
+    config: Config,
+    jobs: Jobs,
+    live: Events,
+    name: String,
+    people: People,
+    rest: QuietHours,
+}
+
+impl Settings {
+    pub(crate) fn new(parts: &NodeParts) -> Self {
+        Self {
+            config: parts.config.clone(),
+            jobs: parts.jobs.clone(),
+            live: parts.live.clone(),
+            name: parts.name.clone(),
+            people: parts.people.clone(),
+            rest: parts.rest.clone(),
+        }
+    }
+
+    pub(crate) fn set(&self, new: &BTreeMap<String, String>) -> Result<Option<ActionText>, ApiError> {
+        if let Some(fixed) = new.keys().find(|key| self.config.given.sets(key)) {
+            let message =
+                format!("{fixed} was set on the command line or in the environment. Change it there.");
+            return Err(ApiError::bad("bad-setting", message));
+        }
+        let before = settings::read(&self.config.data_dir)?;
+        let changed = settings::change(&self.config.data_dir, &self.config.given, new)?;
+        // The file may also have been edited by hand.
+        self.config.reload()?;
+        if !changed {
+            return Ok(None);
+        }
+        let after = settings::read(&self.config.data_dir)?;
+        let all = settings::all();
+        let changed: Vec<_> =
+            all.map(|setting| setting.key).filter(|key| before.get(key) != after.get(key)).collect();
+        Ok(Some(ActionText::new(|| tr("did-settings").with("keys", changed.join(", ")))))
+    }
+
+    pub(crate) async fn set_page(&self, name: &str, text: &str) -> Result<ActionText, ApiError> {
+        if text.len() > MAX_PAGE_BYTES {
+            return Err(ApiError::bad(
+                "bad-text",
+                format!("A page can have at most {MAX_PAGE_BYTES} bytes."),
+            ));
+        }
+        self.people.set_page(name, text.trim()).await?;
+        Ok(ActionText::new(|| tr("did-page").with("name", name)))
+    }
+
+    /// The default text of a page.
+    pub(crate) fn default_page(&self, name: &str) -> String {
+        match name {
+            "about" => format!("**{}** {}\n\n{}", self.name, tr("house-about"), tr("house-about-more")),
+            "terms" => format!("{}\n\n{}", tr("house-terms"), tr("house-terms-more")),
+            _ => format!(
+                "{}\n\n- {}\n- {}\n- {}\n\n{}",
+                tr("house-privacy"),
+                tr("house-privacy-none"),
+                tr("house-privacy-account"),
+                tr("house-privacy-said"),
+                tr("house-privacy-cookies"),
+            ),
+        }
+    }
+
+    pub(crate) fn pause(&self, hours: Option<f64>) -> Result<ActionText, ApiError> {
+        if hours.is_some_and(|hours| !(hours > 0.0 && hours <= LONGEST_H)) {
+            return Err(ApiError::bad("bad-change", "`hours` must be more than 0 and at most a year."));
+        }
+        self.rest.begin(hours.map(|hours| (hours * HOUR_MS) as u64))?;
+        self.live.tell("job", json!({}));
+        Ok(ActionText::new(|| tr("did-rest")))
+    }
+
+    pub(crate) fn resume(&self) -> Result<ActionText, ApiError> {
+        self.rest.end()?;
+        self.jobs.wake();
+        self.live.tell("job", json!({}));
+        Ok(ActionText::new(|| tr("did-rest-end")))
+    }
+}
+
+pub(crate) fn known_page(name: &str) -> Result<(&'static str, &'static str), ApiError> {
+    let found = HOUSE_PAGES.into_iter().find(|(known, _)| *known == name);
+    found.ok_or_else(|| ApiError::not_found("unknown-path", "The pages are about, terms and privacy."))
+}

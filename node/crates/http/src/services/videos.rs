@@ -1,0 +1,253 @@
+//! Lookup of videos, and their lists for a viewer.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::http::{HeaderMap, StatusCode};
+use horahora_app::services::{
+    names::Names,
+    visibility::{HiddenReason, Viewer, VisibilityRules},
+};
+use horahora_archive::jobs::Jobs;
+use horahora_ledger::{catalogue::Catalogue, measures::EffectiveMeasure};
+use horahora_net::fetch::Fetch;
+use horahora_protocol::{Cid, NodeKey, VideoId, limits, manifest::Manifest, moderation::Action};
+use horahora_search::Found;
+use horahora_storage::{
+    blobs::Blobs,
+    db::Store,
+    tables::{CAPTURES, CaptureRow, DROPPED, DroppedRow, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+};
+use horahora_web::tr;
+
+use crate::{
+    error::ApiError,
+    state::{NodeParts, auth::Auth},
+};
+
+/// Videos per page.
+pub(crate) const VIDEOS_PER_PAGE: usize = 48;
+
+/// Time limit for a manifest from another node, so that the page does not wait longer.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Finds videos and the captures to play.
+#[derive(Debug, Clone)]
+pub(crate) struct Videos {
+    auth: Arc<Auth>,
+    blobs: Blobs,
+    catalogue: Catalogue,
+    fetch: Fetch,
+    jobs: Jobs,
+    key: Arc<NodeKey>,
+    store: Store,
+    names: Names,
+    visibility: VisibilityRules,
+}
+
+impl Videos {
+    pub(crate) fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
+        Self {
+            auth: Arc::clone(&parts.auth),
+            blobs: parts.blobs.clone(),
+            catalogue: parts.catalogue.clone(),
+            fetch: parts.fetch.clone(),
+            jobs: parts.jobs.clone(),
+            key: Arc::clone(&parts.key),
+            store: parts.store.clone(),
+            names: names.clone(),
+            visibility: visibility.clone(),
+        }
+    }
+
+    /// Finds a video by the id in a path.
+    pub(crate) fn get(&self, id: &str) -> Result<VideoRow, ApiError> {
+        let id: VideoId = id.parse().map_err(|_| unknown_video())?;
+        self.store.get(&VIDEOS, id.as_str().as_bytes())?.ok_or_else(unknown_video)
+    }
+
+    /// A video that the sender may see. Others are reported as unknown, so that nobody learns that they are here.
+    pub(crate) fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
+        let row = self.get(id)?;
+        if self.visibility.shows(self.auth.viewer(headers), &row)? { Ok(row) } else { Err(unknown_video()) }
+    }
+
+    /// The groups that have a video.
+    pub(crate) fn groups_of(&self, row: &VideoRow) -> Result<Vec<Cid>, ApiError> {
+        Ok(self.catalogue.groups_of_video(row)?)
+    }
+
+    /// The record of a deletion, if this node's copy of the video was deleted.
+    pub(crate) fn deleted(&self, video: &VideoId) -> Result<Option<DroppedRow>, ApiError> {
+        Ok(self.store.get(&DROPPED, video.as_str().as_bytes())?)
+    }
+
+    /// Whether the video of a manifest was deleted or taken down.
+    pub(crate) fn is_removed(&self, manifest: &Cid) -> bool {
+        let Ok(Some(made)) = self.catalogue.manifest(manifest) else { return false };
+        self.deleted(&made.video).is_ok_and(|deleted| deleted.is_some())
+            || self.catalogue.is_taken_down(&made.video).unwrap_or_default()
+    }
+
+    /// Videos that the viewer may see, newest first, and the key of the next page.
+    pub(crate) fn page(
+        &self,
+        viewer: Viewer,
+        after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+        self.matching(after, limit, |row| self.visibility.shows(viewer, row).unwrap_or(false))
+    }
+
+    /// Matching videos, newest first, and the key of the next page.
+    pub(crate) fn matching(
+        &self,
+        after: Option<&[u8]>,
+        limit: usize,
+        matches: impl Fn(&VideoRow) -> bool,
+    ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+        let (mut rows, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        loop {
+            let ids = self.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
+            let more = ids.len() == limit;
+            for (key, id) in ids {
+                let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
+                if let Some(row) = row.filter(&matches) {
+                    rows.push(row);
+                }
+                after = Some(key);
+                if rows.len() == limit {
+                    return Ok((rows, after));
+                }
+            }
+            if !more {
+                return Ok((rows, None));
+            }
+        }
+    }
+
+    /// The number of videos that the viewer may see, and those of one page. Each has a value, such as a time.
+    pub(crate) fn page_of<T>(
+        &self,
+        viewer: Viewer,
+        all: Vec<(VideoId, T)>,
+        from: usize,
+    ) -> Result<(usize, Vec<(VideoRow, T)>), ApiError> {
+        let mut there = Vec::new();
+        for (video, value) in all {
+            // Unknown videos stay in the list, and are shown again once the node knows them.
+            if let Some(row) = self.catalogue.video(&video)?
+                && self.visibility.shows(viewer, &row)?
+            {
+                there.push((row, value));
+            }
+        }
+        let total = there.len();
+        Ok((total, there.into_iter().skip(from).take(VIDEOS_PER_PAGE).collect()))
+    }
+
+    /// Current data of the videos found.
+    pub(crate) fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VideoRow>, ApiError> {
+        let mut rows = Vec::new();
+        for id in &found.ids {
+            let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
+            // The search index can be slightly outdated.
+            if let Some(row) = row
+                && self.visibility.shows(viewer, &row)?
+            {
+                rows.push(row);
+            }
+        }
+        Ok(rows)
+    }
+
+    pub(crate) fn selected(&self, videos: &[String]) -> Result<Vec<VideoId>, ApiError> {
+        if videos.is_empty() || videos.len() > limits::SUBJECTS {
+            return Err(ApiError::bad("bad-choice", "Select 1 to 200 videos first."));
+        }
+        videos.iter().map(|id| Ok(self.get(id)?.id)).collect()
+    }
+
+    pub(crate) fn describe_selection(&self, ids: &[VideoId]) -> String {
+        match ids {
+            [one] => self.names.video(one),
+            several => tr("did-videos").with("n", several.len() as u64).to_string(),
+        }
+    }
+
+    /// The capture that is played, and its latest available manifest.
+    pub(crate) async fn capture(
+        &self,
+        video: &VideoRow,
+    ) -> Result<(Option<(Cid, CaptureRow)>, Option<(Cid, Arc<Manifest>)>), ApiError> {
+        let Some(cid) = video.capture else { return Ok((None, None)) };
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
+        let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
+        let mut found =
+            tokio::time::timeout(PATIENCE, self.fetch.manifest(latest)).await.ok().and_then(Result::ok);
+        let mut shown = latest;
+        // If the latest manifest is unavailable, an earlier one on this node can be played.
+        for earlier in row.iter().flat_map(|row| row.revisions.iter().rev()) {
+            if found.is_none() && self.blobs.has(earlier) {
+                (shown, found) = (*earlier, self.fetch.manifest(*earlier).await.ok());
+            }
+        }
+        Ok((row.map(|row| (cid, row)), found.map(|manifest| (shown, manifest))))
+    }
+
+    /// The video with a capture that can be played now, if the usual one is unavailable.
+    pub(crate) async fn available_version(
+        &self,
+        viewer: Viewer,
+        video: VideoRow,
+    ) -> Result<VideoRow, ApiError> {
+        let others = self.visibility.further_captures(viewer, &video)?;
+        Ok(self.jobs.available_version(video, others).await?)
+    }
+
+    /// Keeps a full copy of a video on this node, unless it was taken down.
+    pub(crate) async fn keep(&self, id: &str) -> Result<VideoRow, ApiError> {
+        let row = self.get(id)?;
+        self.check_taken_down(&row)?;
+        self.jobs.keep(&row).await?;
+        Ok(row)
+    }
+
+    /// Returns an error if the video was taken down. Such videos must not be copied or passed on.
+    pub(crate) fn check_taken_down(&self, video: &VideoRow) -> Result<(), ApiError> {
+        match self.visibility.held_back(video)? {
+            Some(HiddenReason::Hidden(standing)) if standing.action == Action::TakeDown => {
+                let status = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
+                Err(ApiError::new(status, "taken-down", self.why_hidden(&standing)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The explanation that viewers see for a hidden video.
+    pub(crate) fn why_hidden(&self, standing: &EffectiveMeasure) -> String {
+        if standing.nodes == [self.key.node_id()] {
+            return tr("message-hidden-why").with("reason", &standing.reason).to_string();
+        }
+        let names = self.deciding_nodes(standing);
+        tr("message-hidden-lists").with("names", names).with("reason", &standing.reason).to_string()
+    }
+
+    /// Joins the names of nodes: `a`, `a and b`, or `a, b and c`.
+    pub(crate) fn deciding_nodes(&self, standing: &EffectiveMeasure) -> String {
+        let names: Vec<_> = standing.nodes.iter().map(|node| self.names.node(node)).collect();
+        match names.as_slice() {
+            [] => String::new(),
+            [one] => one.clone(),
+            [first @ .., last] => tr("and").with("first", first.join(", ")).with("last", last).to_string(),
+        }
+    }
+}
+
+/// Start of the next page, if there is one. `from` comes from the client, so the sum could overflow.
+pub(crate) fn next_page(from: usize, total: usize) -> Option<usize> {
+    from.checked_add(VIDEOS_PER_PAGE).filter(|next| *next < total)
+}
+
+pub(crate) fn unknown_video() -> ApiError {
+    ApiError::not_found("unknown-video", "This node does not have this video.")
+}
