@@ -2,20 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use horahora_testnet::{
-    cluster::{Node, fixture},
-    fixture::Fixture,
-};
+use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
-const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
+use crate::support::sites::node_with_options;
 
-/// A node that can reach the made-up sites, with additional options.
-pub(crate) async fn node(fixture: &Fixture, more: &[&str]) -> Node {
-    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
-    let options = ["--allow-private-sources", "--proxy", &proxy, &args];
-    Node::start(&[&options, more].concat()).await.unwrap()
-}
+const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
 
 async fn whole(node: &Node, video: &Value) -> Value {
     let path = format!("/api/v1/videos/{}", video["id"].as_str().unwrap().replace(':', "%3A"));
@@ -27,7 +19,7 @@ async fn what_a_followed_node_has_is_mirrored_into_the_group() {
     let fixture = fixture().await.unwrap();
     let mut x = Node::at(&fixture).await.unwrap();
     let made = x.archive(SM9_URL).await.unwrap().remove(0);
-    let a = node(&fixture, &["--peer", &x.address().await.unwrap()]).await;
+    let a = node_with_options(&fixture, &["--peer", &x.address().await.unwrap()]).await;
     a.lists(&made).await.unwrap();
     let group = a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let request = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group["id"] })).await.unwrap();
@@ -57,7 +49,7 @@ async fn what_is_gone_at_the_site_is_mirrored_from_strangers_if_that_is_allowed(
     fixture.set_error("fxm1", Some("removed"));
     let mut wanting = Vec::new();
     for (adopt, state) in [("trusted", "gone"), ("never", "gone"), ("any", "done")] {
-        wanting.push((node(&fixture, &["--adopt", adopt]).await, adopt, state));
+        wanting.push((node_with_options(&fixture, &["--adopt", adopt]).await, adopt, state));
     }
     // A node that nobody follows connects. It has a complete copy.
     let mut addresses = vec![x.address().await.unwrap()];

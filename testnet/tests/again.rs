@@ -3,15 +3,16 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::json;
 
-use crate::{
-    pace::node_with,
-    search::{folder, import},
+use crate::support::{
+    imports::{import_folder, write_audio_folder},
+    sites::node_with_niconico_settings,
 };
 
 #[tokio::test]
 async fn later_comments_and_words_are_kept_beside_the_first_ones_and_a_loss_is_told() {
     let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (mut node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let made = node.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm9";
     let before = node.own(path).await.unwrap();
@@ -73,7 +74,8 @@ async fn later_comments_and_words_are_kept_beside_the_first_ones_and_a_loss_is_t
 #[tokio::test]
 async fn what_nobody_holds_any_more_is_fetched_from_its_origin_again() {
     let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (mut node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let url = format!("{}/fixtube/watch/fxm8", fixture.site());
     node.archive(&url).await.unwrap();
     node.stop().await.unwrap();
@@ -106,9 +108,9 @@ async fn what_nobody_holds_any_more_is_fetched_from_its_origin_again() {
 #[tokio::test]
 async fn what_was_deleted_comes_back_from_a_file() {
     let (node, dir) = (Node::start(&[]).await.unwrap(), tempfile::tempdir().unwrap());
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     let path = "/api/v1/videos/niconico%3Asm1";
-    import(&node, dir.path(), None).await;
+    import_folder(&node, dir.path(), None).await;
     let idle = async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
     node.until("nothing is made of it any more", idle).await.unwrap();
     // The video can be deleted even if the list of its parts is damaged on the disk.
@@ -122,8 +124,8 @@ async fn what_was_deleted_comes_back_from_a_file() {
     assert_ne!(node.own(path).await.unwrap()["held"], "whole");
     // Another folder with the same video, like that of another program.
     let other = tempfile::tempdir().unwrap();
-    folder(other.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(&node, other.path(), None).await;
+    write_audio_folder(other.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(&node, other.path(), None).await;
     let video = node.own(path).await.unwrap();
     assert_eq!(video["held"], "whole", "{video}");
     assert!(node.play_through(&video).await.unwrap() > 0);
@@ -132,7 +134,8 @@ async fn what_was_deleted_comes_back_from_a_file() {
 #[tokio::test]
 async fn what_is_offered_in_a_better_form_is_captured_once_more_and_both_stay() {
     let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (mut node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let url = format!("{}/fixtube/watch/fxm7", fixture.site());
     node.archive(&url).await.unwrap();
     let path = "/api/v1/videos/fixtube%3Afxm7";
@@ -163,7 +166,8 @@ async fn what_is_offered_in_a_better_form_is_captured_once_more_and_both_stay() 
 #[tokio::test]
 async fn words_alone_are_kept_where_no_more_is_wanted_and_the_picture_comes_when_it_is() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let url = "https://www.nicovideo.jp/watch/sm21";
     let asked = json!({ "url": url, "options": { "media": false } });
     let answer: serde_json::Value =

@@ -7,10 +7,11 @@ use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::{
-    containers::environment,
-    people::{Browser, needed, routes},
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    imports::{import_folder, write_audio_folder},
+    python::python_environment,
+    routes::{minimum_role, routes},
 };
 
 /// Operations that are not tested, each with its reason.
@@ -43,7 +44,7 @@ async fn the_document_says_who_may_call_what() {
             // Without contacting the site, everyone who can watch may use this operation. The document explains this in its
             // text.
             if path != "/api/v1/inspect" {
-                assert_eq!(if open { "nobody" } else { role.unwrap() }, needed(&route), "{route}");
+                assert_eq!(if open { "nobody" } else { role.unwrap() }, minimum_role(&route), "{route}");
             }
             told.insert(route);
         }
@@ -146,7 +147,7 @@ async fn ask(
     );
     fs::write(dir.join("schemathesis.toml"), config).unwrap();
     let mut command =
-        Command::new(environment("schemathesis", "testnet/schemathesis.txt").join("schemathesis"));
+        Command::new(python_environment("schemathesis", "testnet/schemathesis.txt").join("schemathesis"));
     command.current_dir(dir).args([
         "--no-color",
         "run",
@@ -179,8 +180,8 @@ async fn whatever_is_asked_is_answered_as_the_document_says() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
+    import_folder(&node, dir.path(), None).await;
     let [viewer, admin, other] = [("ada", "viewer"), ("bob", "admin"), ("eve", "viewer")]
         .map(|(name, rank)| Browser::invited(&node, name, rank));
     let (viewer, admin, other) = (viewer.await, admin.await, other.await);

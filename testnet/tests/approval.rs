@@ -7,16 +7,16 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{
-    claims::{GROUP, ask, gather},
-    pace::{node_with, tag},
+use crate::support::{
+    groups::{GROUP, form_group, request_in_group},
+    sites::{node_with_niconico_settings, tag_url},
 };
 
 const FIRST: u64 = 30_001;
 
 /// A node without a request limit for the simulated Niconico. The returned folder must exist as long as the node.
 async fn node(fixture: &Fixture) -> (Node, TempDir) {
-    node_with(fixture, &fixture.proxy(), "requests_per_minute = 0").await
+    node_with_niconico_settings(fixture, &fixture.proxy(), "requests_per_minute = 0").await
 }
 
 async fn stands(node: &Node, numbers: impl Iterator<Item = u64>) -> Vec<(String, String)> {
@@ -60,7 +60,7 @@ async fn listed_videos_wait_and_are_decided_singly_by_creator_and_by_tag() {
     assert_eq!(answer.json::<Value>().await.unwrap()["approve"], "always");
     // Seven videos, sm30001 to sm30007. Even numbers have the tag 音MAD, and every third one has another creator.
     let all = || FIRST..FIRST + 7;
-    let answer = node.post("/api/v1/requests", &json!({ "url": tag("APPROVE_7") })).await.unwrap();
+    let answer = node.post("/api/v1/requests", &json!({ "url": tag_url("APPROVE_7") })).await.unwrap();
     let id = answer.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let queue = async || node.own("/api/v1/approvals").await;
     node.until("all wait", async || Ok(queue().await?["waiting"] == 7)).await.unwrap();
@@ -116,7 +116,7 @@ async fn what_one_member_approves_of_counts_for_all_and_known_creators_need_no_a
     let fixture = fixture().await.unwrap();
     let ((a, _first), (b, _second)) = (node(&fixture).await, node(&fixture).await);
     let nodes = [a, b];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     let [a, b] = &nodes;
     a.say(&["group", "policy", GROUP, "--approve", "new-creators"]).await.unwrap();
     let heard = async || Ok(b.say(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
@@ -124,7 +124,7 @@ async fn what_one_member_approves_of_counts_for_all_and_known_creators_need_no_a
     // The node is a member, but not an admin.
     let said = b.cli(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
     assert!(String::from_utf8_lossy(&said.stderr).contains("nly an admin"), "{said:?}");
-    ask(a, &tag("NEWCOMERS_6")).await;
+    request_in_group(a, &tag_url("NEWCOMERS_6")).await;
     let group = b.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/approvals?group={group}");
     b.until("all wait", async || Ok(b.own(&path).await?["waiting"] == 6)).await.unwrap();

@@ -18,9 +18,11 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::{
-    people::{Browser, RIGHTS},
-    search::{folder, import},
+use crate::support::{
+    client::{Browser, PASSWORD},
+    imports::{import_folder, write_audio_folder},
+    routes::RIGHTS,
+    uploads::begin_upload,
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -41,8 +43,11 @@ async fn node() -> (Node, tempfile::TempDir) {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0", "--name", EVIL]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", &format!("film {EVIL}"), &["<b>tag</b>", EVIL]), ("sm2", "second", &["x"])])
-        .await;
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", &format!("film {EVIL}"), &["<b>tag</b>", EVIL]), ("sm2", "second", &["x"])],
+    )
+    .await;
     for info in fs::read_dir(dir.path()).unwrap().map(|file| file.unwrap().path()) {
         if info.extension().is_some_and(|ending| ending == "json") {
             let mut said: Value = serde_json::from_slice(&fs::read(&info).unwrap()).unwrap();
@@ -54,7 +59,7 @@ async fn node() -> (Node, tempfile::TempDir) {
             fs::write(&info, said.to_string()).unwrap();
         }
     }
-    import(&node, dir.path(), None).await;
+    import_folder(&node, dir.path(), None).await;
     (node, dir)
 }
 
@@ -185,7 +190,7 @@ async fn a_session_that_somebody_else_chose_is_never_logged_in() {
     let name = name.split('=').next().unwrap().to_owned();
     let chosen = Browser::with(&node, format!("{name}={}", "a".repeat(64)));
     let typed = [("name", "ada"), ("password", "correct horse battery")];
-    let password = crate::people::PASSWORD;
+    let password = PASSWORD;
     let answer = chosen.form("/login", &[typed[0], ("password", password)]).await;
     assert_eq!(answer.status(), StatusCode::SEE_OTHER);
     let given = answer.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
@@ -211,7 +216,7 @@ async fn no_address_leads_away_from_the_node_or_out_of_its_folders() {
     ];
     let client = reqwest::Client::builder().redirect(redirect::Policy::none()).build().unwrap();
     for next in away {
-        let typed = [("name", "ada"), ("password", crate::people::PASSWORD), ("next", next)];
+        let typed = [("name", "ada"), ("password", PASSWORD), ("next", next)];
         let answer = Browser::nobody(&node).form("/login", &typed).await;
         let to = answer.headers()[header::LOCATION].to_str().unwrap().to_owned();
         assert!(
@@ -221,7 +226,7 @@ async fn no_address_leads_away_from_the_node_or_out_of_its_folders() {
         assert!(!answer.headers().contains_key("x-evil"), "{next:?}");
     }
     let ada = Browser::with(&node, {
-        let typed = [("name", "ada"), ("password", crate::people::PASSWORD)];
+        let typed = [("name", "ada"), ("password", PASSWORD)];
         let answer = Browser::nobody(&node).form("/login", &typed).await;
         answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned()
     });
@@ -274,8 +279,8 @@ async fn a_name_with_line_ends_is_no_header() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let title = "a\r\nSet-Cookie: evil=1\r\n\r\n<script>alert(1)</script>\"; filename=\"x.html";
-    folder(dir.path(), &[("sm1", title, &["x\r\nX-Evil: 1"])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm1", title, &["x\r\nX-Evil: 1"])]).await;
+    import_folder(&node, dir.path(), None).await;
     let video = node.get(VIDEO).await.unwrap();
     let manifest = video["manifest"].as_str().unwrap();
     let page = Browser::nobody(&node).get("/watch/niconico%3Asm1").await.text().await.unwrap();
@@ -307,7 +312,7 @@ async fn a_picture_that_is_a_bomb_or_a_page_is_no_thumbnail() {
         ("drawing.png", b"<svg xmlns='http://www.w3.org/2000/svg' onload='alert(1)'/>".to_vec()),
         ("film.png", polyglot),
     ] {
-        let begun = crate::uploads::begin(&ada, "song.m4a", 1_000).await;
+        let begun = begin_upload(&ada, "song.m4a", 1_000).await;
         let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
         let put =
             ada.request(Method::PUT, &format!("{path}/thumbnail")).header(header::CONTENT_TYPE, "image/png");
@@ -352,8 +357,8 @@ async fn ten_thousand_comments_and_far_more_danmaku_are_shown_within_bounds() {
     fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "spoken of", &["x"])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm1", "spoken of", &["x"])]).await;
+    import_folder(&node, dir.path(), None).await;
     let here = node.get("/api/v1/node").await.unwrap();
     let group = here["groups"][0]["id"].as_str().unwrap().parse().unwrap();
     let home = here["node_id"].as_str().unwrap().parse().unwrap();

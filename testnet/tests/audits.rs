@@ -15,11 +15,10 @@ use horahora_testnet::{
 use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
-use crate::{
-    claims::GROUP,
-    keeping::{copies, held, keep_copies, three},
-    scrub::place,
-    search::{folder, import},
+use crate::support::{
+    groups::{GROUP, group_of_three, set_copies},
+    imports::{import_folder, write_audio_folder},
+    storage::{blob_path, count_copies, storage_state},
 };
 
 const VIDEOS: [&str; 2] = ["sm1", "sm2"];
@@ -43,27 +42,29 @@ async fn audit(node: &Node, other: &str) -> Value {
 /// Paths of a video's blobs, without the original, which is stored as a patch of the others.
 async fn files(node: &Node, video: &str) -> Vec<PathBuf> {
     let manifest: Cid = node.own(&path(video)).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
-    let read = Manifest::decode(&fs::read(place(node, &manifest)).unwrap()).unwrap();
-    read.renditions.iter().flat_map(Rendition::blobs).map(|blob| place(node, &blob.cid)).collect()
+    let read = Manifest::decode(&fs::read(blob_path(node, &manifest)).unwrap()).unwrap();
+    read.renditions.iter().flat_map(Rendition::blobs).map(|blob| blob_path(node, &blob.cid)).collect()
 }
 
 async fn archive(node: &Node) {
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &VIDEOS.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
-    import(node, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &VIDEOS.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
+    import_folder(node, dir.path(), Some(GROUP)).await;
     let settled = async || {
         let idle = node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
-        Ok(idle && held(node, &path("sm1")).await == "whole" && held(node, &path("sm2")).await == "whole")
+        Ok(idle
+            && storage_state(node, &path("sm1")).await == "whole"
+            && storage_state(node, &path("sm2")).await == "whole")
     };
     node.until("both are archived", settled).await.unwrap();
 }
 
 #[tokio::test]
 async fn who_lost_files_is_found_counts_no_more_and_fetches_them_again() {
-    let nodes = three(&["--repair-after-min", "0"]).await;
+    let nodes = group_of_three(&["--repair-after-min", "0"]).await;
     archive(&nodes[0]).await;
-    keep_copies(&nodes[0], 2).await;
-    let there = async || Ok(copies(&nodes, &VIDEOS).await == [3, 3]);
+    set_copies(&nodes[0], 2).await;
+    let there = async || Ok(count_copies(&nodes, &VIDEOS).await == [3, 3]);
     nodes[0].until("everybody has both", there).await.unwrap();
     let barn = nodes[1].id().await.unwrap();
     for video in VIDEOS {
@@ -114,7 +115,7 @@ async fn let_in(peer: &Hostile, node: &Node) -> Cid {
 
 #[tokio::test]
 async fn who_lets_others_answer_for_it_is_found_and_others_take_its_place() {
-    let nodes = three(&["--repair-after-min", "0"]).await;
+    let nodes = group_of_three(&["--repair-after-min", "0"]).await;
     let [attic, barn, cellar] = nodes.as_slice() else { unreachable!("three") };
     archive(attic).await;
     let kept = barn.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
@@ -136,23 +137,25 @@ async fn who_lets_others_answer_for_it_is_found_and_others_take_its_place() {
         let believed = async || Ok(holder(node, "sm2", &id).await["counts"] == true);
         node.until("it is believed", believed).await.unwrap();
     }
-    keep_copies(attic, 1).await;
+    set_copies(attic, 1).await;
     let enough = async || {
         let why = cellar.own(&path("sm2")).await?["why"].as_str().unwrap_or_default().to_owned();
         Ok(why.contains("enough copies (2)"))
     };
     cellar.until("its word is enough for the others", enough).await.unwrap();
-    assert_eq!(held(cellar, &path("sm2")).await, "none");
+    assert_eq!(storage_state(cellar, &path("sm2")).await, "none");
 
     // The peer gets data like other members, except for the blobs that it has to prove.
     let manifest: Cid = barn.own(&path("sm1")).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
-    let read = Manifest::decode(&fs::read(place(barn, &manifest)).unwrap()).unwrap();
+    let read = Manifest::decode(&fs::read(blob_path(barn, &manifest)).unwrap()).unwrap();
     let blob = read.original[0].chunks[0].cid;
     liar.fetch(&from, blob, manifest).await.unwrap();
     let said = audit(attic, &id).await;
     assert!(said["asked"].as_u64() > Some(4) && said["proven"] == 0, "{said}");
     liar.fetch(&from, blob, manifest).await.unwrap();
-    let replaced =
-        async || Ok(held(cellar, &path("sm2")).await == "whole" || held(barn, &path("sm2")).await == "whole");
+    let replaced = async || {
+        Ok(storage_state(cellar, &path("sm2")).await == "whole"
+            || storage_state(barn, &path("sm2")).await == "whole")
+    };
     cellar.until("somebody else keeps a copy instead", replaced).await.unwrap();
 }

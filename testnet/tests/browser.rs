@@ -1,63 +1,23 @@
 //! A user with a real browser: paste a link, see the progress and watch, in desktop and phone width.
 
-use std::{path::PathBuf, process::Stdio};
-
 use horahora_testnet::{
     cluster::{self, Node, fixture},
     ports,
 };
 use serde_json::Value;
-use tokio::process::Command;
 
-/// A login link.
-pub(crate) async fn login(node: &Node) -> String {
-    let link: Value = serde_json::from_slice(&node.cli(&["--json", "login"]).await.unwrap().stdout).unwrap();
-    link["login"].as_str().unwrap().to_owned()
-}
-
-/// Names a folder for screenshots. No test needs them, and they take much processor time.
-const SHOTS: &str = "HORAHORA_SHOTS";
-
-/// Runs a script. It saves screenshots in a folder with this name, if they are enabled.
-pub(crate) async fn drive(script: &str, args: &[&str], shots: &str, nodes: &[&Node]) -> Value {
-    let mut command = Command::new("node");
-    command.arg(PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("browser").join(script)).args(args);
-    if let Some(folder) = std::env::var_os(SHOTS) {
-        command.arg("--shots").arg(PathBuf::from(folder).join(shots));
-    }
-    let output =
-        command.stdin(Stdio::null()).kill_on_drop(true).output().await.expect("Node.js is installed");
-    let (seen, complaint) =
-        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    let logs: String = nodes.iter().map(|node| node.log()).collect();
-    // Errors are printed last, because only the end of a long output is shown.
-    assert!(output.status.success(), "{logs}\n{seen:.4000}\n{complaint}");
-    serde_json::from_str(&seen).unwrap()
-}
+use crate::support::{
+    browser::{assert_fits_and_is_accessible, login_link, run_browser_script},
+    groups::{GROUP, form_group},
+    imports::{import_folder, write_audio_folder},
+};
 
 async fn archive_and_watch(node: &Node, source: &str, subtitles: &str, shots: &str) -> Value {
-    let link = login(node).await;
+    let link = login_link(node).await;
     let args = ["--login", &link, "--source", source, "--expect-subtitles", subtitles];
-    let seen = drive("archive-and-watch.mjs", &args, shots, &[node]).await;
-    keeps_within_its_window_and_to_wcag(&seen);
+    let seen = run_browser_script("archive-and-watch.mjs", &args, shots, &[node]).await;
+    assert_fits_and_is_accessible(&seen);
     seen
-}
-
-/// Checks that no page has errors, is wider than its window, or has accessibility problems.
-pub(crate) fn is_usable(seen: &Value) {
-    for kind in ["pageErrors", "cspViolations"] {
-        assert_eq!(seen[kind], serde_json::json!([]), "{kind}");
-    }
-    keeps_within_its_window_and_to_wcag(seen);
-}
-
-/// Checks that no page is wider than its window, and that axe finds no serious problems.
-fn keeps_within_its_window_and_to_wcag(seen: &Value) {
-    let shots = seen["shots"].as_array().unwrap();
-    let faulty =
-        shots.iter().filter(|shot| shot["overflow"] != false || shot["axe"] != serde_json::json!([]));
-    let faulty: Vec<_> = faulty.map(ToString::to_string).collect();
-    assert!(!shots.is_empty() && faulty.is_empty(), "{}", faulty.join("\n"));
 }
 
 #[tokio::test]
@@ -76,8 +36,10 @@ async fn paste_watch_and_look() {
 async fn two_operators_share_a_private_group() {
     let (ada, bob) =
         (Node::start(&["--name", "ada"]).await.unwrap(), Node::start(&["--name", "bob"]).await.unwrap());
-    let (here, other) = (login(&ada).await, login(&bob).await);
-    let seen = drive("groups.mjs", &["--login", &here, "--other", &other], "groups", &[&ada, &bob]).await;
+    let (here, other) = (login_link(&ada).await, login_link(&bob).await);
+    let seen =
+        run_browser_script("groups.mjs", &["--login", &here, "--other", &other], "groups", &[&ada, &bob])
+            .await;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     assert!(text(&seen["made"]).contains("1 member private"), "{seen}");
     assert!(text(&seen["footer"]).contains("Group 夜の音MAD"), "{seen}");
@@ -113,10 +75,10 @@ async fn a_viewer_seeks_and_changes_everything_there_is_to_change() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fxlong", fixture.site())).await.unwrap();
-    let link = login(&node).await;
+    let link = login_link(&node).await;
     let path = "/watch/fixtube%3Afxlong";
     let args = ["--login", &link, "--path", path, "--expect-subtitles", "2"];
-    let seen = drive("play.mjs", &args, "play", &[&node]).await;
+    let seen = run_browser_script("play.mjs", &args, "play", &[&node]).await;
     assert_eq!(seen["seeks"]["seen"].as_array().unwrap().len(), 20, "{seen}");
     assert_eq!(seen["sounds"].as_array().unwrap().len(), 2, "{seen}");
     assert_eq!(seen["dash"]["ended"], true, "{seen}");
@@ -132,10 +94,10 @@ async fn somebody_makes_an_account_finds_a_video_and_says_something() {
         ("sm2", "8ビット盆踊り 2011 全景", &["音MAD"]),
         ("sm3", "Kettle Symphony No. 3 in Boil Major", &["YTPMV"]),
     ];
-    crate::search::folder(dir.path(), &videos).await;
-    crate::search::import(&node, dir.path(), None).await;
-    let link = login(&node).await;
-    let seen = drive("people.mjs", &["--login", &link], "people", &[&node]).await;
+    write_audio_folder(dir.path(), &videos).await;
+    import_folder(&node, dir.path(), None).await;
+    let link = login_link(&node).await;
+    let seen = run_browser_script("people.mjs", &["--login", &link], "people", &[&node]).await;
     assert_eq!(seen["refused"], "A password must have 8 to 256 characters, and must not be your name.");
     assert_eq!((&seen["kept"], &seen["account"]), (&"豆狸".into(), &"Your account: 豆狸".into()));
     assert_eq!(seen["found"], serde_json::json!([videos[0].1]));
@@ -151,7 +113,7 @@ async fn somebody_makes_an_account_finds_a_video_and_says_something() {
     for kind in ["httpErrors", "consoleErrors", "pageErrors", "cspViolations"] {
         assert_eq!(seen[kind], serde_json::json!([]), "{kind}");
     }
-    keeps_within_its_window_and_to_wcag(&seen);
+    assert_fits_and_is_accessible(&seen);
 }
 
 #[tokio::test]
@@ -159,14 +121,14 @@ async fn members_send_films_play_lists_and_report_and_moderators_answer() {
     fixture().await.unwrap();
     let node = Node::start(&[]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    crate::search::folder(dir.path(), &[("sm3", "Kettle Symphony No. 3 in Boil Major", &["YTPMV"])]).await;
-    crate::search::import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm3", "Kettle Symphony No. 3 in Boil Major", &["YTPMV"])]).await;
+    import_folder(&node, dir.path(), None).await;
     let invited: Value =
         node.post("/api/v1/invitations", &serde_json::json!({})).await.unwrap().json().await.unwrap();
-    let (link, film) = (login(&node).await, cluster::samples().await.unwrap().join("good.mp4"));
+    let (link, film) = (login_link(&node).await, cluster::samples().await.unwrap().join("good.mp4"));
     let code = invited["code"].as_str().unwrap();
     let args = ["--login", &link, "--film", film.to_str().unwrap(), "--code", code];
-    let seen = drive("members.mjs", &args, "members", &[&node]).await;
+    let seen = run_browser_script("members.mjs", &args, "members", &[&node]).await;
     assert_eq!(seen["guessed"], "good");
     assert_eq!(
         seen["uploaded"],
@@ -180,7 +142,7 @@ async fn members_send_films_play_lists_and_report_and_moderators_answer() {
     for kind in ["httpErrors", "consoleErrors", "pageErrors", "cspViolations"] {
         assert_eq!(seen[kind], serde_json::json!([]), "{kind}");
     }
-    keeps_within_its_window_and_to_wcag(&seen);
+    assert_fits_and_is_accessible(&seen);
 }
 
 #[tokio::test]
@@ -191,12 +153,12 @@ async fn an_operator_looks_after_the_house_and_a_person_moves_to_another_one() {
         Node::start(&["--name", name, "--encoders", "0", "--listen", &address]).await.unwrap()
     };
     let nodes = [start("attic").await, start("barn").await];
-    crate::claims::gather(&nodes).await;
-    let group = nodes[0].group(crate::claims::GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
+    form_group(&nodes).await;
+    let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let add = async |id: &str, title: &str| {
         let dir = tempfile::tempdir().unwrap();
-        crate::search::folder(dir.path(), &[(id, title, &["YTPMV"])]).await;
-        crate::search::import(&nodes[0], dir.path(), Some(crate::claims::GROUP)).await;
+        write_audio_folder(dir.path(), &[(id, title, &["YTPMV"])]).await;
+        import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
         let path = format!("/api/v1/videos/niconico%3A{id}");
         for node in &nodes {
             let there = async || Ok(node.own(&path).await?["manifest"].is_string());
@@ -211,9 +173,9 @@ async fn an_operator_looks_after_the_house_and_a_person_moves_to_another_one() {
     add("sm3", "Kettle in Boil Major").await;
     let house = serde_json::json!({ "sign_up": "open" });
     nodes[1].post("/api/v1/house", &house).await.unwrap().error_for_status().unwrap();
-    let (link, other) = (login(&nodes[0]).await, nodes[1].url("/"));
+    let (link, other) = (login_link(&nodes[0]).await, nodes[1].url("/"));
     let args = ["--login", &link, "--other", &other, "--group", &group];
-    let seen = drive("house.mjs", &args, "house", &[&nodes[0], &nodes[1]]).await;
+    let seen = run_browser_script("house.mjs", &args, "house", &[&nodes[0], &nodes[1]]).await;
     assert_eq!(seen["findings"][6], "Backup", "{seen}");
     assert_eq!((&seen["curves"], &seen["approved"]), (&6.into(), &true.into()));
     assert!(seen["moved"].as_array().unwrap().contains(&"Kettle Symphony".into()), "{}", seen["moved"]);
@@ -223,5 +185,5 @@ async fn an_operator_looks_after_the_house_and_a_person_moves_to_another_one() {
     for kind in ["httpErrors", "consoleErrors", "pageErrors", "cspViolations"] {
         assert_eq!(seen[kind], serde_json::json!([]), "{kind}");
     }
-    keeps_within_its_window_and_to_wcag(&seen);
+    assert_fits_and_is_accessible(&seen);
 }

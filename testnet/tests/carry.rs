@@ -7,7 +7,7 @@ use horahora_testnet::cluster::{Node, fixture};
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-use crate::search::{folder, import};
+use crate::support::imports::{import_folder, write_audio_folder};
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
@@ -22,9 +22,12 @@ async fn full(dir: &Path) -> (Node, Value) {
     fixture().await.unwrap();
     let node = Node::start(&["--name", "attic", "--encoders", "0"]).await.unwrap();
     let files = tempfile::tempdir().unwrap();
-    folder(files.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音MAD"])])
-        .await;
-    import(&node, files.path(), None).await;
+    write_audio_folder(
+        files.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音MAD"])],
+    )
+    .await;
+    import_folder(&node, files.path(), None).await;
     whole(&node, VIDEO).await;
     whole(&node, OTHER).await;
     let said = node.say(&["export", dir.join("all.car").to_str().unwrap()]).await.unwrap();

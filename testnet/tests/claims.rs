@@ -11,7 +11,8 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-pub(crate) const GROUP: &str = "Keepers";
+use crate::support::groups::{GROUP, form_group, request_in_group};
+
 /// The tests archive many videos on two cores.
 const LONG: Duration = Duration::from_secs(300);
 
@@ -21,40 +22,8 @@ async fn group(fixtures: &[&Fixture]) -> Vec<Node> {
     for fixture in fixtures {
         nodes.push(Node::at(fixture).await.unwrap());
     }
-    gather(&nodes).await;
+    form_group(&nodes).await;
     nodes
-}
-
-/// Creates one group of some nodes. Each is invited by the previous one. Many tests start with this, so it uses the API:
-/// starting the command line would take longer than the rest.
-pub(crate) async fn gather(nodes: &[Node]) {
-    let ask = async |node: &Node, path: &str, body: Value| {
-        let answer = node.post(path, &body).await.unwrap();
-        assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
-        answer.json::<Value>().await.unwrap()
-    };
-    ask(&nodes[0], "/api/v1/groups", json!({ "name": GROUP, "private": false, "copies": 0 })).await;
-    for (last, node) in nodes.iter().zip(&nodes[1..]) {
-        let group = last.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-        let wish = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });
-        let ticket = ask(last, &format!("/api/v1/groups/{group}/invites"), wish).await["ticket"].take();
-        let join = async || {
-            Ok(ask(node, "/api/v1/groups/join", json!({ "ticket": ticket })).await["state"] == "joined")
-        };
-        node.until("it has joined", join).await.unwrap();
-    }
-    for node in nodes {
-        let all = async || Ok(node.group(GROUP).await?["members"] == nodes.len());
-        node.until("everybody knows everybody", all).await.unwrap();
-    }
-}
-
-/// Requests a link in the group, and returns the ID of the request.
-pub(crate) async fn ask(node: &Node, url: &str) -> String {
-    let group = node.group(GROUP).await.unwrap()["id"].clone();
-    let answer = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await.unwrap();
-    let body: Value = answer.json().await.unwrap();
-    body["id"].as_str().unwrap_or_else(|| panic!("{body}")).to_owned()
 }
 
 /// Videos that a node lists as complete.
@@ -86,7 +55,7 @@ async fn job(node: &Node, name: &str) -> Value {
 async fn a_group_downloads_each_video_once_and_shares_the_work() {
     let fixture = fixture().await.unwrap();
     let nodes = group(&[&fixture; 4]).await;
-    ask(&nodes[0], &format!("{}/fixtube/user/m_12", fixture.site())).await;
+    request_in_group(&nodes[0], &format!("{}/fixtube/user/m_12", fixture.site())).await;
     for node in &nodes {
         let all = async || Ok(complete(node).await.len() == 12);
         node.until_within(LONG, "every node lists every video", all).await.unwrap();
@@ -121,9 +90,9 @@ async fn what_one_cannot_fetch_another_does_and_the_page_says_why() {
     let (proxy, args) = (open.proxy(), format!("--ytdlp-args={}", open.ytdlp_args()));
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
     let nodes = [Node::at(&blocked).await.unwrap(), Node::start(&options).await.unwrap()];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     nodes[1].say(&["pause"]).await.unwrap();
-    let request = ask(&nodes[0], "https://www.nicovideo.jp/tag/YTPMV_1").await;
+    let request = request_in_group(&nodes[0], "https://www.nicovideo.jp/tag/YTPMV_1").await;
     let video = async |node: &Node| node.own("/api/v1/videos").await.map(|all| all["items"][0].clone());
     let refused = async || Ok(video(&nodes[0]).await?["code"] == "geo");
     nodes[0].until_within(LONG, "the first one tries it, and says why it cannot", refused).await.unwrap();
@@ -151,7 +120,7 @@ async fn another_node_takes_over_when_the_claimant_dies() {
     let mut nodes = group(&[&fixture; 3]).await;
     // The download is slow enough to be interrupted in the middle.
     fixture.set_rate(Some(10_000));
-    ask(&nodes[0], &format!("{}/fixtube/watch/fx7", fixture.site())).await;
+    request_in_group(&nodes[0], &format!("{}/fixtube/watch/fx7", fixture.site())).await;
     let name = "capture/fixtube:fx7";
     let mut ids = Vec::new();
     for node in &nodes {

@@ -11,12 +11,11 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::{
-    claims::GROUP,
-    keeping::{held, keep_copies},
-    people::Browser,
-    scrub::two,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, group_of_two, set_copies},
+    imports::{import_folder, write_audio_folder},
+    storage::storage_state,
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -36,11 +35,13 @@ async fn watched_videos_are_deleted_after_a_preview_and_wanted_ones_stay() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let videos = [("sm1", "Kettle Symphony"), ("sm2", "Kettle Minor"), ("sm3", "Kettle Major")];
-    folder(dir.path(), &videos.map(|(id, title)| (id, title, &["YTPMV"] as &[&str]))).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &videos.map(|(id, title)| (id, title, &["YTPMV"] as &[&str]))).await;
+    import_folder(&node, dir.path(), None).await;
     let of = |id: &str| format!("/api/v1/videos/niconico%3A{id}");
-    let there =
-        async || Ok(held(&node, &of("sm1")).await == "whole" && held(&node, &of("sm2")).await == "whole");
+    let there = async || {
+        Ok(storage_state(&node, &of("sm1")).await == "whole"
+            && storage_state(&node, &of("sm2")).await == "whole")
+    };
     node.until("the videos are archived", there).await.unwrap();
     let ada = Browser::invited(&node, "ada", "admin").await;
     let then = clock::now().0 - 40 * clock::DAY_MS;
@@ -66,13 +67,13 @@ async fn watched_videos_are_deleted_after_a_preview_and_wanted_ones_stay() {
         assert!(preview.contains(part), "{part}: {preview}");
     }
     assert!(!preview.contains("Kettle Minor") && !preview.contains("The clean-up rules are on"), "{preview}");
-    assert_eq!(held(&node, VIDEO).await, "whole", "a preview deletes nothing");
+    assert_eq!(storage_state(&node, VIDEO).await, "whole", "a preview deletes nothing");
     let seen = preview.split("name=\"seen\" value=\"").nth(1).unwrap().split('"').next().unwrap();
     let on = [&[("do", "on"), ("seen", seen)], &rules[..]].concat();
     assert!(
         ada.form("/settings/cleanup", &on).await.text().await.unwrap().contains("The clean-up rules are on")
     );
-    let gone = async || Ok(held(&node, VIDEO).await != "whole");
+    let gone = async || Ok(storage_state(&node, VIDEO).await != "whole");
     node.until("the watched video is deleted", gone).await.unwrap();
     let logged = async || {
         let log: Value = ada.get("/api/v1/audit").await.json().await?;
@@ -85,7 +86,7 @@ async fn watched_videos_are_deleted_after_a_preview_and_wanted_ones_stay() {
     };
     node.until("the log names the reason", logged).await.unwrap();
     assert_eq!(
-        (held(&node, &of("sm2")).await, held(&node, &of("sm3")).await),
+        (storage_state(&node, &of("sm2")).await, storage_state(&node, &of("sm3")).await),
         (json!("whole"), json!("whole"))
     );
     assert!(output(&node, &["cleanup"]).await.contains("These rules are on"));
@@ -131,13 +132,13 @@ async fn size_of(dir: &Path) -> u64 {
 
 #[tokio::test]
 async fn copies_for_the_group_make_way_for_downloads_and_others_keep_theirs() {
-    let nodes = two().await;
+    let nodes = group_of_two().await;
     let (attic, barn) = (&nodes[0], &nodes[1]);
-    keep_copies(attic, 1).await;
+    set_copies(attic, 1).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(attic, dir.path(), Some(GROUP)).await;
-    let copied = async || Ok(held(barn, VIDEO).await == "whole");
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
+    let copied = async || Ok(storage_state(barn, VIDEO).await == "whole");
     barn.until("the other node has a copy", copied).await.unwrap();
 
     // Changes the time of the video, as if it had been stored for more than a year.
@@ -155,7 +156,7 @@ async fn copies_for_the_group_make_way_for_downloads_and_others_keep_theirs() {
     attic.until("a video that others have could go", listed).await.unwrap();
 
     let new = tempfile::tempdir().unwrap();
-    folder(new.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
+    write_audio_folder(new.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
     let spare = size_of(new.path()).await / 4;
     set(barn, json!({ "total_gb": format!("{} B", size_of(barn.data()).await + spare) })).await;
     let shown = async || {
@@ -163,9 +164,9 @@ async fn copies_for_the_group_make_way_for_downloads_and_others_keep_theirs() {
     };
     barn.until("the size is measured", shown).await.unwrap();
     barn.post("/api/v1/imports", &json!({ "dir": new.path() })).await.unwrap();
-    barn.until("the copy makes way", async || Ok(held(barn, VIDEO).await != "whole")).await.unwrap();
-    assert_eq!(held(attic, VIDEO).await, "whole", "the node that archived it keeps it");
+    barn.until("the copy makes way", async || Ok(storage_state(barn, VIDEO).await != "whole")).await.unwrap();
+    assert_eq!(storage_state(attic, VIDEO).await, "whole", "the node that archived it keeps it");
     set(barn, json!({ "total_gb": "" })).await;
-    let there = async || Ok(held(barn, "/api/v1/videos/niconico%3Asm2").await == "whole");
+    let there = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm2").await == "whole");
     barn.until("the new video is archived", there).await.unwrap();
 }

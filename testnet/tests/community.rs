@@ -5,10 +5,10 @@ use horahora_testnet::cluster::Node;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{
-    claims::{GROUP, gather},
-    people::Browser,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group},
+    imports::{import_folder, write_audio_folder},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -42,11 +42,11 @@ async fn what_is_said_on_one_node_is_there_on_the_others() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let start = async |name| Node::start(&["--name", name, "--encoders", "0"]).await.unwrap();
     let nodes = [start("attic").await, start("barn").await, start("cellar").await];
-    gather(&nodes[..2]).await;
+    form_group(&nodes[..2]).await;
     let [attic, barn, cellar] = &nodes;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
-    import(attic, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
     barn.until("the video is heard of", async || Ok(barn.own(VIDEO).await.is_ok())).await.unwrap();
 
     let ada = Browser::invited(attic, "ada", "viewer").await;
@@ -120,10 +120,10 @@ async fn what_was_said_while_apart_is_there_afterwards() {
     let attic = Node::start(&["--name", "attic", "--listen", &address[0]]).await.unwrap();
     let barn = Node::start(&["--name", "barn", "--listen", &address[1]]).await.unwrap();
     let mut nodes = [attic, barn];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let barn = &nodes[1];
     barn.until("the video is heard of", async || Ok(barn.own(VIDEO).await.is_ok())).await.unwrap();
     nodes[1].stop().await.unwrap();

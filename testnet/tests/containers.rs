@@ -6,11 +6,16 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
-    sync::{LazyLock, Mutex, PoisonError},
+    sync::LazyLock,
 };
 
 use horahora_testnet::cluster::{binary, shared_dir, tools};
 use serde_json::{Value, json};
+
+use crate::support::{
+    python::python_environment,
+    repository::{root, run},
+};
 
 const NODES: [(&str, u16); 3] = [("hinoki", 8091), ("sugi", 8092), ("tsubaki", 8093)];
 const PLUGIN: &str = "testnet/fixture-plugin";
@@ -238,53 +243,5 @@ fn value_of<'a>(command: &[&'a str], flag: &str) -> Option<&'a str> {
 
 /// A program from testnet/requirements.txt, which is installed at the first call.
 fn program(name: &str) -> PathBuf {
-    environment("compose", "testnet/requirements.txt").join(name)
-}
-
-/// Programs of a virtual environment with the packages of a file, created at the first call.
-pub(crate) fn environment(name: &str, list: &str) -> PathBuf {
-    static ONE: Mutex<()> = Mutex::new(());
-    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
-    let venv = shared_dir().unwrap().join(format!("{name}-venv"));
-    let (wanted, marker) = (root().join(list), venv.join("installed"));
-    let list = fs::read_to_string(&wanted).unwrap();
-    if fs::read_to_string(&marker).is_ok_and(|installed| installed == list) {
-        return venv.join("bin");
-    }
-    let own = venv.join("bin/python");
-    let mut pip = Command::new("python3");
-    pip.args(["-m", "venv", "--clear"]).arg(&venv);
-    // Using the pip of the nodes' tools is faster than creating another one.
-    if let Some(tools) = horahora_system::tools::find(&shared_dir().unwrap().join("tools")) {
-        run(pip.arg("--without-pip"));
-        pip = Command::new(tools.python);
-        pip.args(["-m", "pip", "--python"]).arg(&own);
-    } else {
-        run(&mut pip);
-        pip = Command::new(&own);
-        pip.args(["-m", "pip"]);
-    }
-    pip.args([
-        "install",
-        "--quiet",
-        "--disable-pip-version-check",
-        "--no-deps",
-        "--no-compile",
-        "--requirement",
-    ]);
-    run(pip.arg(&wanted));
-    fs::write(marker, list).unwrap();
-    venv.join("bin")
-}
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
-}
-
-fn run(command: &mut Command) -> String {
-    let output = command.current_dir(root()).output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    let (said, complaint) =
-        (String::from_utf8(output.stdout).unwrap(), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{command:?}: {said}{complaint}");
-    said
+    python_environment("compose", "testnet/requirements.txt").join(name)
 }

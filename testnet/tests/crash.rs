@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::Value;
 
-use crate::{adopt, altered_tools::AlteredTools};
+use crate::support::{altered_tools::AlteredTools, sites::node_with_options};
 
 /// Content of all journals of unfinished captures.
 fn journals(data: &Path) -> String {
@@ -82,7 +82,7 @@ async fn killed_while_downloading_it_resumes() {
 async fn killed_while_packaging_transcoding_publishing_it_finishes() {
     let fixture = fixture().await.unwrap();
     let pausing = AlteredTools::pausing_after(100_000).await;
-    let mut node = adopt::node(&fixture, &pausing.options()).await;
+    let mut node = node_with_options(&fixture, &pausing.options()).await;
     let site = fixture.site();
     let mut sources = (1..).map(|n| format!("{site}/fixtube/watch/fx{n}"));
     // The video is published, and more segments are still being created.

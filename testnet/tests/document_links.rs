@@ -5,7 +5,7 @@ use std::{
     path::Path,
 };
 
-use crate::tidy::{keep, read, tracked};
+use crate::support::repository::{assert_no_violations, read, tracked};
 
 /// Headings that released programs, their alerts and other websites link to.
 const LINKED_FROM_OUTSIDE: [(&str, &str); 7] = [
@@ -67,5 +67,5 @@ fn links_lead_to_files_and_headings() {
             broken.push(format!("{file}: keep the heading #{heading}, because others link to it"));
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }

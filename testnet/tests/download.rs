@@ -6,6 +6,8 @@ use horahora_testnet::cluster::{self, Node};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use crate::support::imports::import_and_wait;
+
 /// Niconico sends video and audio separately. The other video has subtitles and chapters.
 #[tokio::test]
 async fn a_video_is_one_file_with_sound_chapters_subtitles_and_cover() {
@@ -67,14 +69,6 @@ async fn make(file: &Path, more: &str) {
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
 }
 
-/// Imports a folder, and returns its videos once no job is left.
-pub(crate) async fn imported(node: &Node, dir: &Path) -> Vec<Value> {
-    node.say(&["import", dir.to_str().unwrap()]).await.unwrap();
-    let is_idle = async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
-    node.until("all jobs are done", is_idle).await.unwrap();
-    node.own("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().clone()
-}
-
 /// Downloads a video, and returns ffprobe's description of the file.
 async fn downloaded(node: &Node, video: &Value) -> Value {
     let file = node.data().join("download");
@@ -110,7 +104,7 @@ async fn unusable_extra_streams_neither_damage_a_video_nor_stop_its_download() {
     }
     let fixture = cluster::fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let videos = imported(&node, dir.path()).await;
+    let videos = import_and_wait(&node, dir.path()).await;
     for (name, _, _, renditions, codecs) in cases {
         let video = videos.iter().find(|video| video["url"] == format!("file:{name}")).unwrap();
         assert_eq!((&video["state"], &video["reason"]), (&json!("done"), &Value::Null), "{video}");
@@ -158,7 +152,7 @@ async fn backslashes_and_line_breaks_stay_in_the_tags_of_a_download() {
     fs::write(dir.path().join("a.info.json"), info.to_string()).unwrap();
     let fixture = cluster::fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let found = downloaded(&node, &imported(&node, dir.path()).await[0]).await;
+    let found = downloaded(&node, &import_and_wait(&node, dir.path()).await[0]).await;
     let tags = &found["format"]["tags"];
     assert_eq!(
         [&tags["title"], &tags["artist"], &tags["description"]],

@@ -9,7 +9,7 @@ use horahora_testnet::{
 };
 use serde_json::Value;
 
-use crate::zoo::left_over;
+use crate::support::storage::leftover_files;
 
 /// File names that a shell, a path, a command line or a page could misinterpret.
 const NAMES: [&str; 8] = [
@@ -171,7 +171,7 @@ async fn files_that_are_made_to_do_harm_do_none() {
     for place in [folder.as_path(), node.data(), Path::new(".")] {
         assert!(!place.join("owned").exists(), "a name was run as a command");
     }
-    assert_eq!(left_over(&node.data().join("jobs")), Vec::<String>::new(), "no file is left");
+    assert_eq!(leftover_files(&node.data().join("jobs")), Vec::<String>::new(), "no file is left");
 }
 
 /// A `free` box with this text. Players skip it (ISO/IEC 14496-12, 8.1.2).

@@ -5,7 +5,7 @@ use std::fs;
 use horahora_testnet::cluster::{Node, fixture, samples};
 use serde_json::{Value, json};
 
-use crate::browser::{drive, is_usable};
+use crate::support::browser::{assert_usable, run_browser_script};
 
 #[tokio::test]
 async fn a_friend_watches_the_videos_of_a_new_user() {
@@ -13,12 +13,12 @@ async fn a_friend_watches_the_videos_of_a_new_user() {
     let (ada, bob) = (Node::at(&fixture).await.unwrap(), Node::start(&[]).await.unwrap());
     let source = format!("{}/fixtube/watch/fx1", fixture.site());
     let args = ["--login", &ada.login, "--other", &bob.login, "--source", &source];
-    let seen = drive("first-day.mjs", &args, "first-day", &[&ada, &bob]).await;
+    let seen = run_browser_script("first-day.mjs", &args, "first-day", &[&ada, &bob]).await;
     assert_eq!(seen["offered"], true, "a new group gets the existing videos");
     assert!(seen["empty"].as_str().unwrap().starts_with("This group has no videos yet."), "{seen}");
     let closed = "Only this computer can open the link now.";
     assert!(seen["invited"].as_str().unwrap().contains(closed), "{seen}");
-    is_usable(&seen);
+    assert_usable(&seen);
 }
 
 #[tokio::test]
@@ -41,7 +41,9 @@ async fn a_request_names_what_is_missing_and_strangers_see_no_paths() {
 
     let (list, folder) = (format!("/archive/{id}"), format!("/archive/{folder}"));
     let paths = ["/", "/archive", &list, &folder].join(",");
-    let seen = drive("results.mjs", &["--login", &node.login, "--path", &paths], "results", &[&node]).await;
+    let seen =
+        run_browser_script("results.mjs", &["--login", &node.login, "--path", &paths], "results", &[&node])
+            .await;
     let text = |who: &str, path: &str| seen[who][path].as_str().unwrap().to_owned();
     for page in ["/archive", &list] {
         let said = text("own", page);
@@ -61,5 +63,5 @@ async fn a_request_names_what_is_missing_and_strangers_see_no_paths() {
         let answer = node.get(&format!("/api/v1/{path}")).await.unwrap().to_string();
         assert!(!answer.contains(place) && !answer.contains("file:///"), "{path}: {answer}");
     }
-    is_usable(&seen);
+    assert_usable(&seen);
 }

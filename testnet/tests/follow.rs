@@ -1,40 +1,15 @@
 //! Followed sources: new uploads are archived soon, the members of a group share the checks, and pages say when they happen.
 
-use std::{fmt::Write as _, os::unix::fs::PermissionsExt};
-
-use horahora_testnet::{
-    cluster::{self, Node, fixture},
-    fixture::Fixture,
-};
+use horahora_testnet::cluster::{Node, fixture};
 use reqwest::{StatusCode, header};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
-use crate::{
-    browser::{drive, login},
-    people::Browser,
+use crate::support::{
+    browser::{login_link, run_browser_script},
+    client::Browser,
+    groups::{GROUP, form_group},
+    sites::{node_with_check_interval, request_status},
 };
-
-/// A node that checks followed sources at this interval in seconds. The interval is an environment variable, so a script in
-/// the node's folder sets it and then starts the program.
-pub(crate) async fn node_with(fixture: &Fixture, seconds: u32) -> (Node, TempDir) {
-    let dir = TempDir::with_prefix("horahora-follow-").unwrap();
-    let (script, program) = (dir.path().join("horahora"), cluster::binary().unwrap());
-    let mut text = "#!/bin/sh\n".to_owned();
-    writeln!(text, "HORAHORA_CHECK_SECONDS={seconds} exec '{}' \"$@\"", program.display()).unwrap();
-    std::fs::write(&script, text).unwrap();
-    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
-    // No request limit, because the interval would otherwise grow to respect it.
-    let settings = "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n[sites.\"youtube.com\"]\nrequests_per_minute = 0\n";
-    std::fs::write(dir.path().join("config.toml"), settings).unwrap();
-    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
-    let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
-    (Node::start_in(dir.path(), &options).await.unwrap(), dir)
-}
-
-pub(crate) async fn one(node: &Node, id: &str) -> Value {
-    node.own(&format!("/api/v1/requests/{id}")).await.unwrap()
-}
 
 /// Requests a channel without video and audio, which this test does not need.
 async fn follow(node: &Node, url: &str, group: Value) -> String {
@@ -42,7 +17,7 @@ async fn follow(node: &Node, url: &str, group: Value) -> String {
     let answer = node.post("/api/v1/requests", &body).await.unwrap();
     let said: Value = answer.json().await.unwrap();
     let id = said["id"].as_str().unwrap_or_else(|| panic!("{said}")).to_owned();
-    let listed = async || Ok(one(node, &id).await["checked_at"].is_u64());
+    let listed = async || Ok(request_status(node, &id).await["checked_at"].is_u64());
     node.until("the channel is listed", listed).await.unwrap();
     id
 }
@@ -54,11 +29,11 @@ fn has(request: &Value, video: &str) -> bool {
 #[tokio::test]
 async fn a_new_upload_is_archived_soon_and_pages_say_when_the_next_check_is() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, 2).await;
+    let (node, _dir) = node_with_check_interval(&fixture, 2).await;
     let url = format!("{}/fixtube/channel/rabbit_2", fixture.site());
     let id = follow(&node, &url, Value::Null).await;
     node.settled(&id, &["done"]).await.unwrap();
-    assert!(!has(&one(&node, &id).await, "fixtube:fxm3"));
+    assert!(!has(&request_status(&node, &id).await, "fixtube:fxm3"));
     follow(&node, "https://www.nicovideo.jp/tag/YTPMV_1", Value::Null).await;
     fixture.grow("rabbit_2", 1);
     fixture.grow("YTPMV_1", 1);
@@ -70,7 +45,7 @@ async fn a_new_upload_is_archived_soon_and_pages_say_when_the_next_check_is() {
         node.until("the new upload is archived", found).await.unwrap();
     }
     assert!(fixture.hits("nvapi.nicovideo.jp/v2/search/video") > 0, "complete listings are a day behind");
-    let said = one(&node, &id).await;
+    let said = request_status(&node, &id).await;
     assert!(has(&said, "fixtube:fxm3"), "{said}");
     let (last, next) = (said["checked_at"].as_u64().unwrap(), said["next_check_at"].as_u64().unwrap());
     assert!(last < next && next <= last + 2_000 && said["late"].is_null(), "{said}");
@@ -78,12 +53,13 @@ async fn a_new_upload_is_archived_soon_and_pages_say_when_the_next_check_is() {
     assert!(page.contains(", checked just now, next check "), "{page}");
     // The site blocks the node, so checks wait, and the pages show the reason.
     fixture.set_error("rabbit_2", Some("429"));
-    let late =
-        async || Ok(one(&node, &id).await["late"].as_str().is_some_and(|why| why.contains("limiting")));
+    let late = async || {
+        Ok(request_status(&node, &id).await["late"].as_str().is_some_and(|why| why.contains("limiting")))
+    };
     node.until("the check is late", late).await.unwrap();
     let page = String::from_utf8_lossy(&node.bytes(&format!("/archive/{id}")).await.unwrap()).into_owned();
     assert!(page.contains("; late: "), "{page}");
-    let checked = one(&node, &id).await;
+    let checked = request_status(&node, &id).await;
     assert!(
         checked["next_check_at"].as_u64() > checked["checked_at"].as_u64().map(|at| at + 2_000),
         "{checked}"
@@ -93,18 +69,18 @@ async fn a_new_upload_is_archived_soon_and_pages_say_when_the_next_check_is() {
 #[tokio::test]
 async fn members_share_the_checks_and_learn_the_result() {
     let fixture = fixture().await.unwrap();
-    let (one_node, _one) = node_with(&fixture, 4).await;
-    let (two_node, _two) = node_with(&fixture, 4).await;
+    let (one_node, _one) = node_with_check_interval(&fixture, 4).await;
+    let (two_node, _two) = node_with_check_interval(&fixture, 4).await;
     let nodes = [one_node, two_node];
-    crate::claims::gather(&nodes).await;
-    let group = nodes[0].group(crate::claims::GROUP).await.unwrap()["id"].clone();
+    form_group(&nodes).await;
+    let group = nodes[0].group(GROUP).await.unwrap()["id"].clone();
     let url = format!("{}/fixtube/channel/shared_1", fixture.site());
     let id = follow(&nodes[0], &url, group).await;
     for node in &nodes {
         node.settled(&id, &["done"]).await.unwrap();
     }
     let asked = || fixture.hits("/fixtube/api/channel/shared_1");
-    let checked = async |node: &Node| one(node, &id).await["checked_at"].as_u64().unwrap();
+    let checked = async |node: &Node| request_status(node, &id).await["checked_at"].as_u64().unwrap();
     let (hits, began) = (asked(), checked(&nodes[0]).await);
     assert!(hits > 0, "checks are counted");
     let rounds = async || Ok(asked() >= hits + 2);
@@ -178,7 +154,7 @@ async fn the_follow_button_also_archives_new_uploads() {
     // The existing videos can be added later.
     let all = [("do", "follow"), ("search", "by=fixtube/u1"), ("existing", "1")];
     assert_eq!(ada.form("/following", &all).await.status(), StatusCode::SEE_OTHER);
-    assert!(one(&node, id).await["options"]["since"].is_null());
+    assert!(request_status(&node, id).await["options"]["since"].is_null());
 }
 
 #[tokio::test]
@@ -186,8 +162,8 @@ async fn the_follow_form_works_in_a_browser() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
-    let args = ["--login", &login(&node).await, "--path", "/creators/fixtube/u1"];
-    let seen = drive("follow.mjs", &args, "follow", &[&node]).await;
+    let args = ["--login", &login_link(&node).await, "--path", "/creators/fixtube/u1"];
+    let seen = run_browser_script("follow.mjs", &args, "follow", &[&node]).await;
     for shot in seen["shots"].as_array().unwrap() {
         assert_eq!((&shot["inside"], &shot["axe"]), (&json!(true), &json!([])), "{shot}");
     }

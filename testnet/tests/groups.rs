@@ -7,7 +7,7 @@ use horahora_testnet::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::people::Browser;
+use crate::support::client::Browser;
 
 const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
 

@@ -13,10 +13,9 @@ use horahora_testnet::{
 };
 use serde_json::Value;
 
-use crate::{
-    claims::{GROUP, gather},
-    keeping::keep_copies,
-    search::{folder, import},
+use crate::support::{
+    groups::{GROUP, form_group, set_copies},
+    imports::{import_folder, write_audio_folder},
 };
 
 const NODES: usize = 10;
@@ -123,15 +122,15 @@ async fn a_house_is_gone_and_every_video_plays_and_gets_its_copies_back() {
         ];
         nodes.push(Node::start(&options).await.unwrap());
     }
-    gather(&nodes).await;
+    form_group(&nodes).await;
     // Half of the videos come from the house that goes offline later.
     let names: Vec<_> = (0..count()).map(|number| format!("sm{number}")).collect();
     let archived = nodes.iter().zip(names.chunks(count().div_ceil(2))).map(async |(node, names)| {
         let dir = tempfile::tempdir().unwrap();
         let videos: Vec<_> =
             names.iter().map(|name| (name.as_str(), name.as_str(), &["YTPMV"] as &[&str])).collect();
-        folder(dir.path(), &videos).await;
-        import(node, dir.path(), Some(GROUP)).await;
+        write_audio_folder(dir.path(), &videos).await;
+        import_folder(node, dir.path(), Some(GROUP)).await;
         let all = async || {
             let whole = holders(&[node]).await.into_iter().filter(|(_, who)| !who.is_empty());
             Ok(whole.filter(|(id, _)| names.iter().any(|name| id.ends_with(&format!(":{name}")))).count()
@@ -140,7 +139,7 @@ async fn a_house_is_gone_and_every_video_plays_and_gets_its_copies_back() {
         node.until_within(LONG, "all are archived", all).await.unwrap();
     });
     join_all(archived).await;
-    keep_copies(&nodes[0], u32::try_from(COPIES - 1).unwrap()).await;
+    set_copies(&nodes[0], u32::try_from(COPIES - 1).unwrap()).await;
     let all: Vec<_> = nodes.iter().collect();
     let before = settle(&all, "each video has its copies").await;
     let houses = |who: &BTreeSet<usize>| who.iter().map(|node| node % HOUSES).collect::<BTreeSet<_>>().len();

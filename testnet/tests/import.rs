@@ -13,7 +13,10 @@ use horahora_testnet::cluster::{Node, fixture, samples, tools};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{people::Browser, set};
+use crate::support::{
+    client::Browser,
+    long_runs::{env_or, record_measurement},
+};
 
 /// Names of the stored blobs, including compressed ones.
 fn blobs(node: &Node) -> BTreeSet<String> {
@@ -79,7 +82,7 @@ async fn a_folder_is_imported_once_survives_a_kill_and_is_not_changed() {
 #[tokio::test]
 #[ignore = "takes half an hour"]
 async fn a_folder_of_five_hundred_is_imported_once_and_survives_a_kill() {
-    a_folder_is_imported(set("HORAHORA_FOLDER", 500) - 2).await;
+    a_folder_is_imported(env_or("HORAHORA_FOLDER", 500) - 2).await;
 }
 
 /// A folder with this number of videos from yt-dlp, and two other files.
@@ -108,7 +111,7 @@ async fn a_folder_is_imported(videos: usize) {
     );
     assert_eq!(request["counts"]["done"], count, "{request}");
     let took = horahora_system::clock::steady().ms_since(began) / 1000;
-    crate::mesh::note(&format!("a folder of {count} videos was imported in {took} s, a kill in between"));
+    record_measurement(&format!("a folder of {count} videos was imported in {took} s, a kill in between"));
     let mut played = 0;
     for video in request["videos"].as_array().unwrap() {
         let name = video.as_str().unwrap();

@@ -5,7 +5,6 @@
 
 mod adopt;
 mod again;
-mod altered_tools;
 mod api;
 mod approval;
 mod archive;
@@ -46,6 +45,7 @@ mod keeping;
 mod lan;
 mod languages;
 mod large_inputs;
+mod support;
 
 mod library;
 mod lists;
@@ -87,8 +87,3 @@ mod youtube;
 mod youtube_lists;
 mod youtube_parts;
 mod zoo;
-
-/// A number that an environment variable can change.
-fn set<T: std::str::FromStr>(name: &str, usual: T) -> T {
-    std::env::var(name).ok().and_then(|size| size.parse().ok()).unwrap_or(usual)
-}

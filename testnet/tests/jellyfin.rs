@@ -7,9 +7,9 @@ use horahora_testnet::cluster::{Node, fixture, samples};
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::{
-    containers::environment,
-    people::{Browser, PASSWORD},
+use crate::support::{
+    client::{Browser, PASSWORD},
+    python::python_environment,
 };
 
 /// A word of the video's title.
@@ -47,7 +47,7 @@ async fn apps_find_play_and_resume_a_video() {
     let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap().remove(0);
     let video = made["id"].as_str().unwrap();
     other.lists(&made).await.unwrap();
-    let venv = environment("jellyfin", "testnet/jellyfin.txt");
+    let venv = python_environment("jellyfin", "testnet/jellyfin.txt");
     let address = node.url("").trim_end_matches('/').to_owned();
 
     let bob = Browser::invited(&node, "bob", "viewer").await;

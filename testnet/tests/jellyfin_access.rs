@@ -10,7 +10,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 
-use crate::people::{Browser, PASSWORD};
+use crate::support::client::{Browser, PASSWORD};
 
 const MOVIES: &str = "/Items?Recursive=true&IncludeItemTypes=Movie&SortBy=SortName";
 const QUEUE: &str = "/Jellyfin.Plugin.KodiSyncQueue/me/GetItems";

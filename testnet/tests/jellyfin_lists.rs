@@ -6,7 +6,7 @@ use horahora_testnet::bench::{app::App, large_node};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::people::PASSWORD;
+use crate::support::client::PASSWORD;
 
 const VIDEOS: usize = 1_300;
 const MOVIES: &str = "/Items?Recursive=true&IncludeItemTypes=Movie";

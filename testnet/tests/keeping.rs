@@ -7,68 +7,32 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::{
-    claims::{GROUP, gather},
-    people::{Browser, PASSWORD},
-    search::{folder, import},
+use crate::support::{
+    client::{Browser, PASSWORD},
+    groups::{GROUP, form_group, group_of_three, set_copies},
+    imports::{import_folder, write_audio_folder},
+    storage::{count_copies, storage_state},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
-pub(crate) async fn three(options: &[&str]) -> Vec<Node> {
-    fixture().await.unwrap();
-    let mut nodes = Vec::new();
-    for name in ["attic", "barn", "cellar"] {
-        let address = fixed_address().unwrap();
-        let mut all = vec!["--name", name, "--encoders", "0", "--listen", &address];
-        all.extend(options);
-        nodes.push(Node::start(&all).await.unwrap());
-    }
-    gather(&nodes).await;
-    nodes
-}
-
-pub(crate) async fn keep_copies(node: &Node, copies: u32) {
-    let group = node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-    let rules = json!({ "copies": copies });
-    let answer = node.post(&format!("/api/v1/groups/{group}/rules"), &rules).await.unwrap();
-    assert_eq!(answer.status(), StatusCode::OK);
-}
-
-pub(crate) async fn held(node: &Node, path: &str) -> Value {
-    node.own(path).await.unwrap_or_default()["held"].clone()
-}
-
-/// Number of nodes with a complete copy of each of these videos.
-pub(crate) async fn copies(nodes: &[Node], videos: &[&str]) -> Vec<usize> {
-    let mut all = Vec::new();
-    for video in videos {
-        let mut whole = 0;
-        for node in nodes {
-            whole += usize::from(held(node, &format!("/api/v1/videos/niconico%3A{video}")).await == "whole");
-        }
-        all.push(whole);
-    }
-    all
-}
-
 #[tokio::test]
 async fn each_video_gets_as_many_copies_as_the_group_wants() {
-    let nodes = three(&[]).await;
+    let nodes = group_of_three(&[]).await;
     let videos = ["sm1", "sm2", "sm3", "sm4"];
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
+    write_audio_folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     // The node's own first group.
     let own = nodes[0].group("attic").await.unwrap()["id"].clone();
     nodes[0].post("/api/v1/imports", &json!({ "dir": dir.path(), "group": own })).await.unwrap();
-    let made = async || Ok(copies(&nodes, &videos).await == [1; 4]);
+    let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
     nodes[0].until("all are there, and nobody else has to keep any", made).await.unwrap();
     // The videos were only on this node.
     let brought = nodes[0].say(&["group", "bring", GROUP]).await.unwrap();
     assert_eq!(brought, json!({ "videos": 4, "requests": 0, "left_out": 0 }));
-    keep_copies(&nodes[0], 1).await;
+    set_copies(&nodes[0], 1).await;
     // There is one additional copy if a node decided before it received the report of another.
-    let there = async || Ok(copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
+    let there = async || Ok(count_copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
     nodes[1].until("each has a second copy", there).await.unwrap();
     let known = async |node: &Node| Ok(node.own("/api/v1/health").await?["now"]["single"] == 0);
     for node in &nodes {
@@ -78,7 +42,7 @@ async fn each_video_gets_as_many_copies_as_the_group_wants() {
     assert!(page.contains("copies"), "{page}");
 
     // After a deletion, another member stores the copy.
-    let keeper = if held(&nodes[1], VIDEO).await == "whole" { &nodes[1] } else { &nodes[2] };
+    let keeper = if storage_state(&nodes[1], VIDEO).await == "whole" { &nodes[1] } else { &nodes[2] };
     let delete = async |node: &Node, body: Value| {
         let asked = node.ask(Method::DELETE, VIDEO).bearer_auth(node.token()).json(&body);
         asked.send().await.unwrap()
@@ -86,10 +50,10 @@ async fn each_video_gets_as_many_copies_as_the_group_wants() {
     assert_eq!(delete(keeper, json!({ "reason": " " })).await.status(), StatusCode::BAD_REQUEST);
     let done = delete(keeper, json!({ "reason": "no room" })).await;
     assert!(done.json::<Value>().await.unwrap()["freed"].as_u64().unwrap() > 1_000);
-    assert_ne!(held(keeper, VIDEO).await, "whole", "what other videos are made of, too, stays");
-    let there = async || Ok(copies(&nodes, &["sm1"]).await == [2]);
+    assert_ne!(storage_state(keeper, VIDEO).await, "whole", "what other videos are made of, too, stays");
+    let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [2]);
     nodes[0].until("the others keep it instead", there).await.unwrap();
-    assert_ne!(held(keeper, VIDEO).await, "whole", "not where it was deleted");
+    assert_ne!(storage_state(keeper, VIDEO).await, "whole", "not where it was deleted");
     let manifest = keeper.own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let mpd = keeper.ask(Method::GET, &format!("/media/{manifest}/original/0")).send().await.unwrap();
     assert_eq!(mpd.status(), StatusCode::GONE);
@@ -103,8 +67,8 @@ async fn each_video_gets_as_many_copies_as_the_group_wants() {
 async fn who_knows_one_address_gets_every_video_of_a_node_that_is_wiped() {
     let fixture = fixture().await.unwrap();
     let mut nodes = vec![Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
-    gather(&nodes).await;
-    keep_copies(&nodes[0], 1).await;
+    form_group(&nodes).await;
+    set_copies(&nodes[0], 1).await;
     nodes[0].archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     nodes[0].archive(&format!("{}/fixtube/user/u1", fixture.site())).await.unwrap();
     let mut made = Vec::new();
@@ -153,9 +117,9 @@ async fn what_was_deleted_here_is_not_brought_into_a_group() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &["sm1", "sm2"].map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
+    write_audio_folder(dir.path(), &["sm1", "sm2"].map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
-    let both = async || Ok(copies(std::slice::from_ref(&node), &["sm1", "sm2"]).await == [1; 2]);
+    let both = async || Ok(count_copies(std::slice::from_ref(&node), &["sm1", "sm2"]).await == [1; 2]);
     node.until("both are there", both).await.unwrap();
     let deleted = async || {
         let delete = node.ask(Method::DELETE, VIDEO).bearer_auth(node.token());
@@ -176,15 +140,15 @@ async fn what_a_shared_folder_has_is_taken_from_there_and_stays() {
     let first = Node::start(&["--encoders", "0"]).await.unwrap();
     let shared = first.data().join("blobs").display().to_string();
     let mut nodes = vec![first, Node::start(&["--encoders", "0", "--shared-blobs", &shared]).await.unwrap()];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = nodes[0].own(VIDEO).await.unwrap();
     nodes[1].lists(&made).await.unwrap();
     let asked = nodes[1].post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
     assert_eq!(asked.status(), StatusCode::ACCEPTED);
-    let whole = async || Ok(held(&nodes[1], VIDEO).await == "whole");
+    let whole = async || Ok(storage_state(&nodes[1], VIDEO).await == "whole");
     nodes[1].until("it is there", whole).await.unwrap();
     let from = nodes[1].own("/api/v1/nodes").await.unwrap();
     assert_eq!(from["items"][0]["bytes_in"], 0, "nothing was fetched: {from}");
@@ -200,11 +164,15 @@ async fn what_a_shared_folder_has_is_taken_from_there_and_stays() {
 
 #[tokio::test]
 async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_backup() {
-    let mut nodes = three(&[]).await;
+    let mut nodes = group_of_three(&[]).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
-    let made = async || Ok(copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])],
+    )
+    .await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
+    let made = async || Ok(count_copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
     nodes[0].until("both are there", made).await.unwrap();
     let operator = Browser::operator(&nodes[0]).await;
     let form = [("reason", "a mistake")];
@@ -214,9 +182,9 @@ async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_
     assert_eq!(operator.form("/watch/niconico%3Asm2/delete", &sure).await.status(), StatusCode::SEE_OTHER);
     let page = operator.get("/watch/niconico%3Asm2").await.text().await.unwrap();
     assert!(page.contains("Deleted from this node by") && page.contains("a mistake"), "{page}");
-    assert_eq!(copies(&nodes, &["sm1", "sm2"]).await, [1, 0]);
-    keep_copies(&nodes[0], 2).await;
-    let there = async || Ok(copies(&nodes, &["sm1"]).await == [3]);
+    assert_eq!(count_copies(&nodes, &["sm1", "sm2"]).await, [1, 0]);
+    set_copies(&nodes[0], 2).await;
+    let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [3]);
     nodes[1].until("all members keep the other one", there).await.unwrap();
 
     let said = Browser::invited(&nodes[0], "ada", "viewer").await;
@@ -244,7 +212,10 @@ async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_
     let options = ["--name", "attic", "--encoders", "0", "--listen", &address, "--peer", &peer];
     let again = Node::start_in(&new, &options).await.unwrap();
     assert_eq!(again.id().await.unwrap(), id, "the same node");
-    again.until("its video is here again", async || Ok(held(&again, VIDEO).await == "whole")).await.unwrap();
+    again
+        .until("its video is here again", async || Ok(storage_state(&again, VIDEO).await == "whole"))
+        .await
+        .unwrap();
     let video = again.own(VIDEO).await.unwrap();
     assert!(again.play_through(&video).await.unwrap() > 0);
     let comments = again.own(&path).await.unwrap();
@@ -252,17 +223,21 @@ async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_
     let ada = json!({ "name": "ada", "password": PASSWORD });
     let entered = again.ask(Method::POST, "/api/v1/session").json(&ada).send().await.unwrap();
     assert_eq!(entered.status(), StatusCode::OK, "people log in as before");
-    assert_eq!(held(&again, "/api/v1/videos/niconico%3Asm2").await, "none", "what was deleted stays so");
+    assert_eq!(
+        storage_state(&again, "/api/v1/videos/niconico%3Asm2").await,
+        "none",
+        "what was deleted stays so"
+    );
 }
 
 #[tokio::test]
 async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_scarce() {
-    let mut nodes = three(&[]).await;
+    let mut nodes = group_of_three(&[]).await;
     let videos = ["sm1", "sm2", "sm3", "sm4"];
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
-    let made = async || Ok(copies(&nodes, &videos).await == [1; 4]);
+    write_audio_folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
+    let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
     nodes[0].until("all are there", made).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let outlook = async |copies: u32| {
@@ -282,22 +257,22 @@ async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_s
     let form = [("group", group.as_str()), ("total_copies", "3"), ("do", "outlook")];
     let page = operator.form("/moderate", &form).await.text().await.unwrap();
     assert!(page.contains("barn would download 4 videos") && page.contains("1 min at 10 MB/s"), "{page}");
-    assert_eq!(copies(&nodes, &videos).await, [1; 4], "who asks changes nothing");
+    assert_eq!(count_copies(&nodes, &videos).await, [1; 4], "who asks changes nothing");
 
-    keep_copies(&nodes[0], 2).await;
-    let there = async || Ok(copies(&nodes, &videos).await == [3; 4]);
+    set_copies(&nodes[0], 2).await;
+    let there = async || Ok(count_copies(&nodes, &videos).await == [3; 4]);
     nodes[0].until("everybody has all", there).await.unwrap();
     nodes[1].say(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
-    keep_copies(&nodes[0], 1).await;
+    set_copies(&nodes[0], 1).await;
     for (node, name) in nodes[1..].iter_mut().zip(["barn", "cellar"]) {
         // This is more than any disk has, so the node's space is now low.
         node.set_options(&["--name", name, "--encoders", "0", "--keep-free-mb", "1000000000"]);
         node.restart().await.unwrap();
     }
-    let gone = async || Ok(copies(&nodes, &videos[1..]).await == [2; 3]);
+    let gone = async || Ok(count_copies(&nodes, &videos[1..]).await == [2; 3]);
     nodes[0].until("one copy too many of each is gone, and no more", gone).await.unwrap();
-    assert_eq!(held(&nodes[1], VIDEO).await, "whole", "somebody wants it kept there");
-    assert_eq!(held(&nodes[0], VIDEO).await, "whole", "who archived it keeps it");
+    assert_eq!(storage_state(&nodes[1], VIDEO).await, "whole", "somebody wants it kept there");
+    assert_eq!(storage_state(&nodes[0], VIDEO).await, "whole", "who archived it keeps it");
     for node in &nodes {
         let verified = node.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
         assert_eq!(verified["problems"], json!([]));
@@ -306,17 +281,21 @@ async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_s
 
 #[tokio::test]
 async fn what_is_tagged_or_voted_for_gets_more_copies_than_the_rest() {
-    let nodes = three(&[]).await;
+    let nodes = group_of_three(&[]).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音MAD"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
-    let made = async || Ok(copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["音MAD"])],
+    )
+    .await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
+    let made = async || Ok(count_copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
     nodes[0].until("both are there", made).await.unwrap();
     let said = nodes[0].say(&["group", "policy", GROUP, "--except", "2 tag:音mad"]).await.unwrap();
     assert_eq!((&said["copies"], &said["exceptions"]), (&json!(0), &json!(["2 tag:音mad"])));
-    let there = async || Ok(copies(&nodes, &["sm2"]).await == [3]);
+    let there = async || Ok(count_copies(&nodes, &["sm2"]).await == [3]);
     nodes[0].until("everybody has the one with the tag", there).await.unwrap();
-    assert_eq!(copies(&nodes, &["sm1"]).await, [1], "nobody has to keep the other one");
+    assert_eq!(count_copies(&nodes, &["sm1"]).await, [1], "nobody has to keep the other one");
     let known = async || {
         let why = nodes[2].own("/api/v1/videos/niconico%3Asm2").await?["why"].clone();
         Ok(why == "The group keeps 3 copies. One of them is here.")
@@ -328,7 +307,7 @@ async fn what_is_tagged_or_voted_for_gets_more_copies_than_the_rest() {
     let voted = ada.send(Method::POST, &format!("{VIDEO}/vote"), &json!({ "vote": "up" })).await;
     assert!(voted.status().is_success(), "{}", voted.text().await.unwrap());
     // Both other nodes can create a copy at the same time, before either reports its own.
-    let liked = async || Ok(copies(&nodes, &["sm1"]).await[0] >= 2);
+    let liked = async || Ok(count_copies(&nodes, &["sm1"]).await[0] >= 2);
     nodes[0].until("what somebody liked has one more copy", liked).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let operator = Browser::operator(&nodes[0]).await;

@@ -3,9 +3,9 @@
 use horahora_testnet::cluster::Node;
 use reqwest::{Method, Response, StatusCode, header};
 
-use crate::{
-    people::Browser,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    imports::{import_folder, write_audio_folder},
 };
 
 async fn asked(node: &Node, path: &str, accepted: &str, cookie: &str) -> Response {
@@ -92,8 +92,12 @@ async fn what_people_write_is_text_in_every_language() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "<script>alert(1)</script> { $name } {\"x\"}", &["{ $n }", "<b>"])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "<script>alert(1)</script> { $name } {\"x\"}", &["{ $n }", "<b>"])],
+    )
+    .await;
+    import_folder(&node, dir.path(), None).await;
     let operator = Browser::operator(&node).await;
     for lang in ["en", "ja", "zh"] {
         for path in ["/", "/search?q=%3Cscript%3E%20%7B%20%24name%20%7D", "/watch/niconico%3Asm1", "/archive"]

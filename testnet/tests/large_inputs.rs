@@ -16,7 +16,7 @@ use tokio::{
     process::Command,
 };
 
-use crate::people::{Browser, PASSWORD};
+use crate::support::client::{Browser, PASSWORD, cookie};
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
@@ -129,7 +129,7 @@ async fn a_paused_history_stays_paused_on_another_node() {
         other.post("/api/v1/invitations", &json!({})).await.unwrap().json().await.unwrap();
     let body = json!({ "name": "ada", "password": PASSWORD, "code": invitation["code"], "account": export });
     let moved = Browser::nobody(&other).send(Method::POST, "/api/v1/people", &body).await;
-    let moved = Browser::with(&other, crate::people::cookie(&moved));
+    let moved = Browser::with(&other, cookie(&moved));
     let history: Value = moved.get("/api/v1/account/history").await.json().await.unwrap();
     assert_eq!(history["paused"], true);
 }

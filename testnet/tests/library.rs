@@ -7,10 +7,10 @@ use horahora_testnet::cluster::{self, Node};
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-use crate::{
-    browser::{drive, is_usable, login},
-    people::{Browser, PASSWORD},
-    search::{folder, import},
+use crate::support::{
+    browser::{assert_usable, login_link, run_browser_script},
+    client::{Browser, PASSWORD, cookie},
+    imports::{import_folder, write_audio_folder},
 };
 
 const FAVOURITES: &str = "/api/v1/account/favourites";
@@ -27,8 +27,9 @@ async fn favourites_and_history_are_each_persons_own() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[]), ("sm2", "Kettle Symphony", &[])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[]), ("sm2", "Kettle Symphony", &[])])
+        .await;
+    import_folder(&node, dir.path(), None).await;
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let send = async |who: &Browser<'_>, method: Method, path: &str, body: Value| {
@@ -87,8 +88,9 @@ async fn favourites_and_history_are_each_persons_own() {
     };
     assert_eq!((new(&ada).await, new(&bob).await), (0, 0));
     let later = tempfile::tempdir().unwrap();
-    folder(later.path(), &[("sm3", "Boil Major", &["YTPMV"]), ("sm4", "Minor", &["other"])]).await;
-    import(&node, later.path(), None).await;
+    write_audio_folder(later.path(), &[("sm3", "Boil Major", &["YTPMV"]), ("sm4", "Minor", &["other"])])
+        .await;
+    import_folder(&node, later.path(), None).await;
     node.until("it is listed", async || Ok(new(&ada).await == 1)).await.unwrap();
     let page = ada.get("/following").await.text().await.unwrap();
     assert!(page.contains("Boil Major") && page.contains("tag: YTPMV") && !page.contains("Minor"), "{page}");
@@ -115,9 +117,10 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     let (node, other) = tokio::join!(Node::start(&["--encoders", "0"]), Node::start(&["--encoders", "0"]));
     let (mut node, other) = (node.unwrap(), other.unwrap());
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[]), ("sm2", "Kettle Symphony", &[])]).await;
+    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[]), ("sm2", "Kettle Symphony", &[])])
+        .await;
     for node in [&node, &other] {
-        import(node, dir.path(), None).await;
+        import_folder(node, dir.path(), None).await;
     }
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
@@ -164,7 +167,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
         json!({ "name": "ada", "password": PASSWORD, "code": invitation(&other).await, "account": &export });
     let moved = Browser::nobody(&other).send(Method::POST, "/api/v1/people", &body).await;
     assert_eq!(moved.status(), StatusCode::CREATED);
-    let moved = Browser::with(&other, crate::people::cookie(&moved));
+    let moved = Browser::with(&other, cookie(&moved));
     assert_eq!(on(&moved, PROGRESS).await, ["niconico:sm1"]);
     assert_eq!(on(&moved, "/api/v1/account/later").await, ["niconico:sm2"]);
     let there: Value = moved.get("/api/v1/account/export").await.json().await.unwrap();
@@ -204,9 +207,9 @@ async fn another_browser_goes_on_where_the_first_one_stopped() {
     fs::write(dir.path().join("1 [sm1].info.json"), info.to_string()).unwrap();
     let film = cluster::samples().await.unwrap().join("hours.mp4");
     fs::copy(film, dir.path().join("1 [sm1].mp4")).unwrap();
-    import(&node, dir.path(), None).await;
-    let args = ["--login", &login(&node).await, "--path", "/watch/niconico%3Asm1"];
-    let seen = drive("continue.mjs", &args, "continue", &[&node]).await;
+    import_folder(&node, dir.path(), None).await;
+    let args = ["--login", &login_link(&node).await, "--path", "/watch/niconico%3Asm1"];
+    let seen = run_browser_script("continue.mjs", &args, "continue", &[&node]).await;
     let near = |name: &str, part: f64| {
         let found = seen[name].as_f64().unwrap();
         assert!((found - part).abs() < 0.01, "{name} is {found}, not {part}: {seen}");
@@ -217,5 +220,5 @@ async fn another_browser_goes_on_where_the_first_one_stopped() {
     assert_eq!((&seen["title"], &seen["left"]), (&json!("Kettle Symphony"), &json!(0)), "{seen}");
     assert_eq!((&seen["later"], &seen["stayed"]), (&json!(["Kettle Symphony"]), &json!(true)), "{seen}");
     assert_eq!((&seen["moved"], &seen["problems"]), (&json!([]), &json!([])), "{seen}");
-    is_usable(&seen);
+    assert_usable(&seen);
 }

@@ -4,9 +4,9 @@ use horahora_testnet::cluster::Node;
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-use crate::{
-    people::Browser,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    imports::{import_folder, write_audio_folder},
 };
 
 const LISTS: &str = "/api/v1/account/lists";
@@ -20,12 +20,12 @@ async fn a_list_is_played_in_its_order_and_seen_by_whom_its_owner_wants() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(
+    write_audio_folder(
         dir.path(),
         &[("sm1", "真夜中の自動販売機", &[]), ("sm2", "Kettle Symphony", &[]), ("sm3", "Boil Major", &[])],
     )
     .await;
-    import(&node, dir.path(), None).await;
+    import_folder(&node, dir.path(), None).await;
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;
@@ -90,8 +90,8 @@ async fn what_people_report_a_moderator_answers() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &[])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &[])]).await;
+    import_folder(&node, dir.path(), None).await;
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::{altered_tools::AlteredTools, tidy::root};
+use crate::support::{altered_tools::AlteredTools, repository::root};
 
 /// A node with its data folder in `dir`. It can reach only the made-up sites.
 async fn node_in(fixture: &Fixture, dir: &Path, options: &[&str]) -> Node {

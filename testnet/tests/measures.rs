@@ -11,13 +11,11 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::{
-    claims::{GROUP, gather},
-    keeping::held,
-    people::Browser,
-    restore::restore,
-    scrub::two,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group, group_of_two},
+    imports::{import_folder, write_audio_folder},
+    storage::{blob_path, restore_from_peer, storage_state},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -75,10 +73,14 @@ async fn three() -> [Node; 3] {
         Node::start(&["--name", name, "--encoders", "0", "--listen", &address]).await.unwrap()
     };
     let nodes = [start("attic").await, start("barn").await, start("cellar").await];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])],
+    )
+    .await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     for node in &nodes[1..] {
         let heard = async || {
             Ok(node.own(VIDEO).await?["manifest"].is_string()
@@ -138,7 +140,7 @@ async fn what_one_node_decides_counts_where_it_is_trusted_and_nowhere_else() {
     assert!(told.contains("archive.car: 1 video,"), "the other one alone: {told}");
     // Its data is not available to users who know its addresses, either.
     let stranger = Browser::nobody(attic);
-    let read = std::fs::read(crate::scrub::place(attic, &manifest.parse().unwrap())).unwrap();
+    let read = std::fs::read(blob_path(attic, &manifest.parse().unwrap())).unwrap();
     let segment = Manifest::decode(&read).unwrap().renditions[0].segments[0].cid;
     for path in [format!("/blobs/{segment}"), format!("/ipfs/{segment}?format=raw")] {
         assert_eq!(stranger.get(&path).await.status(), StatusCode::FORBIDDEN, "{path}");
@@ -275,14 +277,18 @@ async fn lose_everything(node: &mut Node) {
 
 #[tokio::test]
 async fn decisions_survive_a_rebuild_a_backup_and_the_loss_of_everything() {
-    let mut nodes = two().await;
+    let mut nodes = group_of_two().await;
     let [attic, barn] = nodes.as_mut_slice() else { unreachable!("two") };
     let (dir, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])]).await;
-    folder(far.path(), &[("sm3", "Kettle Major", &["YTPMV"])]).await;
-    import(barn, dir.path(), Some(GROUP)).await;
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])],
+    )
+    .await;
+    write_audio_folder(far.path(), &[("sm3", "Kettle Major", &["YTPMV"])]).await;
+    import_folder(barn, dir.path(), Some(GROUP)).await;
     // The other node only follows the group of these videos, so only the group's own moderators see changes of its tags.
-    import(attic, far.path(), None).await;
+    import_folder(attic, far.path(), None).await;
     let followed = barn.post("/api/v1/nodes", &json!({ "address": attic.address().await.unwrap() })).await;
     assert!(followed.unwrap().status().is_success());
     for (node, video) in [(&*barn, FOLLOWED), (attic, VIDEO), (attic, OTHER)] {
@@ -316,7 +322,7 @@ async fn decisions_survive_a_rebuild_a_backup_and_the_loss_of_everything() {
     // Imports wait in the meantime.
     assert!(barn.post("/api/v1/rest", &json!({})).await.unwrap().status().is_success());
     let later = tempfile::tempdir().unwrap();
-    folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
+    write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
     let asked = barn.post("/api/v1/imports", &json!({ "dir": later.path() })).await.unwrap();
     assert!(asked.status().is_success());
     let found = async || Ok(decided(barn).await["tagged"] == json!(["niconico:sm3"]));
@@ -330,7 +336,7 @@ async fn decisions_survive_a_rebuild_a_backup_and_the_loss_of_everything() {
     barn.restart().await.unwrap();
     holds(barn, &before, "a rebuild keeps what was decided").await;
     assert!(barn.say(&["resume"]).await.is_ok());
-    let imported = async || Ok(held(barn, "/api/v1/videos/niconico%3Asm4").await == "whole");
+    let imported = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm4").await == "whole");
     barn.until("what waited to be imported goes on", imported).await.unwrap();
     let before = decided(barn).await;
 
@@ -346,7 +352,7 @@ async fn decisions_survive_a_rebuild_a_backup_and_the_loss_of_everything() {
     let kept = async || Ok(barn.say(&["backup"]).await.is_ok());
     barn.until("a member keeps a backup", kept).await.unwrap();
     lose_everything(barn).await;
-    let (done, said) = restore(barn, &attic.address().await.unwrap(), &words).await;
+    let (done, said) = restore_from_peer(barn, &attic.address().await.unwrap(), &words).await;
     assert!(done, "{said}");
     barn.restart().await.unwrap();
     holds(barn, &before, "so does what members keep").await;

@@ -5,10 +5,12 @@ use std::time::Duration;
 use futures::future::join_all;
 use horahora_system::clock;
 use horahora_testnet::{
-    cluster::{fixture, shared_dir},
+    cluster::fixture,
     mesh::{GROUP, Mesh},
 };
 use serde_json::Value;
+
+use crate::support::long_runs::record_measurement;
 
 const NODES: usize = 20;
 /// Number of nodes on one side of the split network.
@@ -16,14 +18,6 @@ const HALF: usize = 10;
 const PAUSE: Duration = Duration::from_millis(500);
 /// Duration of the split.
 const PARTITION: Duration = Duration::from_secs(60);
-
-/// Prints the progress and measurements, for manual runs.
-pub(crate) fn note(text: &str) {
-    use std::io::Write;
-    let path = shared_dir().unwrap().join("mesh.txt");
-    let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).unwrap();
-    writeln!(file, "{} {text}", clock::now().0).unwrap();
-}
 
 /// Whether the node with this name is on the same side of the split network.
 fn same_half(number: usize, name: &Value) -> bool {
@@ -36,7 +30,7 @@ fn same_half(number: usize, name: &Value) -> bool {
 async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     let fixture = fixture().await.unwrap();
     let mut mesh = Mesh::new(&fixture, NODES).await.unwrap();
-    note("all have joined and agree");
+    record_measurement("all have joined and agree");
 
     // All nodes lose 5 % of their packets until the end.
     for number in 0..NODES {
@@ -52,9 +46,9 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     })
     .await
     .unwrap();
-    note("with 5 % loss a video is archived");
+    record_measurement("with 5 % loss a video is archived");
     let lossy = mesh.until_alike("all know the video and the new admin", NODES as u64).await.unwrap();
-    note(&format!("all know it after {lossy} ms"));
+    record_measurement(&format!("all know it after {lossy} ms"));
 
     // The network is split, and both sides continue to write.
     mesh.part(HALF).await.unwrap();
@@ -82,7 +76,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
         mesh.unfilter(number).await.unwrap();
         mesh.lose(number).await.unwrap();
     }
-    note("the halves are joined again");
+    record_measurement("the halves are joined again");
     // Three nodes crash, and one loses its disk and joins as a new node.
     for number in [4, 8, 16] {
         mesh.kill(number).await.unwrap();
@@ -97,9 +91,9 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     })
     .await
     .unwrap();
-    note("three crashed, one lost its disk, the other half's video is archived");
+    record_measurement("three crashed, one lost its disk, the other half's video is archived");
     mesh.joins(19, 0).await.unwrap();
-    note("the one without a disk is in again");
+    record_measurement("the one without a disk is in again");
     let healed = mesh.until_alike("all agree again", NODES as u64 + 1).await.unwrap();
     for number in [0, 9, 19] {
         let members = mesh.must(number, &["group", "members", GROUP]).await.unwrap();
@@ -112,7 +106,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
         let videos = mesh.must(number, &["videos"]).await.unwrap();
         assert_eq!(videos["items"].as_array().unwrap().len(), 2, "n{number} {videos}");
     }
-    note(&format!("all agree again after {healed} ms"));
+    record_measurement(&format!("all agree again after {healed} ms"));
 }
 
 /// Number of the uploader's videos that twenty nodes share.
@@ -189,7 +183,7 @@ async fn share(how: &str, loss: bool, kills: bool) {
     let ratio = bytes as f64 / (size * VIDEOS) as f64;
     let logs: Vec<_> = (0..NODES).map(|number| mesh.log(number)).collect();
     let makers = logs.iter().filter(|log| log.contains("job assigned to this node")).count();
-    note(&format!(
+    record_measurement(&format!(
         "{how}: {VIDEOS} videos by {makers} of {NODES} nodes in {took} ms, {killed} kills, {ratio:.3} x their bytes, \
          fetched more than once: {twice:?}"
     ));
@@ -198,7 +192,7 @@ async fn share(how: &str, loss: bool, kills: bool) {
         for (number, log) in logs.iter().enumerate() {
             log.lines()
                 .filter(|line| line.contains(&name))
-                .for_each(|line| note(&format!("  n{number} {line}")));
+                .for_each(|line| record_measurement(&format!("  n{number} {line}")));
         }
     }
     for (name, served) in &twice {

@@ -5,9 +5,9 @@ use horahora_testnet::cluster::Node;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::{
-    people::Browser,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    imports::{import_folder, write_audio_folder},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -22,8 +22,12 @@ async fn what_is_hidden_is_gone_for_all_but_moderators_and_the_log_tells() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])]).await;
-    import(&node, dir.path(), None).await;
+    write_audio_folder(
+        dir.path(),
+        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])],
+    )
+    .await;
+    import_folder(&node, dir.path(), None).await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;
     let trusted = Browser::invited(&node, "ada", "trusted").await;
     let nobody = Browser::nobody(&node);

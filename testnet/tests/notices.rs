@@ -13,7 +13,7 @@ use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinSet};
 
-use crate::people::Browser;
+use crate::support::client::Browser;
 
 #[tokio::test]
 async fn a_node_tells_its_operator_when_it_needs_somebody() {

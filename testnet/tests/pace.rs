@@ -1,28 +1,12 @@
 //! Request limits of sites. Lists are read completely but not further, and every state has a reason.
 
-use horahora_testnet::{
-    cluster::{Node, fixture},
-    fixture::Fixture,
-};
+use horahora_testnet::cluster::{Node, fixture};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tempfile::TempDir;
+
+use crate::support::sites::{node_with_niconico_settings, tag_url};
 
 const SEARCH: &str = "snapshot.search.nicovideo.jp/api/v2/snapshot/video/contents/search";
-
-pub(crate) fn tag(name: &str) -> String {
-    format!("https://www.nicovideo.jp/tag/{name}")
-}
-
-/// A node that reaches the simulated Niconico through this proxy, with these settings for the site.
-pub(crate) async fn node_with(fixture: &Fixture, proxy: &str, set: &str) -> (Node, TempDir) {
-    let dir = TempDir::with_prefix("horahora-pace-").unwrap();
-    std::fs::write(dir.path().join("config.toml"), format!("[sites.\"nicovideo.jp\"]\n{set}\n")).unwrap();
-    let args = format!("--ytdlp-args={}", fixture.ytdlp_args());
-    let node =
-        Node::start_in(dir.path(), &["--allow-private-sources", "--proxy", proxy, &args]).await.unwrap();
-    (node, dir)
-}
 
 async fn site(node: &Node) -> Value {
     let sites = node.own("/api/v1/sites").await.unwrap();
@@ -34,7 +18,8 @@ async fn site(node: &Node) -> Value {
 #[tokio::test]
 async fn what_a_day_allows_is_kept_over_a_restart_and_told() {
     let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_day = 12").await;
+    let (mut node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_day = 12").await;
     let first = node.archive("https://www.nicovideo.jp/watch/sm101").await.unwrap();
     assert_eq!(first[0]["state"], "done");
     let second = node.request("https://www.nicovideo.jp/watch/sm102").await.unwrap();
@@ -79,11 +64,12 @@ async fn a_site_that_wants_to_be_left_alone_is_over_a_restart_until_a_person_say
 #[tokio::test]
 async fn a_long_listing_that_was_broken_off_goes_on_where_it_was() {
     let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node_with(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (mut node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let path = format!("{}/fixtube/watch/fx1", fixture.site());
     node.archive(&path).await.unwrap();
     // No video can be downloaded. This test needs only the list.
-    let id = node.request(&tag("LONG_2000")).await.unwrap();
+    let id = node.request(&tag_url("LONG_2000")).await.unwrap();
     let count = async |node: &Node| {
         let seen = node.own(&format!("/api/v1/requests/{id}")).await.unwrap();
         seen["count"].as_u64().unwrap()

@@ -1,80 +1,13 @@
 //! Accounts: sign-up, permissions of each role, and protection against bypassing them.
 
-use std::{fs, path::PathBuf};
-
 use horahora_testnet::cluster::Node;
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-pub(crate) const PASSWORD: &str = "correct horse battery";
-
-/// A browser with its cookie. It sends the node's own origin with every change.
-pub(crate) struct Browser<'a> {
-    node: &'a Node,
-    pub(crate) cookie: String,
-}
-
-impl<'a> Browser<'a> {
-    /// Opens the node's login link.
-    pub(crate) async fn operator(node: &'a Node) -> Self {
-        let link = node.say(&["login"]).await.unwrap()["login"].as_str().unwrap().to_owned();
-        let link = link.strip_prefix(&node.url("")).unwrap();
-        let answer = node.ask(Method::GET, link).send().await.unwrap();
-        Self { node, cookie: cookie(&answer) }
-    }
-
-    /// Creates an account with an invitation for this role.
-    pub(crate) async fn invited(node: &'a Node, name: &str, rank: &str) -> Self {
-        let made = node.post("/api/v1/invitations", &json!({ "rank": rank })).await.unwrap();
-        let code = made.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned();
-        let body = json!({ "name": name, "password": PASSWORD, "code": code });
-        let answer = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        Self { node, cookie: cookie(&answer) }
-    }
-
-    /// A browser with an existing cookie.
-    pub(crate) fn with(node: &'a Node, cookie: String) -> Self {
-        Self { node, cookie }
-    }
-
-    /// A browser without an account.
-    pub(crate) fn nobody(node: &'a Node) -> Self {
-        Self { node, cookie: String::new() }
-    }
-
-    /// A request like those of the page scripts.
-    pub(crate) fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
-        self.node
-            .ask(method, path)
-            .header(header::ORIGIN, self.node.url(""))
-            .header(header::COOKIE, &self.cookie)
-    }
-
-    /// Sends JSON like a page script.
-    pub(crate) async fn send(&self, method: Method, path: &str, body: &Value) -> reqwest::Response {
-        let request = self.node.ask(method, path).header(header::ORIGIN, self.node.url(""));
-        request.header(header::COOKIE, &self.cookie).json(body).send().await.unwrap()
-    }
-
-    /// Sends a form.
-    pub(crate) async fn form(&self, path: &str, form: &[(&str, &str)]) -> reqwest::Response {
-        let body = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-        let request = self.node.ask(Method::POST, path).header(header::ORIGIN, self.node.url("")).body(body);
-        let typed = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        typed.header(header::COOKIE, &self.cookie).send().await.unwrap()
-    }
-
-    pub(crate) async fn get(&self, path: &str) -> reqwest::Response {
-        self.node.ask(Method::GET, path).header(header::COOKIE, &self.cookie).send().await.unwrap()
-    }
-}
-
-pub(crate) fn cookie(answer: &reqwest::Response) -> String {
-    let set = answer.headers()[header::SET_COOKIE].to_str().unwrap();
-    assert!(set.contains("HttpOnly") && set.contains("SameSite=Lax"), "{set}");
-    set.split(';').next().unwrap().to_owned()
-}
+use crate::support::{
+    client::{Browser, PASSWORD, cookie},
+    routes::{RIGHTS, minimum_role, routes},
+};
 
 async fn code(answer: reqwest::Response) -> (u16, String) {
     let status = answer.status().as_u16();
@@ -90,7 +23,7 @@ async fn people_come_in_change_their_password_and_go() {
     assert!(page.contains("This is the admin account"), "{page}");
     let made = operator.form("/sign-up", &[("name", "tanuki"), ("password", PASSWORD)]).await;
     assert_eq!(made.status(), StatusCode::SEE_OTHER);
-    let tanuki = Browser { node: &node, cookie: cookie(&made) };
+    let tanuki = Browser::with(&node, cookie(&made));
     assert_ne!(tanuki.cookie, operator.cookie, "the session changes with the person");
     assert_eq!(
         code(operator.send(Method::GET, "/api/v1/people", &json!({})).await).await.0,
@@ -101,7 +34,7 @@ async fn people_come_in_change_their_password_and_go() {
     assert_eq!((&mine["name"], &mine["rank"]), (&json!("tanuki"), &json!("admin")));
     assert!(tanuki.get("/").await.text().await.unwrap().contains("Your account: tanuki"));
 
-    let stranger = Browser { node: &node, cookie: String::new() };
+    let stranger = Browser::visitor(&node);
     let come = |name: &'static str, code: String| {
         let body = json!({ "name": name, "password": PASSWORD, "code": code });
         async { code_of(&stranger, Method::POST, "/api/v1/people", body).await }
@@ -127,11 +60,11 @@ async fn people_come_in_change_their_password_and_go() {
         .form("/login", &[("name", "Kitsune"), ("password", PASSWORD), ("next", "//evil.example")])
         .await;
     assert_eq!(entered.headers()[header::LOCATION], "/", "nobody is sent to another site");
-    let kitsune = Browser { node: &node, cookie: cookie(&entered) };
+    let kitsune = Browser::with(&node, cookie(&entered));
     let new = "another long password";
     let changed =
         kitsune.send(Method::POST, "/api/v1/account/password", &json!({ "old": PASSWORD, "new": new })).await;
-    let here = Browser { node: &node, cookie: cookie(&changed) };
+    let here = Browser::with(&node, cookie(&changed));
     assert_eq!(
         kitsune.get("/api/v1/account").await.status(),
         StatusCode::UNAUTHORIZED,
@@ -192,168 +125,6 @@ async fn code_of(browser: &Browser<'_>, method: Method, path: &str, body: Value)
     code(browser.send(method, path, &body).await).await
 }
 
-/// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
-/// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 133] = [
-    ("GET /safety", "trusted"),
-    ("GET /api/v1/safety", "trusted"),
-    ("GET /sharing", "admin"),
-    ("GET /api/v1/sharing", "admin"),
-    ("GET /api/v1/groups/{group}/members/{node}/handover", "admin"),
-    ("POST /login", "nobody"),
-    ("POST /sign-up", "nobody"),
-    ("POST /language", "nobody"),
-    ("POST /api/v1/session", "nobody"),
-    ("POST /api/v1/people", "nobody"),
-    ("GET /account", "viewer"),
-    ("POST /account", "viewer"),
-    ("POST /logout", "viewer"),
-    ("GET /api/v1/account", "viewer"),
-    ("DELETE /api/v1/account", "viewer"),
-    ("POST /api/v1/account/password", "viewer"),
-    ("GET /api/v1/account/export", "viewer"),
-    ("DELETE /api/v1/account/session", "viewer"),
-    ("DELETE /api/v1/account/sessions/{session}", "viewer"),
-    ("GET /account/tokens", "viewer"),
-    ("POST /account/tokens", "viewer"),
-    ("GET /api/v1/account/tokens", "viewer"),
-    ("POST /api/v1/account/tokens", "viewer"),
-    ("DELETE /api/v1/account/tokens/{token}", "viewer"),
-    ("GET /library", "viewer"),
-    ("POST /library", "viewer"),
-    ("GET /following", "viewer"),
-    ("POST /following", "viewer"),
-    ("GET /api/v1/account/following", "viewer"),
-    ("POST /api/v1/account/following", "viewer"),
-    ("DELETE /api/v1/account/following", "viewer"),
-    ("GET /api/v1/account/following/videos", "viewer"),
-    ("GET /api/v1/account/favourites", "viewer"),
-    ("PUT /api/v1/account/favourites/{video}", "viewer"),
-    ("DELETE /api/v1/account/favourites/{video}", "viewer"),
-    ("GET /api/v1/account/history", "viewer"),
-    ("POST /api/v1/account/history", "viewer"),
-    ("DELETE /api/v1/account/history", "viewer"),
-    ("DELETE /api/v1/account/history/{video}", "viewer"),
-    ("GET /api/v1/account/later", "viewer"),
-    ("PUT /api/v1/account/later/{video}", "viewer"),
-    ("DELETE /api/v1/account/later/{video}", "viewer"),
-    ("GET /api/v1/account/progress", "viewer"),
-    ("PUT /api/v1/account/progress", "viewer"),
-    ("DELETE /api/v1/account/progress", "viewer"),
-    ("GET /api/v1/account/progress/{video}", "viewer"),
-    ("PUT /api/v1/account/progress/{video}", "viewer"),
-    ("DELETE /api/v1/account/progress/{video}", "viewer"),
-    ("POST /watch/{video}/say", "viewer"),
-    ("POST /api/v1/videos/{video}/comments", "viewer"),
-    ("POST /api/v1/videos/{video}/danmaku", "viewer"),
-    ("POST /api/v1/videos/{video}/vote", "viewer"),
-    ("POST /api/v1/videos/{video}/view", "nobody"),
-    ("DELETE /api/v1/comments/{act}", "viewer"),
-    ("GET /api/v1/inspect", "trusted"),
-    ("GET /api/v1/videos/{video}/who", "trusted"),
-    ("POST /archive", "trusted"),
-    ("POST /api/v1/requests", "trusted"),
-    ("POST /archive/{request}", "moderator"),
-    ("POST /api/v1/requests/{request}", "moderator"),
-    ("DELETE /api/v1/requests/{request}", "moderator"),
-    ("POST /api/v1/requests/{request}/retry", "moderator"),
-    ("POST /moderate", "moderator"),
-    ("GET /api/v1/approvals", "moderator"),
-    ("POST /api/v1/approvals", "moderator"),
-    ("POST /watch/{video}/look", "moderator"),
-    ("POST /api/v1/videos/{video}/look", "moderator"),
-    ("GET /moderate/log", "moderator"),
-    ("GET /api/v1/audit", "moderator"),
-    ("POST /moderate/several", "moderator"),
-    ("POST /api/v1/tags", "moderator"),
-    ("POST /sign-up/moving", "nobody"),
-    ("GET /settings/health", "admin"),
-    ("GET /api/v1/health", "admin"),
-    ("GET /api/v1/settings/cleanup", "admin"),
-    ("GET /api/v1/backup", "admin"),
-    ("GET /api/v1/scrub", "admin"),
-    ("GET /api/v1/rest", "admin"),
-    ("GET /api/v1/archive.car", "admin"),
-    ("GET /settings/log", "admin"),
-    ("GET /api/v1/logs", "admin"),
-    ("GET /api/v1/imports", "admin"),
-    ("GET /moderate/measures", "moderator"),
-    ("POST /moderate/measures", "moderator"),
-    ("GET /api/v1/measures", "moderator"),
-    ("POST /api/v1/measures", "moderator"),
-    ("PUT /api/v1/measures/threshold", "admin"),
-    ("GET /api/v1/measures/lists/{node}", "moderator"),
-    ("PUT /api/v1/measures/lists/{node}", "admin"),
-    ("POST /watch/{video}/hide", "moderator"),
-    ("POST /api/v1/videos/{video}/hidden", "moderator"),
-    ("DELETE /api/v1/videos/{video}/hidden", "moderator"),
-    ("GET /lists", "viewer"),
-    ("POST /lists", "viewer"),
-    ("POST /lists/{list}", "viewer"),
-    ("GET /api/v1/account/lists", "viewer"),
-    ("POST /api/v1/account/lists", "viewer"),
-    ("POST /api/v1/lists/{list}", "viewer"),
-    ("DELETE /api/v1/lists/{list}", "viewer"),
-    ("GET /api/v1/account/reports", "viewer"),
-    ("POST /watch/{video}/report", "viewer"),
-    ("POST /api/v1/videos/{video}/reports", "viewer"),
-    ("GET /upload", "viewer"),
-    ("POST /upload", "viewer"),
-    ("POST /upload/{upload}", "viewer"),
-    ("GET /api/v1/uploads", "viewer"),
-    ("POST /api/v1/uploads", "viewer"),
-    ("OPTIONS /api/v1/uploads", "viewer"),
-    ("GET /api/v1/uploads/{upload}", "viewer"),
-    ("HEAD /api/v1/uploads/{upload}", "viewer"),
-    ("POST /api/v1/uploads/{upload}", "viewer"),
-    ("PATCH /api/v1/uploads/{upload}", "viewer"),
-    ("DELETE /api/v1/uploads/{upload}", "viewer"),
-    ("GET /api/v1/uploads/{upload}/file", "viewer"),
-    ("PUT /api/v1/uploads/{upload}/thumbnail", "viewer"),
-    ("GET /moderate/uploads", "moderator"),
-    ("POST /moderate/uploads", "moderator"),
-    ("GET /moderate/reports", "moderator"),
-    ("POST /moderate/reports", "moderator"),
-    ("GET /api/v1/reports", "moderator"),
-    ("POST /api/v1/reports/{report}", "moderator"),
-    ("POST /api/v1/uploads/{upload}/verdict", "moderator"),
-    ("GET /people", "admin"),
-    ("GET /settings", "admin"),
-    ("GET /setup", "admin"),
-    ("GET /api/v1/settings", "admin"),
-    ("GET /api/v1/people", "admin"),
-    ("GET /api/v1/invitations", "admin"),
-    ("GET /api/v1/house", "admin"),
-    ("GET /api/v1/sites", "admin"),
-    ("POST /people", "admin"),
-    ("POST /api/v1/people/{person}", "admin"),
-    ("DELETE /api/v1/people/{person}", "admin"),
-];
-
-/// The minimum role for a route.
-pub(crate) fn needed(route: &str) -> &'static str {
-    let named = RIGHTS.iter().find(|(named, _)| *named == route).map(|(_, rank)| *rank);
-    named.unwrap_or(if route.starts_with("GET ") { "nobody" } else { "admin" })
-}
-
-/// Method and path of every route in the router.
-pub(crate) fn routes() -> Vec<String> {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates/http/src/lib.rs");
-    let text: String = fs::read_to_string(file).unwrap().split_whitespace().collect();
-    let mut all = Vec::new();
-    for route in text.split(".route(\"").skip(1) {
-        let (path, methods) = route.split_once('"').unwrap();
-        let methods = methods.split(".route(").next().unwrap();
-        let of = |name: &str| {
-            [format!(",{name}("), format!(").{name}(")].iter().any(|call| methods.contains(call.as_str()))
-        };
-        let named =
-            ["get", "post", "put", "delete", "patch", "head", "options"].into_iter().filter(|name| of(name));
-        all.extend(named.map(|name| format!("{} {path}", name.to_uppercase())));
-    }
-    all
-}
-
 #[tokio::test]
 async fn each_rank_may_do_what_it_may_and_no_more() {
     let node = Node::start(&[]).await.unwrap();
@@ -364,7 +135,7 @@ async fn each_rank_may_do_what_it_may_and_no_more() {
         assert!(routes.iter().any(|route| route == named), "{named} is no route");
     }
     for (at, rank) in ranks.into_iter().enumerate() {
-        let mut browser = Browser { node: &node, cookie: String::new() };
+        let mut browser = Browser::visitor(&node);
         for route in &routes {
             // Some of these routes end the session or delete the account.
             if at > 0
@@ -383,7 +154,7 @@ async fn each_rank_may_do_what_it_may_and_no_more() {
             if ["/api/v1/events", "/api/v1/restart"].contains(&path) {
                 continue;
             }
-            let needed = needed(route);
+            let needed = minimum_role(route);
             let may = at >= ranks.iter().position(|rank| *rank == needed).unwrap();
             let path: Vec<_> =
                 path.split('/').map(|part| if part.starts_with('{') { "x" } else { part }).collect();

@@ -3,7 +3,7 @@
 use horahora_testnet::cluster::{self, Node, fixture};
 use tokio::process::Command;
 
-use crate::{adopt, altered_tools::AlteredTools};
+use crate::support::{altered_tools::AlteredTools, sites::node_with_options};
 
 /// Number of frames that ffmpeg decodes from `input`, and its error messages.
 async fn frames(ffmpeg: &std::path::Path, input: &str) -> (u64, String) {
@@ -88,7 +88,7 @@ async fn a_capture_in_the_making_is_watched_from_its_beginning() {
     let fixture = fixture().await.unwrap();
     let tools = cluster::tools().await.unwrap();
     let pausing = AlteredTools::pausing_after(200_000).await;
-    let node = adopt::node(&fixture, &pausing.options()).await;
+    let node = node_with_options(&fixture, &pausing.options()).await;
     node.request(&format!("{}/fixtube/watch/fxfilm", fixture.site())).await.unwrap();
     let mut live = String::new();
     let growing = node.until("a segment of the picture is there", async || {

@@ -14,10 +14,10 @@ use horahora_testnet::{
 };
 use serde_json::Value;
 
-use crate::{
-    claims::{ask, gather},
-    pace::tag,
-    set,
+use crate::support::{
+    groups::{form_group, request_in_group},
+    long_runs::{env_or, record_measurement},
+    sites::tag_url,
 };
 
 /// Maximum waiting times. The tests are slow because of the request limits of the sites.
@@ -49,21 +49,21 @@ async fn a_group_gets_a_channel_whole_with_its_tabs_and_lists() {
 #[tokio::test]
 #[ignore = "takes two hours"]
 async fn five_nodes_get_a_tag_of_two_thousand_whole() {
-    a_tag_is_archived(5, set("HORAHORA_TAG", 2_000), HOURS).await;
+    a_tag_is_archived(5, env_or("HORAHORA_TAG", 2_000), HOURS).await;
 }
 
 /// Takes half an hour, because a video needs nine requests. `HORAHORA_SPACE` sets another number, below 1,000.
 #[tokio::test]
 #[ignore = "takes half an hour"]
 async fn five_nodes_get_a_space_of_three_hundred_whole() {
-    a_space_is_archived(5, set("HORAHORA_SPACE", 300), HOURS).await;
+    a_space_is_archived(5, env_or("HORAHORA_SPACE", 300), HOURS).await;
 }
 
 /// `HORAHORA_CHANNEL` sets another number of videos.
 #[tokio::test]
 #[ignore = "takes half an hour"]
 async fn five_nodes_get_a_channel_of_a_thousand_whole() {
-    a_channel_is_archived(5, set("HORAHORA_CHANNEL", 1_000), HOURS).await;
+    a_channel_is_archived(5, env_or("HORAHORA_CHANNEL", 1_000), HOURS).await;
 }
 
 /// Nodes of one group with different IP addresses. The sites block clients with more than 20 requests per minute.
@@ -84,7 +84,7 @@ impl Pool {
             let proxy = fixture.another_proxy().await.unwrap();
             nodes.push(Node::start(&["--allow-private-sources", "--proxy", &proxy, &args]).await.unwrap());
         }
-        gather(&nodes).await;
+        form_group(&nodes).await;
         Pool { fixture, nodes, began: steady(), limit }
     }
 
@@ -128,7 +128,7 @@ impl Pool {
 
     /// Requests the source again before the next automatic check. Ends when all videos have the expected state.
     async fn until_all_stand(&self, request: &str, url: &str, expected: &Stands) {
-        assert_eq!(ask(&self.nodes[0], url).await, request);
+        assert_eq!(request_in_group(&self.nodes[0], url).await, request);
         let mut last = Stands::new();
         let all = async || {
             last = self.stands(request).await?;
@@ -153,7 +153,7 @@ impl Pool {
         let guests = self.fixture.guests();
         assert!(guests.len() > 1, "several took part: {guests:?}");
         assert!(guests.values().all(|(most, bans)| *most <= MOST && *bans == 0), "{guests:?}");
-        crate::mesh::note(&format!(
+        record_measurement(&format!(
             "{what} by {} nodes in {took} s; each one's busiest minute had {guests:?} requests and bans",
             self.nodes.len()
         ));
@@ -188,7 +188,7 @@ async fn is_archived(list: List, count: usize, limit: Duration) {
     let pool = Pool::new(count, limit).await;
     let fixture = &pool.fixture;
     refused.iter().for_each(|(number, (trouble, ..))| fixture.set_error(&id(*number), Some(trouble)));
-    let request = ask(&pool.nodes[0], &url).await;
+    let request = request_in_group(&pool.nodes[0], &url).await;
     pool.until_some(&request, videos / 4).await;
     fixture.grow(&name, 1);
     let is_untouched =
@@ -218,7 +218,7 @@ async fn a_tag_is_archived(count: usize, videos: u64, limit: Duration) {
     let members_only = (FIRST + 4, ("login", "needs-operator", "login"));
     let list = List {
         what: "a tag",
-        url: tag(&name),
+        url: tag_url(&name),
         name,
         first: FIRST,
         videos,

@@ -15,7 +15,7 @@ use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, process::Command, task::JoinSet};
 
-use crate::keeping::held;
+use crate::support::storage::storage_state;
 
 const GROUP: &str = "YTPMV Keepers";
 /// The subscriber's key of a paid feed, and the value of a cookie.
@@ -186,7 +186,7 @@ async fn the_steps_of_the_readme_put_every_video_on_two_nodes() {
     for video in &videos {
         let mut copies = 0;
         for node in [&ada, &bob, &cyd] {
-            copies += usize::from(held(node, &path(video)).await == "whole");
+            copies += usize::from(storage_state(node, &path(video)).await == "whole");
         }
         assert!(copies >= 2, "{copies} copies of {video}");
     }
@@ -209,13 +209,17 @@ async fn a_member_that_leaves_hands_over_its_only_copy() {
     join(&bob, &ada).await;
     let video = upload_to(&bob, &fixture, "birthday", Some(&group)).await;
     until_safety(&ada, &video, "last-copy").await;
-    assert_ne!(held(&ada, &path(&video)).await, "whole");
+    assert_ne!(storage_state(&ada, &path(&video)).await, "whole");
     let preview = bob.say(&["group", "leave", "--dry-run"]).await.unwrap();
     assert_eq!(ids(&preview["examples"]), [text(&video["id"])], "{preview}");
 
     let progress = output(&bob, &["group", "leave"]).await;
     assert!(progress.contains("birthday") && progress.contains("You left the group"), "{progress}");
-    assert_eq!(held(&ada, &path(&video)).await, "whole", "the copy is complete before the member is out");
+    assert_eq!(
+        storage_state(&ada, &path(&video)).await,
+        "whole",
+        "the copy is complete before the member is out"
+    );
     let is_alone = async || Ok(items(&ada.say(&["group", "members"]).await?).count() == 1);
     until(&ada, "the member has left", is_alone).await;
     bob.stop().await.unwrap();
@@ -249,7 +253,12 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
 
     ada.restart().await.unwrap();
     until_safety(&ada, &home, "lost").await;
-    until(&ada, "the other video is back", async || Ok(held(&ada, &path(&on_site)).await == "whole")).await;
+    until(
+        &ada,
+        "the other video is back",
+        async || Ok(storage_state(&ada, &path(&on_site)).await == "whole"),
+    )
+    .await;
     until_safety(&ada, &on_site, "too-few").await;
     assert_eq!(fixture.served("fxt1"), 2);
     assert_eq!(ids(&ada.own("/api/v1/videos?safety=lost").await.unwrap()["items"]), [text(&home["id"])]);
@@ -273,12 +282,12 @@ async fn deleting_a_last_copy_needs_a_confirmation_that_names_the_version() {
         let (status, refusal) = send(&node, Method::DELETE, &path, &body).await;
         assert_eq!((status, text(&refusal["code"])), (StatusCode::CONFLICT, "last-copy"), "{refusal}");
         assert!(text(&refusal["message"]).contains(version.as_str().unwrap()), "{refusal}");
-        assert_eq!(held(&node, &path).await, "whole");
+        assert_eq!(storage_state(&node, &path).await, "whole");
     }
     let body = json!({ "reason": "No longer wanted", "versions": [version] });
     let (status, freed) = send(&node, Method::DELETE, &path, &body).await;
     assert_eq!(status, StatusCode::OK, "{freed}");
-    assert_ne!(held(&node, &path).await, "whole");
+    assert_ne!(storage_state(&node, &path).await, "whole");
 }
 
 #[tokio::test]
@@ -307,12 +316,13 @@ async fn clean_up_deletes_only_last_copies_that_the_site_still_offers() {
     node.say(&["cleanup", "--newest", "2", "--last-copies", "--on"]).await.unwrap();
     until(&node, "the site is asked, and the unchanged video is deleted", async || {
         let has_asked = questions().iter().zip(before).all(|(now, before)| *now > before);
-        Ok(has_asked && held(&node, &path(offered)).await != "whole")
+        Ok(has_asked && storage_state(&node, &path(offered)).await != "whole")
     })
     .await;
     // A deletion by the next pass shows that the first one has ended.
     node.say(&["cleanup", "--newest", "1", "--last-copies", "--on"]).await.unwrap();
-    until(&node, "the next pass deletes", async || Ok(held(&node, &path(second)).await != "whole")).await;
+    until(&node, "the next pass deletes", async || Ok(storage_state(&node, &path(second)).await != "whole"))
+        .await;
     for (video, id) in [(shortened, "fxt1"), (hidden, "fxt2"), (pinned, "fxt3"), (newest, "fxt6")] {
         let stored = download(&node, &original(video)).await.unwrap();
         assert!(stored == fixture.tiny_file(id).await.unwrap(), "the original of {id} has changed");
@@ -341,7 +351,7 @@ async fn a_node_does_not_start_without_its_disk_until_a_new_one_is_accepted() {
     until_safety(&node, &home, "lost").await;
     // The node waits two minutes for other members before it starts the download.
     output(&node, &["archive", &link(&fixture, "fxt1"), "--wait"]).await;
-    assert_eq!(held(&node, &path(&on_site)).await, "whole");
+    assert_eq!(storage_state(&node, &path(&on_site)).await, "whole");
     assert_eq!(fixture.served("fxt1"), 2);
 }
 
@@ -434,7 +444,7 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
         Ok(follower.ask(Method::GET, &blob).send().await?.status() == StatusCode::NOT_FOUND)
     };
     until(&follower, "the follower hides the blobs of the copy that it keeps", closes).await;
-    assert_eq!(held(&node, &path(&home)).await, "whole", "the admin still has it");
+    assert_eq!(storage_state(&node, &path(&home)).await, "whole", "the admin still has it");
 }
 
 #[tokio::test]

@@ -8,7 +8,10 @@ use reqwest::{Method, header};
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::browser::{drive, login};
+use crate::support::{
+    browser::{login_link, run_browser_script},
+    imports::{import_folder, write_audio_folder},
+};
 
 /// Bytes that the home page may load with an empty cache when it shows this many videos.
 const HOME: (u64, u64) = (400_000, 24);
@@ -21,7 +24,7 @@ const VIDEOS: usize = 6;
 async fn gallery(dir: &Path) {
     let ids: Vec<_> = (0..VIDEOS).map(|number| format!("sm{number}")).collect();
     let videos: Vec<(&str, &str, &[&str])> = ids.iter().map(|id| (&**id, &**id, &["音MAD"][..])).collect();
-    crate::search::folder(dir, &videos).await;
+    write_audio_folder(dir, &videos).await;
     let made = Command::new(cluster::tools().await.unwrap().ffmpeg)
         .args(["-v", "error", "-i"])
         .arg(cluster::samples().await.unwrap().join("bbb.mp4"))
@@ -49,7 +52,7 @@ async fn is_light(node: &Node) {
             node.until("the node creates small thumbnails", small).await.unwrap();
         }
     }
-    let seen = drive("weight.mjs", &["--login", &node.url("/")], "weight", &[node]).await;
+    let seen = run_browser_script("weight.mjs", &["--login", &node.url("/")], "weight", &[node]).await;
     let newest = videos["items"].as_array().unwrap().iter().map(|video| video["id"].as_str().unwrap());
     let newest: Vec<_> = newest.map(|id| format!("/watch/{}", id.replace(':', "%3A"))).collect();
     assert_eq!(newest.len(), VIDEOS);
@@ -72,7 +75,7 @@ async fn the_home_page_is_light_and_controls_stay_under_the_pointer() {
     let visitor = Node::start(&["--peer", &node.address().await.unwrap()]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     gallery(dir.path()).await;
-    crate::search::import(&node, dir.path(), None).await;
+    import_folder(&node, dir.path(), None).await;
     // A watched video must not also appear in a ranking.
     node.post("/api/v1/videos/niconico%3Asm1/view", &json!({})).await.unwrap().error_for_status().unwrap();
     is_light(&node).await;
@@ -83,8 +86,13 @@ async fn the_home_page_is_light_and_controls_stay_under_the_pointer() {
     is_light(&visitor).await;
 
     let source = format!("{}/fixtube/watch/fx1", fixture.site());
-    let seen =
-        drive("still.mjs", &["--login", &login(&node).await, "--source", &source], "still", &[&node]).await;
+    let seen = run_browser_script(
+        "still.mjs",
+        &["--login", &login_link(&node).await, "--source", &source],
+        "still",
+        &[&node],
+    )
+    .await;
     let pages = json!({ "home": true, "archive": true, "request": true, "nodes": true });
     assert_eq!((&seen["stayed"], &seen["pressed"]), (&pages, &json!(true)), "{seen}");
     assert_eq!(seen["opened"], "/watch/fixtube%3Afx1");
@@ -93,7 +101,13 @@ async fn the_home_page_is_light_and_controls_stay_under_the_pointer() {
 
 /// Checks a visit to a watch page without clicks at first.
 async fn plays_by_itself(node: &Node, path: &str) {
-    let seen = drive("player.mjs", &["--login", &login(node).await, "--path", path], "player", &[node]).await;
+    let seen = run_browser_script(
+        "player.mjs",
+        &["--login", &login_link(node).await, "--path", path],
+        "player",
+        &[node],
+    )
+    .await;
     for (form, page) in seen["pages"].as_object().unwrap() {
         assert_eq!((&page["start"], &page["loud"]), (&json!("muted"), &json!(true)), "{form}: {page}");
         assert!(page["bytes"].as_u64().unwrap() <= WATCH, "{form}: {page}");
@@ -134,12 +148,16 @@ async fn lighthouse_finds_home_and_watch_good() {
     let node = Node::start(&[]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     std::fs::copy(cluster::samples().await.unwrap().join("good.mp4"), dir.path().join("夏祭り.mp4")).unwrap();
-    crate::search::import(&node, dir.path(), None).await;
+    import_folder(&node, dir.path(), None).await;
     let video = node.own("/api/v1/videos").await.unwrap()["items"][0]["id"].as_str().unwrap().to_owned();
     let path = format!("/watch/{}", video.replace(':', "%3A"));
-    let seen =
-        drive("lighthouse.mjs", &["--login", &login(&node).await, "--path", &path], "lighthouse", &[&node])
-            .await;
+    let seen = run_browser_script(
+        "lighthouse.mjs",
+        &["--login", &login_link(&node).await, "--path", &path],
+        "lighthouse",
+        &[&node],
+    )
+    .await;
     let pages = seen.as_array().unwrap();
     assert_eq!(pages.len(), 4, "{seen}");
     for page in pages {

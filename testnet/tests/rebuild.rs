@@ -2,49 +2,29 @@
 
 use std::fs;
 
-use horahora_testnet::cluster::Node;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{
-    claims::GROUP,
-    keeping::held,
-    people::Browser,
-    scrub::two,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, group_of_two},
+    imports::{import_folder, write_audio_folder},
+    storage::{comments_of, restorable_videos, storage_state},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
-/// The videos in a node's API, without the times and notes that a rebuild does not restore.
-pub(crate) async fn videos(node: &Node) -> Vec<Value> {
-    let mut all = node.own("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
-    for video in &mut all {
-        // The safety state follows the reports of other nodes, which come later.
-        video
-            .as_object_mut()
-            .unwrap()
-            .retain(|key, _| !["added_at", "reason", "safety"].contains(&key.as_str()));
-    }
-    all.sort_by_key(|video| video["id"].as_str().unwrap().to_owned());
-    all
-}
-
-pub(crate) async fn people_say(node: &Node) -> Value {
-    node.own(&format!("{VIDEO}/comments")).await.unwrap()["items"].clone()
-}
-
 #[tokio::test]
 async fn a_lost_database_is_made_again_from_the_blobs() {
-    let mut nodes = two().await;
+    let mut nodes = group_of_two().await;
     let (dir, own, far) =
         (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    folder(own.path(), &[("sm2", "Kettle Minor", &["音MAD"])]).await;
-    folder(far.path(), &[("sm3", "Kettle Major", &["YTPMV"])]).await;
-    import(&nodes[1], dir.path(), Some(GROUP)).await;
-    import(&nodes[1], own.path(), None).await;
-    import(&nodes[0], far.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    write_audio_folder(own.path(), &[("sm2", "Kettle Minor", &["音MAD"])]).await;
+    write_audio_folder(far.path(), &[("sm3", "Kettle Major", &["YTPMV"])]).await;
+    import_folder(&nodes[1], dir.path(), Some(GROUP)).await;
+    import_folder(&nodes[1], own.path(), None).await;
+    import_folder(&nodes[0], far.path(), Some(GROUP)).await;
     let known = async || Ok(nodes[1].own("/api/v1/videos/niconico%3Asm3").await?["manifest"].is_string());
     nodes[1].until("the other one's video is known", known).await.unwrap();
     let kept = nodes[1].cli(&["keep", "niconico:sm3", "--wait"]).await.unwrap();
@@ -64,13 +44,14 @@ async fn a_lost_database_is_made_again_from_the_blobs() {
         idle &= there.await?["manifest"] == here.await?["manifest"];
         let mut whole = 0;
         for video in ["sm1", "sm2", "sm3"] {
-            whole +=
-                u8::from(held(&nodes[1], &format!("/api/v1/videos/niconico%3A{video}")).await == "whole");
+            whole += u8::from(
+                storage_state(&nodes[1], &format!("/api/v1/videos/niconico%3A{video}")).await == "whole",
+            );
         }
         Ok(idle && whole == 3)
     };
     nodes[1].until("all three are whole", settled).await.unwrap();
-    let (before, comments) = (videos(&nodes[1]).await, people_say(&nodes[1]).await);
+    let (before, comments) = (restorable_videos(&nodes[1]).await, comments_of(&nodes[1], VIDEO).await);
     let group = nodes[1].group(GROUP).await.unwrap();
 
     let refused = nodes[1].cli(&["rebuild"]).await.unwrap();
@@ -91,15 +72,15 @@ async fn a_lost_database_is_made_again_from_the_blobs() {
     );
     barn.restart().await.unwrap();
     // Without a connection, the node has all videos that it archived, and knows the members of its group.
-    let alone = videos(barn).await;
+    let alone = restorable_videos(barn).await;
     let own: Vec<_> = before.iter().filter(|video| video["id"] != "niconico:sm3").cloned().collect();
     assert_eq!(alone, own);
-    assert_eq!(people_say(barn).await, comments);
+    assert_eq!(comments_of(barn, VIDEO).await, comments);
     assert_eq!(barn.group(GROUP).await.unwrap()["members"], 2);
     assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
 
     attic.restart().await.unwrap();
-    let back = async || Ok(videos(barn).await == before);
+    let back = async || Ok(restorable_videos(barn).await == before);
     barn.until("what the other one archived is there again, and found on the disk", back).await.unwrap();
     let agree =
         async || Ok(barn.group(GROUP).await?["state_digest"] == attic.group(GROUP).await?["state_digest"]);
@@ -109,8 +90,8 @@ async fn a_lost_database_is_made_again_from_the_blobs() {
     assert_eq!(verified["problems"], json!([]));
     // The node writes new entries in the group, and the other member receives them.
     let later = tempfile::tempdir().unwrap();
-    folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
-    import(barn, later.path(), Some(GROUP)).await;
+    write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
+    import_folder(barn, later.path(), Some(GROUP)).await;
     let heard = async || Ok(attic.own("/api/v1/videos/niconico%3Asm4").await.is_ok());
     attic.until("the other one hears of what it archives now", heard).await.unwrap();
 
@@ -125,6 +106,6 @@ async fn a_lost_database_is_made_again_from_the_blobs() {
     barn.restart().await.unwrap();
     let people = barn.own("/api/v1/people").await.unwrap();
     assert!(people.to_string().contains("\"bob\""), "{people}");
-    assert_ne!(held(barn, "/api/v1/videos/niconico%3Asm2").await, "whole");
-    assert_eq!(held(barn, VIDEO).await, "whole");
+    assert_ne!(storage_state(barn, "/api/v1/videos/niconico%3Asm2").await, "whole");
+    assert_eq!(storage_state(barn, VIDEO).await, "whole");
 }

@@ -14,7 +14,7 @@ use horahora_testnet::cluster::{Node, tools};
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::altered_tools::AlteredTools;
+use crate::support::altered_tools::AlteredTools;
 
 /// Two files: the video of one is copied, the other one is re-encoded completely.
 async fn folder(dir: &Path) {

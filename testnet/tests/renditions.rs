@@ -7,9 +7,9 @@ use horahora_testnet::cluster::{Node, tools};
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::{
+use crate::support::{
     altered_tools::AlteredTools,
-    claims::{GROUP, gather},
+    groups::{GROUP, form_group},
 };
 
 /// The test encodes dozens of renditions on two shared cores.
@@ -114,7 +114,7 @@ async fn who_does_not_encode_has_it_done_by_the_others() {
         Node::start(&["--encoders", "0", "--name", "slow"]).await.unwrap(),
         Node::start(&["--encoders", "1", "--name", "fast"]).await.unwrap(),
     ];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     import(&nodes[0], dir.path()).await;
     let made = pictures(&nodes[0]).await;
     for rung in ["v240", "v480"] {
@@ -147,7 +147,7 @@ async fn what_shows_something_else_is_refused_and_made_again() {
         Node::start(&["--encoders", "0", "--name", "slow"]).await.unwrap(),
         Node::start(&[&["--encoders", "1", "--name", "liar"], &liar.options()[..]].concat()).await.unwrap(),
     ];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     import(&nodes[0], dir.path()).await;
     let made = pictures(&nodes[0]).await;
     let log = nodes[0].log();
@@ -170,7 +170,7 @@ async fn what_an_honest_member_made_is_believed_whatever_the_film() {
         Node::start(&["--encoders", "0", "--name", "slow"]).await.unwrap(),
         Node::start(&["--encoders", "2", "--name", "fast"]).await.unwrap(),
     ];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     import(&nodes[0], dir.path()).await;
     let done = async || {
         let videos = nodes[0].own("/api/v1/videos").await?;

@@ -3,6 +3,8 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
+use crate::support::groups::{form_group, request_in_group};
+
 async fn ask(node: &Node, url: &str, options: &Value) -> String {
     let answer = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
     let body: Value = answer.json().await.unwrap();
@@ -165,15 +167,15 @@ async fn what_one_member_says_of_a_request_counts_for_all() {
 async fn who_asks_for_what_is_wanted_already_is_a_subscriber_and_one_priority_counts_for_all() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
-    crate::claims::gather(&nodes).await;
+    form_group(&nodes).await;
     let [one, two] = &nodes;
     let url = format!("{}/fixtube/user/m_3", fixture.site());
-    let id = crate::claims::ask(one, &url).await;
+    let id = request_in_group(one, &url).await;
     let known = async || Ok(two.own(&format!("/api/v1/requests/{id}")).await.is_ok());
     two.until("the request is known", known).await.unwrap();
     let seen = self::one(two, &id).await;
     assert_eq!((seen["subscribers"].as_u64(), seen["subscribed"].as_bool()), (Some(1), Some(false)));
-    assert_eq!(crate::claims::ask(two, &url).await, id, "it is the same request");
+    assert_eq!(request_in_group(two, &url).await, id, "it is the same request");
     let both = async || Ok(self::one(one, &id).await["subscribers"] == 2);
     one.until("the other one hears of it", both).await.unwrap();
     assert_eq!(self::one(two, &id).await["subscribed"], true);

@@ -6,12 +6,11 @@ use horahora_testnet::{
 };
 use serde_json::json;
 
-use crate::{
-    claims::GROUP,
-    keeping::held,
-    people::Browser,
-    scrub::two,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, group_of_two},
+    imports::{import_folder, write_audio_folder},
+    storage::storage_state,
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -49,18 +48,18 @@ async fn a_service_reads_its_settings_again_when_it_is_asked_to() {
 
 #[tokio::test]
 async fn copies_wait_and_what_is_watched_comes() {
-    let nodes = two().await;
+    let nodes = group_of_two().await;
     let (attic, barn) = (&nodes[0], &nodes[1]);
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(attic, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
     let known = async || Ok(barn.own(VIDEO).await?["manifest"].is_string());
     barn.until("the other one knows the video", known).await.unwrap();
     barn.say(&["pause"]).await.unwrap();
     assert!(barn.cli(&["keep", "niconico:sm1"]).await.unwrap().status.success());
     assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
-    assert_ne!(held(barn, VIDEO).await, "whole", "the original is not part of what is played");
+    assert_ne!(storage_state(barn, VIDEO).await, "whole", "the original is not part of what is played");
     barn.say(&["resume"]).await.unwrap();
-    let kept = async || Ok(held(barn, VIDEO).await == "whole");
+    let kept = async || Ok(storage_state(barn, VIDEO).await == "whole");
     barn.until("it is kept", kept).await.unwrap();
 }

@@ -1,48 +1,27 @@
 //! A node that lost all data is restored from the members of its group, with its 24 words.
 
-use std::{fs, process::Stdio, time::Duration};
+use std::{fs, time::Duration};
 
-use horahora_testnet::{
-    cluster::{Node, binary},
-    s3,
-};
+use horahora_testnet::{cluster::Node, s3};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::{io::AsyncWriteExt, process::Command};
 
-use crate::{
-    claims::GROUP,
-    keeping::held,
-    people::Browser,
-    rebuild::{people_say, videos},
-    scrub::two,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, group_of_two},
+    imports::{import_folder, write_audio_folder},
+    storage::{comments_of, restorable_videos, restore_from_peer, storage_state},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
-/// Restores the node with these words into a folder. Returns whether this succeeded, and the output.
-pub(crate) async fn restore(node: &Node, from: &str, words: &str) -> (bool, String) {
-    let mut child = Command::new(binary().unwrap())
-        .args(["restore", "--from", from, "--data-dir"])
-        .arg(node.data())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    child.stdin.take().unwrap().write_all(format!("{words}\n").as_bytes()).await.unwrap();
-    let done = child.wait_with_output().await.unwrap();
-    (done.status.success(), String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned())
-}
-
 #[tokio::test]
 async fn words_on_paper_bring_a_lost_node_back_from_a_member() {
-    let mut nodes = two().await;
+    let mut nodes = group_of_two().await;
     let [attic, barn] = nodes.as_mut_slice() else { unreachable!("two") };
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(barn, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(barn, dir.path(), Some(GROUP)).await;
     let known = async || Ok(attic.own(VIDEO).await?["manifest"].is_string());
     attic.until("the other one knows the video", known).await.unwrap();
     let kept = attic.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
@@ -54,10 +33,14 @@ async fn words_on_paper_bring_a_lost_node_back_from_a_member() {
     let settled = async || {
         let idle = barn.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
         let same = attic.own(VIDEO).await?["manifest"] == barn.own(VIDEO).await?["manifest"];
-        Ok(idle && same && held(attic, VIDEO).await == "whole" && !people_say(attic).await[0].is_null())
+        Ok(idle
+            && same
+            && storage_state(attic, VIDEO).await == "whole"
+            && !comments_of(attic, VIDEO).await[0].is_null())
     };
     attic.until("the other one has all of it", settled).await.unwrap();
-    let (id, before, comments) = (barn.id().await.unwrap(), videos(barn).await, people_say(barn).await);
+    let (id, before, comments) =
+        (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
     let people = barn.own("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
     let words = barn.say(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
     let left = barn.say(&["backup"]).await.unwrap();
@@ -78,18 +61,20 @@ async fn words_on_paper_bring_a_lost_node_back_from_a_member() {
     barn.stop().await.unwrap();
     fs::remove_dir_all(barn.data()).unwrap();
     fs::create_dir(barn.data()).unwrap();
-    let (done, said) = restore(barn, &from, &words.replacen(' ', " zoo ", 1)).await;
+    let (done, said) = restore_from_peer(barn, &from, &words.replacen(' ', " zoo ", 1)).await;
     assert!(!done && said.contains("recovery phrase"), "{said}");
-    let (done, said) = restore(barn, &from, &words).await;
+    let (done, said) = restore_from_peer(barn, &from, &words).await;
     assert!(done, "{said}");
-    let (again, said) = restore(barn, &from, &words).await;
+    let (again, said) = restore_from_peer(barn, &from, &words).await;
     assert!(!again && said.contains("already contains a node"), "{said}");
 
     barn.restart().await.unwrap();
     assert_eq!(barn.id().await.unwrap(), id);
-    let back = async |barn: &Node| Ok(held(barn, VIDEO).await == "whole" && videos(barn).await == before);
+    let back = async |barn: &Node| {
+        Ok(storage_state(barn, VIDEO).await == "whole" && restorable_videos(barn).await == before)
+    };
     barn.until("its video is there again as it was", async || back(barn).await).await.unwrap();
-    let heard = async || Ok(people_say(barn).await == comments);
+    let heard = async || Ok(comments_of(barn, VIDEO).await == comments);
     barn.until("what was said is there again", heard).await.unwrap();
     assert_eq!(barn.own("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len(), people);
     assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
@@ -110,8 +95,8 @@ async fn words_on_paper_bring_a_lost_node_back_from_a_member() {
     barn.until("its video is there after that, too", async || back(barn).await).await.unwrap();
     // The node writes new entries in the group.
     let later = tempfile::tempdir().unwrap();
-    folder(later.path(), &[("sm2", "Kettle Finale", &["YTPMV"])]).await;
-    import(barn, later.path(), Some(GROUP)).await;
+    write_audio_folder(later.path(), &[("sm2", "Kettle Finale", &["YTPMV"])]).await;
+    import_folder(barn, later.path(), Some(GROUP)).await;
     let heard = async || Ok(attic.own("/api/v1/videos/niconico%3Asm2").await.is_ok());
     attic.until("the other one hears of what it archives now", heard).await.unwrap();
 }

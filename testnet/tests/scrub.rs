@@ -13,17 +13,13 @@ use horahora_testnet::{
 };
 use serde_json::Value;
 
-use crate::{
-    claims::{GROUP, gather},
-    search::{folder, import},
+use crate::support::{
+    groups::{GROUP, form_group, group_of_two},
+    imports::{import_folder, write_audio_folder},
+    storage::blob_path,
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
-
-pub(crate) fn place(node: &Node, cid: &Cid) -> PathBuf {
-    let name = cid.to_string();
-    node.data().join("blobs").join(&name[name.len() - 3..name.len() - 1]).join(name)
-}
 
 fn change_a_byte(path: &Path) {
     let mut bytes = fs::read(path).unwrap();
@@ -42,25 +38,12 @@ async fn verified(node: &Node) {
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stdout));
 }
 
-/// Two members of a group with fixed addresses.
-pub(crate) async fn two() -> Vec<Node> {
-    fixture().await.unwrap();
-    let mut nodes = Vec::new();
-    for name in ["attic", "barn"] {
-        let address = fixed_address().unwrap();
-        let options = ["--name", name, "--encoders", "0", "--listen", &address];
-        nodes.push(Node::start(&options).await.unwrap());
-    }
-    gather(&nodes).await;
-    nodes
-}
-
 #[tokio::test]
 async fn what_the_disk_loses_comes_back_at_once_or_when_somebody_has_it() {
-    let mut nodes = two().await;
+    let mut nodes = group_of_two().await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let known = async || Ok(nodes[1].own(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
     nodes[1].until("the other one knows of it", known).await.unwrap();
     let kept = nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
@@ -75,12 +58,12 @@ async fn what_the_disk_loses_comes_back_at_once_or_when_somebody_has_it() {
     let (well, round) = scrub(&nodes[0]).await;
     assert!(well && round["healed"] == 0 && round["bytes"].as_u64() >= round["of_bytes"].as_u64(), "{round}");
     let manifest: Cid = nodes[0].own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
-    let made = Manifest::decode(&fs::read(place(&nodes[0], &manifest)).unwrap()).unwrap();
+    let made = Manifest::decode(&fs::read(blob_path(&nodes[0], &manifest)).unwrap()).unwrap();
     let (chunk, segment) = (made.info.unwrap().chunks[0].cid, made.renditions[0].segments[0].cid);
     for cid in [&manifest, &chunk] {
-        change_a_byte(&place(&nodes[0], cid));
+        change_a_byte(&blob_path(&nodes[0], cid));
     }
-    fs::remove_file(place(&nodes[0], &segment)).unwrap();
+    fs::remove_file(blob_path(&nodes[0], &segment)).unwrap();
     let (well, round) = scrub(&nodes[0]).await;
     assert!(well && round["healed"] == 3 && round["lost"] == serde_json::json!([]), "{round}");
     verified(&nodes[0]).await;
@@ -89,14 +72,14 @@ async fn what_the_disk_loses_comes_back_at_once_or_when_somebody_has_it() {
     // connects.
     let [node, other] = nodes.as_mut_slice() else { unreachable!("two") };
     other.stop().await.unwrap();
-    change_a_byte(&place(node, &chunk));
+    change_a_byte(&blob_path(node, &chunk));
     let (well, round) = scrub(node).await;
     assert!(
         !well && round["lost"][0]["video"] == "niconico:sm1" && round["lost"][0]["blobs"] == 1,
         "{round}"
     );
-    let aside = place(node, &chunk).with_extension("damaged");
-    assert!(aside.exists() && !place(node, &chunk).exists());
+    let aside = blob_path(node, &chunk).with_extension("damaged");
+    assert!(aside.exists() && !blob_path(node, &chunk).exists());
     assert_ne!(node.own(VIDEO).await.unwrap()["held"], "whole", "nobody is told otherwise");
     let doctor = node.cli(&["doctor"]).await.unwrap();
     let said = String::from_utf8(doctor.stdout).unwrap();
@@ -128,19 +111,19 @@ async fn what_the_disk_cannot_read_comes_back_too() {
         Node::start_in(&disk.path().join("node"), &of("attic", &near)).await.unwrap(),
         Node::start(&of("barn", &far)).await.unwrap(),
     ];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let known = async || Ok(nodes[1].own(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
     nodes[1].until("the other one knows of it", known).await.unwrap();
     assert!(nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap().status.success());
 
     let manifest: Cid = nodes[0].own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
-    let made = Manifest::decode(&fs::read(place(&nodes[0], &manifest)).unwrap()).unwrap();
+    let made = Manifest::decode(&fs::read(blob_path(&nodes[0], &manifest)).unwrap()).unwrap();
     let segments = made.renditions.iter().flat_map(|rendition| &rendition.segments);
     let segment = segments.max_by_key(|segment| segment.bytes).unwrap().cid;
-    let path = place(&nodes[0], &segment);
+    let path = blob_path(&nodes[0], &segment);
     let begins = fs::read(&path).unwrap()[..4096].to_vec();
     nodes[0].stop().await.unwrap();
     done("umount", &[&disk.path().display().to_string()]).await.unwrap();
@@ -170,7 +153,7 @@ async fn what_nothing_needs_goes_and_what_any_block_links_stays() {
     assert!(scrub(&node).await.0);
     node.stop().await.unwrap();
     let keep = |codec, bytes: &[u8]| {
-        let path = place(&node, &Cid::of(codec, bytes));
+        let path = blob_path(&node, &Cid::of(codec, bytes));
         fs::write(&path, bytes).unwrap();
         path
     };
@@ -186,10 +169,10 @@ async fn what_nothing_needs_goes_and_what_any_block_links_stays() {
 
 #[tokio::test]
 async fn parts_of_a_video_stay_while_its_manifest_is_gone() {
-    let mut nodes = two().await;
+    let mut nodes = group_of_two().await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(&nodes[0], dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let video = nodes[0].own(VIDEO).await.unwrap();
     nodes[1].lists(&video).await.unwrap();
     let (manifest, rendition) =
@@ -200,9 +183,9 @@ async fn parts_of_a_video_stay_while_its_manifest_is_gone() {
     first.stop().await.unwrap();
     node.stop().await.unwrap();
     let manifest: Cid = manifest.parse().unwrap();
-    let made = Manifest::decode(&fs::read(place(node, &manifest)).unwrap()).unwrap();
+    let made = Manifest::decode(&fs::read(blob_path(node, &manifest)).unwrap()).unwrap();
     let made = made.renditions.iter().find(|made| made.id == rendition).unwrap();
-    let watched = place(node, &made.segments[0].cid);
+    let watched = blob_path(node, &made.segments[0].cid);
     assert!(watched.exists(), "what was watched is here");
     // All revisions that link to the blob.
     let links = |path: &PathBuf| {

@@ -1,37 +1,12 @@
 //! Users find videos by their texts in every script, but only those that they may see.
 
-use std::{fs, path::Path};
+use std::fs;
 
-use horahora_testnet::cluster::{Node, samples};
+use horahora_testnet::cluster::Node;
 use serde_json::{Value, json};
 use url::form_urlencoded;
 
-/// A folder like those of yt-dlp, with one short audio file for each title.
-pub(crate) async fn folder(dir: &Path, videos: &[(&str, &str, &[&str])]) {
-    let media = samples().await.unwrap().join("audio.m4a");
-    for (number, (id, title, tags)) in videos.iter().enumerate() {
-        let at = |ending: &str| dir.join(format!("{number} [{id}].{ending}"));
-        let mut bytes = fs::read(&media).unwrap();
-        // An additional box makes all files different. Players skip it.
-        bytes.extend([0, 0, 0, 16, b'f', b'r', b'e', b'e']);
-        bytes.extend(blake3::hash(title.as_bytes()).as_bytes()[..8].iter());
-        fs::write(at("m4a"), bytes).unwrap();
-        let info = json!({
-            "id": id, "extractor_key": "Niconico", "title": title, "tags": tags, "_type": "video",
-            "webpage_url": format!("https://www.nicovideo.jp/watch/{id}"), "upload_date": "20091114",
-            "uploader": "豆腐工場P", "uploader_id": "12",
-        });
-        fs::write(at("info.json"), info.to_string()).unwrap();
-    }
-}
-
-/// Imports a folder into a group, or into the node's own one.
-pub(crate) async fn import(node: &Node, dir: &Path, group: Option<&str>) {
-    let mut args = vec!["import", dir.to_str().unwrap()];
-    args.extend(group.into_iter().flat_map(|group| ["--group", group]));
-    let said = node.cli(&args).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
-}
+use crate::support::imports::{import_folder, write_audio_folder};
 
 fn path(query: &str) -> String {
     format!("/api/v1/search?q={}", form_urlencoded::byte_serialize(query.as_bytes()).collect::<String>())
@@ -55,7 +30,7 @@ async fn titles_tags_and_creators_are_found_at_once_after_a_loss_of_the_index_an
     horahora_testnet::cluster::fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    folder(
+    write_audio_folder(
         dirs[0].path(),
         &[
             ("sm1", "【音MAD】真夜中の自動販売機", &["音MAD", "夜想曲"]),
@@ -63,10 +38,10 @@ async fn titles_tags_and_creators_are_found_at_once_after_a_loss_of_the_index_an
         ],
     )
     .await;
-    folder(dirs[1].path(), &[("sm3", "秘密のピアノ", &["音MAD"])]).await;
-    import(&node, dirs[0].path(), None).await;
+    write_audio_folder(dirs[1].path(), &[("sm3", "秘密のピアノ", &["音MAD"])]).await;
+    import_folder(&node, dirs[0].path(), None).await;
     node.say(&["group", "create", "夜", "--private"]).await.unwrap();
-    import(&node, dirs[1].path(), Some("夜")).await;
+    import_folder(&node, dirs[1].path(), Some("夜")).await;
 
     let (one, two, three) = ("niconico:sm1", "niconico:sm2", "niconico:sm3");
     finds(&node, "自動販売機", &[one]).await;

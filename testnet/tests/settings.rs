@@ -9,7 +9,7 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::people::Browser;
+use crate::support::client::Browser;
 
 /// Whether all changed settings apply. A restarting node does not answer for a moment.
 async fn nothing_waits(node: &Node) -> bool {

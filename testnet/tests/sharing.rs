@@ -3,9 +3,9 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::json;
 
-use crate::{
-    browser::{drive, is_usable},
-    people::Browser,
+use crate::support::{
+    browser::{assert_usable, run_browser_script},
+    client::Browser,
 };
 
 #[tokio::test]
@@ -16,7 +16,7 @@ async fn other_apps_and_sites_send_links_to_the_archive_page() {
     let source = format!("{}/fixtube/watch/fx1", fixture.site());
     // Only the full browser reports whether an app can be installed.
     let args = ["--login", &node.login, "--source", &source, "--chromium", "/usr/bin/chromium"];
-    let seen = drive("share.mjs", &args, "share", &[&node]).await;
+    let seen = run_browser_script("share.mjs", &args, "share", &[&node]).await;
     let sm9 = "https://www.nicovideo.jp/watch/sm9";
     assert_eq!(seen["bookmarked"], source.as_str());
     assert_eq!(seen["errors"], json!([]), "errors in the manifest");
@@ -29,5 +29,5 @@ async fn other_apps_and_sites_send_links_to_the_archive_page() {
     let text = |name: &str| seen[name].as_str().unwrap().to_owned();
     assert!(text("plain").contains("caddy reverse-proxy") && !text("plain").contains("Add to Home screen"));
     assert!(text("secure").contains("Add to Home screen") && !text("secure").contains("caddy"));
-    is_usable(&seen);
+    assert_usable(&seen);
 }

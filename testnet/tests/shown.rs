@@ -7,10 +7,10 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::{
-    claims::{GROUP, gather},
-    people::Browser,
-    search::{folder, import},
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group},
+    imports::{import_folder, write_audio_folder},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -23,7 +23,7 @@ async fn two() -> [Node; 2] {
         Node::start(&["--name", name, "--encoders", "0", "--listen", &address]).await.unwrap()
     };
     let nodes = [start("attic").await, start("barn").await];
-    gather(&nodes).await;
+    form_group(&nodes).await;
     nodes
 }
 
@@ -51,12 +51,12 @@ async fn a_fetched_video_is_for_moderators_until_enough_members_approve_of_showi
     let nodes = two().await;
     let [attic, barn] = &nodes;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
-    import(attic, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
     rules(attic, json!({ "show": "always", "needed": 2 })).await;
     let dir = tempfile::tempdir().unwrap();
-    folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
-    import(attic, dir.path(), Some(GROUP)).await;
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
     for node in &nodes {
         answers(node, VIDEO, StatusCode::FORBIDDEN).await;
         answers(node, "/api/v1/videos/niconico%3Asm2", StatusCode::OK).await;
@@ -106,12 +106,12 @@ async fn a_group_switches_off_what_people_may_do_and_its_moderators_correct_tags
     let nodes = two().await;
     let [attic, barn] = &nodes;
     let dir = tempfile::tempdir().unwrap();
-    folder(
+    write_audio_folder(
         dir.path(),
         &[("sm1", "Kettle Symphony", &["YTPMV", "Spam"]), ("sm2", "Kettle Minor", &["YTPMV"])],
     )
     .await;
-    import(attic, dir.path(), Some(GROUP)).await;
+    import_folder(attic, dir.path(), Some(GROUP)).await;
     answers(barn, VIDEO, StatusCode::OK).await;
     let ada = Browser::invited(barn, "ada", "viewer").await;
     let comments = format!("{VIDEO}/comments");

@@ -11,7 +11,7 @@ use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::pace::node_with;
+use crate::support::sites::node_with_niconico_settings;
 
 const URLS: &str = include_str!("../testdata/urls.tsv");
 
@@ -132,7 +132,7 @@ async fn a_missing_part_of_a_list_is_named_and_has_its_own_exit_status() {
 async fn lists_of_every_kind_are_archived_whole() {
     let fixture = fixture().await.unwrap();
     let free = "requests_per_minute = 0\n[sites.\"bilibili.com\"]\nrequests_per_minute = 0";
-    let (node, _dir) = node_with(&fixture, &fixture.proxy(), free).await;
+    let (node, _dir) = node_with_niconico_settings(&fixture, &fixture.proxy(), free).await;
     let lists = [
         ("https://www.nicovideo.jp/search/SOUGHT_2", "SOUGHT_2", ["niconico:sm30002", "niconico:sm30001"]),
         ("https://www.nicovideo.jp/mylist/2", "お気に入り", ["niconico:sm2001", "niconico:sm2002"]),

@@ -1,14 +1,10 @@
 //! Checks the rules for code on the source files. Each error names the file, the line and the solution.
 
-use std::{
-    collections::BTreeSet,
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-    sync::LazyLock,
-};
+use std::{collections::BTreeSet, fs, path::PathBuf, process::Command, sync::LazyLock};
 
 use serde_json::Value;
+
+use crate::support::repository::{assert_no_violations, git, read, root, run, tracked};
 
 /// Dependencies that `protocol` can have. None of them waits, reads, sends or uses the clock.
 const PROTOCOL_DEPENDENCIES: [&str; 12] = [
@@ -128,7 +124,7 @@ fn protocol_is_made_of_what_is_listed() {
     for name in BTreeSet::from(PROTOCOL_DEPENDENCIES).difference(&found) {
         broken.push(format!("protocol/Cargo.toml: {name} is gone; take it from the list in tidy.rs, too"));
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -152,7 +148,7 @@ fn protocol_decides_and_never_does() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -169,7 +165,7 @@ fn the_crate_system_imports_nothing_about_videos_groups_or_users() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -184,7 +180,7 @@ fn each_foreign_api_has_one_door() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -203,7 +199,7 @@ fn files_say_what_they_are() {
             ));
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -226,7 +222,7 @@ fn every_route_is_documented() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -265,7 +261,7 @@ fn every_setting_is_documented() {
         }
     }
     assert!(settings > 0, "{file}: RunOptions was not found; tell tidy.rs its new name");
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -291,7 +287,7 @@ fn documents_are_linked_and_short() {
     if lines > 150 {
         broken.push(format!("docs/ARCHITECTURE.md: {lines} lines, 150 are allowed; keep the bird's eye"));
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 /// Each promise in SECURITY.md names tests as `module::name`, or `module::beginning…`.
@@ -314,7 +310,7 @@ fn promises_are_held_by_tests_that_there_are() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -330,7 +326,7 @@ fn crates_have_allowed_licences() {
             broken.push(format!("tidy.rs: {name} is not used any more; take it from LICENCE_EXCEPTIONS"));
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -353,7 +349,7 @@ fn npm_packages_have_allowed_licences_and_no_address() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -397,7 +393,7 @@ fn the_top_level_shows_nothing_else() {
         .collect();
     let more =
         found.difference(&expected).map(|name| format!("{name}: does not belong to the top level; move it"));
-    keep(&more.collect::<Vec<_>>());
+    assert_no_violations(&more.collect::<Vec<_>>());
 }
 
 #[test]
@@ -434,7 +430,7 @@ fn dependencies_come_from_the_registry() {
             "Cargo.toml: sled = \"=0.34.7\": its disk format is not promised between versions".to_owned(),
         );
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -446,7 +442,7 @@ fn every_crate_is_held_to_the_lints() {
             broken.push(format!("{file}: add [lints] workspace = true"));
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 #[test]
@@ -461,7 +457,7 @@ fn no_file_knows_the_machine_it_was_written_on() {
             }
         }
     }
-    keep(&broken);
+    assert_no_violations(&broken);
 }
 
 static METADATA: LazyLock<Value> = LazyLock::new(|| {
@@ -472,36 +468,6 @@ static METADATA: LazyLock<Value> = LazyLock::new(|| {
     cargo.args(["metadata", "--format-version", "1", "--offline", "--locked", "--filter-platform", host]);
     serde_json::from_str(&run(&mut cargo)).expect("cargo metadata writes JSON")
 });
-
-pub(crate) fn keep(broken: &[String]) {
-    assert!(broken.is_empty(), "{} house rule(s) broken:\n  {}\n", broken.len(), broken.join("\n  "));
-}
-
-pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace's folder")
-}
-
-pub(crate) fn read(file: &str) -> String {
-    fs::read_to_string(root().join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
-}
-
-fn run(command: &mut Command) -> String {
-    let output = command.current_dir(root()).output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).expect("tools write UTF-8")
-}
-
-fn git(arguments: &[&str]) -> Vec<String> {
-    let names = run(Command::new("git").arg("-c").arg("core.quotePath=false").args(arguments));
-    names.lines().map(str::to_owned).collect()
-}
-
-/// Every existing file that is in git or will be added.
-pub(crate) fn tracked() -> Vec<String> {
-    let mut files = git(&["ls-files", "--cached", "--others", "--exclude-standard"]);
-    files.retain(|file| root().join(file).is_file());
-    files
-}
 
 fn is_rust(file: &str) -> bool {
     PathBuf::from(file).extension().is_some_and(|extension| extension == "rs")
@@ -516,7 +482,7 @@ fn crates() -> Vec<String> {
 }
 
 /// The Rust files in `src` of each crate.
-pub(crate) fn sources() -> Vec<String> {
+fn sources() -> Vec<String> {
     let (mut files, crates) = (tracked(), crates());
     files.retain(|file| is_rust(file) && crates.iter().any(|dir| file.starts_with(&format!("{dir}/src/"))));
     assert!(!files.is_empty(), "no sources found");
@@ -531,7 +497,7 @@ fn code_of(file: &str) -> Vec<(usize, String)> {
 }
 
 /// All paths in `file` with their lines. Grouped imports are expanded.
-pub(crate) fn paths_in(file: &str) -> Vec<(usize, String)> {
+fn paths_in(file: &str) -> Vec<(usize, String)> {
     let mut paths = vec![];
     let mut import: Option<(usize, String)> = None;
     for (number, line) in code_of(file) {
@@ -579,7 +545,7 @@ fn write_out(before: &str, tree: &str, leaves: &mut Vec<String>) {
 }
 
 /// Whether `path` is `outer` or an item in it.
-pub(crate) fn is_in(path: &str, outer: &str) -> bool {
+fn is_in(path: &str, outer: &str) -> bool {
     path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
 }
 

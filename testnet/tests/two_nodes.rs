@@ -12,7 +12,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::{adopt, altered_tools::AlteredTools};
+use crate::support::{altered_tools::AlteredTools, sites::node_with_options};
 
 const SM9: &str = "niconico:sm9";
 const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
@@ -90,7 +90,7 @@ async fn a_second_node_plays_it_keeps_what_it_watched_and_a_third_plays_it_from_
 async fn a_video_is_watched_elsewhere_while_it_is_still_transcoded() {
     let fixture = fixture().await.unwrap();
     let pausing = AlteredTools::pausing_after(300_000).await;
-    let a = adopt::node(&fixture, &pausing.options()).await;
+    let a = node_with_options(&fixture, &pausing.options()).await;
     let b = follower(&a).await;
     let id = a.request(&format!("{}/fixtube/watch/fxfilm", fixture.site())).await.unwrap();
     let path = "/api/v1/videos/fixtube%3Afxfilm";

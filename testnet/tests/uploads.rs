@@ -6,49 +6,20 @@ use horahora_testnet::cluster::{Node, samples};
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-use crate::{
-    browser::{drive, is_usable},
-    people::Browser,
+use crate::support::{
+    browser::{assert_usable, run_browser_script},
+    client::Browser,
+    uploads::{UPLOADS, begin_upload, send_raw},
 };
 
-const UPLOADS: &str = "/api/v1/uploads";
 const PIECE: &str = "application/offset+octet-stream";
 /// The first bytes of a JPEG with 16 x 16 pixels, without image data.
 const BAD_JPEG: &[u8] =
     &[0xff, 0xd8, 0xff, 0xc0, 0, 17, 8, 0, 16, 0, 16, 3, 1, 0x22, 0, 2, 0x11, 1, 3, 0x11, 1];
 
-async fn raw(
-    who: &Browser<'_>,
-    method: Method,
-    path: &str,
-    headers: &[(&str, &str)],
-    body: &[u8],
-) -> reqwest::Response {
-    let request = headers
-        .iter()
-        .fold(who.request(method, path), |request, (name, value)| request.header(*name, *value));
-    request.body(body.to_vec()).send().await.unwrap()
-}
-
-fn encoded(text: &str) -> String {
-    data_encoding::BASE64.encode(text.as_bytes())
-}
-
-pub(crate) async fn begin(who: &Browser<'_>, name: &str, bytes: usize) -> reqwest::Response {
-    let (length, name) = (bytes.to_string(), format!("filename {}", encoded(name)));
-    raw(
-        who,
-        Method::POST,
-        UPLOADS,
-        &[("tus-resumable", "1.0.0"), ("upload-length", &length), ("upload-metadata", &name)],
-        b"",
-    )
-    .await
-}
-
 async fn append(who: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> reqwest::Response {
     let offset = offset.to_string();
-    raw(
+    send_raw(
         who,
         Method::PATCH,
         path,
@@ -60,7 +31,7 @@ async fn append(who: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> r
 
 /// Uploads a complete file with its details, and returns its address.
 async fn sent(who: &Browser<'_>, name: &str, bytes: &[u8], title: &str) -> String {
-    let begun = begin(who, name, bytes.len()).await;
+    let begun = begin_upload(who, name, bytes.len()).await;
     assert_eq!(begun.status(), StatusCode::CREATED);
     let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
     assert_eq!(append(who, &path, 0, bytes).await.status(), StatusCode::NO_CONTENT);
@@ -97,7 +68,7 @@ async fn a_file_comes_in_pieces_over_a_crash_and_is_a_video_then() {
     let film = fs::read(samples().await.unwrap().join("bbb.mp4")).unwrap();
     let ada = Browser::invited(&node, "ada", "trusted").await;
     let half = film.len() / 2;
-    let begun = begin(&ada, "../夏祭り.mp4", film.len()).await;
+    let begun = begin_upload(&ada, "../夏祭り.mp4", film.len()).await;
     let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
     let told = append(&ada, &path, 0, &film[..half]).await;
     assert_eq!(told.headers()["upload-offset"], half.to_string().as_str());
@@ -105,7 +76,7 @@ async fn a_file_comes_in_pieces_over_a_crash_and_is_a_video_then() {
     node.kill().await.unwrap();
     node.restart().await.unwrap();
     let ada = Browser::with(&node, cookie);
-    let head = raw(&ada, Method::HEAD, &path, &[], b"").await;
+    let head = send_raw(&ada, Method::HEAD, &path, &[], b"").await;
     assert_eq!(head.headers()["upload-offset"], half.to_string().as_str());
     assert_eq!(code_of(append(&ada, &path, 0, &film[..8]).await).await, (409, "wrong-offset".to_owned()));
     let more = append(&ada, &path, half, &[&film[half..], b"x"].concat()).await;
@@ -118,14 +89,14 @@ async fn a_file_comes_in_pieces_over_a_crash_and_is_a_video_then() {
         StatusCode::BAD_REQUEST
     );
     assert_eq!(ada.send(Method::POST, &path, &words).await.status(), StatusCode::OK);
-    let png = raw(&ada, Method::PUT, &format!("{path}/thumbnail"), &[], b"<svg onload=alert(1)>").await;
+    let png = send_raw(&ada, Method::PUT, &format!("{path}/thumbnail"), &[], b"<svg onload=alert(1)>").await;
     assert_eq!(code_of(png).await, (400, "bad-picture".to_owned()));
     // An invalid image does not prevent publishing.
     assert_eq!(
-        raw(&ada, Method::PUT, &format!("{path}/thumbnail"), &[], BAD_JPEG).await.status(),
+        send_raw(&ada, Method::PUT, &format!("{path}/thumbnail"), &[], BAD_JPEG).await.status(),
         StatusCode::NO_CONTENT
     );
-    let here: usize = raw(&ada, Method::HEAD, &path, &[], b"").await.headers()["upload-offset"]
+    let here: usize = send_raw(&ada, Method::HEAD, &path, &[], b"").await.headers()["upload-offset"]
         .to_str()
         .unwrap()
         .parse()
@@ -208,7 +179,7 @@ async fn many_files_come_at_once_over_a_broken_connection_and_keep_their_titles(
     }
     let (film, folder) = (dir.path().to_str().unwrap(), folder.path().to_str().unwrap());
     let args = ["--login", &node.login, "--film", film, "--folder", folder];
-    let seen = drive("uploads.mjs", &args, "uploads", &[&node]).await;
+    let seen = run_browser_script("uploads.mjs", &args, "uploads", &[&node]).await;
     assert_eq!(seen["sum"], "Files uploaded: 3 of 4. 1 rejected.", "{seen}");
     let texts: Vec<_> = seen["texts"].as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect();
     let refused = "notes.txt This is not a video or audio file.";
@@ -225,7 +196,7 @@ async fn many_files_come_at_once_over_a_broken_connection_and_keep_their_titles(
         seen["inside"].as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect();
     assert_eq!(inside.len(), 2, "{inside:?}");
     assert!(inside.iter().any(|text| text.contains("horahora import FOLDER")), "{inside:?}");
-    is_usable(&seen);
+    assert_usable(&seen);
 }
 
 #[tokio::test]
@@ -256,7 +227,8 @@ async fn of_viewers_a_moderator_looks_at_each_file_first() {
     let titles: Vec<_> =
         waiting["items"].as_array().unwrap().iter().map(|one| one["title"].clone()).collect();
     assert_eq!(titles, ["spam", "a song"], "the oldest first");
-    let part = raw(&moderator, Method::GET, &format!("{taken}/file"), &[("range", "bytes=4-7")], b"").await;
+    let part =
+        send_raw(&moderator, Method::GET, &format!("{taken}/file"), &[("range", "bytes=4-7")], b"").await;
     assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
     assert!(part.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("sandbox"));
     assert_eq!(part.bytes().await.unwrap(), &two[4..8]);
@@ -294,13 +266,14 @@ async fn what_is_no_film_does_no_harm_and_the_house_says_who_may() {
     let ada = Browser::invited(&node, "ada", "trusted").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
     for name in ["page.html", "a.svg", "noend", "x.mp4/../../../y.sh"] {
-        assert_eq!(code_of(begin(&ada, name, 10).await).await, (400, "bad-file".to_owned()), "{name}");
+        assert_eq!(code_of(begin_upload(&ada, name, 10).await).await, (400, "bad-file".to_owned()), "{name}");
     }
-    assert_eq!(code_of(begin(&ada, "a.mp4", 1 << 40).await).await, (413, "too-large".to_owned()));
-    assert_eq!(code_of(begin(&ada, "a.mp4", 0).await).await, (400, "empty-file".to_owned()));
-    assert_eq!(code_of(begin(&ada, "a.ja.srt", 9).await).await, (400, "file-beside-video".to_owned()));
+    assert_eq!(code_of(begin_upload(&ada, "a.mp4", 1 << 40).await).await, (413, "too-large".to_owned()));
+    assert_eq!(code_of(begin_upload(&ada, "a.mp4", 0).await).await, (400, "empty-file".to_owned()));
+    assert_eq!(code_of(begin_upload(&ada, "a.ja.srt", 9).await).await, (400, "file-beside-video".to_owned()));
     let other =
-        raw(&ada, Method::POST, UPLOADS, &[("tus-resumable", "0.2.2"), ("upload-length", "1")], b"").await;
+        send_raw(&ada, Method::POST, UPLOADS, &[("tus-resumable", "0.2.2"), ("upload-length", "1")], b"")
+            .await;
     assert_eq!(other.status(), StatusCode::PRECONDITION_FAILED);
     let foreign = node.ask(Method::POST, UPLOADS).header("origin", "http://evil.example");
     let foreign = foreign.header("cookie", &ada.cookie).header("upload-length", "1").send().await.unwrap();
@@ -321,12 +294,12 @@ async fn what_is_no_film_does_no_harm_and_the_house_says_who_may() {
 
     // A user can have at most twenty unfinished uploads.
     for number in 0..20 {
-        assert_eq!(begin(&bob, "a.mp4", 10).await.status(), StatusCode::CREATED, "{number}");
+        assert_eq!(begin_upload(&bob, "a.mp4", 10).await.status(), StatusCode::CREATED, "{number}");
     }
-    assert_eq!(code_of(begin(&bob, "a.mp4", 10).await).await, (403, "too-many-uploads".to_owned()));
+    assert_eq!(code_of(begin_upload(&bob, "a.mp4", 10).await).await, (403, "too-many-uploads".to_owned()));
     node.post("/api/v1/house", &json!({ "uploads": "trusted" })).await.unwrap();
-    assert_eq!(code_of(begin(&bob, "a.mp4", 10).await).await, (403, "uploads-closed".to_owned()));
-    assert_eq!(begin(&ada, "a.mp4", 10).await.status(), StatusCode::CREATED);
+    assert_eq!(code_of(begin_upload(&bob, "a.mp4", 10).await).await, (403, "uploads-closed".to_owned()));
+    assert_eq!(begin_upload(&ada, "a.mp4", 10).await.status(), StatusCode::CREATED);
     assert!(bob.get("/upload").await.text().await.unwrap().contains("cannot upload files to this node"));
 }
 
@@ -352,11 +325,11 @@ async fn a_form_without_script_is_enough() {
         body
     };
     let kind = [("content-type", "multipart/form-data; boundary=end")];
-    let untitled = raw(&ada, Method::POST, "/upload", &kind, &form(" ", "my_song.m4a")).await;
+    let untitled = send_raw(&ada, Method::POST, "/upload", &kind, &form(" ", "my_song.m4a")).await;
     assert_eq!(untitled.status(), StatusCode::SEE_OTHER);
     let items = state(&ada, UPLOADS).await["items"].clone();
     assert_eq!(items[0]["title"], "my song", "the file's name is the title");
-    let refused = raw(&ada, Method::POST, "/upload", &kind, &form(" ", "song.txt")).await;
+    let refused = send_raw(&ada, Method::POST, "/upload", &kind, &form(" ", "song.txt")).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
     let page = refused.text().await.unwrap();
     assert!(page.contains("song.txt was not uploaded: "), "{page}");
@@ -366,10 +339,10 @@ async fn a_form_without_script_is_enough() {
     let path = format!("{UPLOADS}/{}", items[0]["id"].as_str().unwrap());
     let taken = until_state(&node, &ada, &path, "taken").await;
     assert_eq!(taken["tags"], json!(["夏", "home"]));
-    let nothing = raw(&ada, Method::POST, "/upload", &kind, b"--end--\r\n").await;
+    let nothing = send_raw(&ada, Method::POST, "/upload", &kind, b"--end--\r\n").await;
     assert_eq!(nothing.status(), StatusCode::BAD_REQUEST);
     assert_eq!(
-        raw(&ada, Method::POST, "/upload", &kind, &form("again", "song.m4a")).await.status(),
+        send_raw(&ada, Method::POST, "/upload", &kind, &form("again", "song.m4a")).await.status(),
         StatusCode::SEE_OTHER
     );
 }

@@ -10,9 +10,7 @@ use horahora_testnet::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-pub(crate) mod setup;
-
-use setup::{Setup, items, missing_parts, rendition, subtitles};
+use crate::support::youtube::{Setup, items, missing_parts, rendition, subtitles};
 
 const HOUR_MS: u64 = 3_600_000;
 

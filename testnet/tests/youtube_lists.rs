@@ -10,7 +10,7 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-use crate::follow::{node_with, one};
+use crate::support::sites::{node_with_check_interval, request_status};
 
 const CHANNEL: &str = "https://www.youtube.com/@own";
 const PLAYLIST: &str = "https://www.youtube.com/playlist?list=PLfixture_own";
@@ -27,7 +27,7 @@ async fn request(node: &Node, url: &str, mut options: Value) -> String {
 async fn until_request(node: &Node, id: &str, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
     let mut last = Value::Null;
     let reached = node.until(what, async || {
-        last = one(node, id).await;
+        last = request_status(node, id).await;
         Ok(holds(&last))
     });
     if let Err(error) = reached.await {
@@ -54,8 +54,8 @@ async fn status(node: &Node) -> String {
 
 /// Lists a source completely, and waits for the end of that listing.
 async fn list_again(node: &Node, id: &str) {
-    let before = one(node, id).await["next_at"].clone();
-    node.post("/api/v1/requests", &json!({ "url": one(node, id).await["url"] })).await.unwrap();
+    let before = request_status(node, id).await["next_at"].clone();
+    node.post("/api/v1/requests", &json!({ "url": request_status(node, id).await["url"] })).await.unwrap();
     until_request(node, id, "the source is listed again", |now| {
         now["state"] == "done" && now["next_at"] != before
     })
@@ -214,7 +214,7 @@ async fn an_update_of_yt_dlp_retries_a_job_that_had_failed_for_good() {
 #[tokio::test]
 async fn a_new_video_for_members_is_archived_when_it_becomes_public() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, 2).await;
+    let (node, _dir) = node_with_check_interval(&fixture, 2).await;
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____"] } }));
     let id = request(&node, PLAYLIST, json!({ "media": true })).await;
     node.settled(&id, &["gone"]).await.unwrap();
@@ -229,7 +229,7 @@ async fn a_new_video_for_members_is_archived_when_it_becomes_public() {
 #[tokio::test]
 async fn a_followed_source_that_stops_working_raises_a_warning_until_it_works_again() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, 1).await;
+    let (node, _dir) = node_with_check_interval(&fixture, 1).await;
     let id = request(&node, &format!("{}/fixtube/channel/moved_1", fixture.site()), json!({})).await;
     node.settled(&id, &["done"]).await.unwrap();
     fixture.set_error("moved_1", Some("removed"));
@@ -252,7 +252,7 @@ async fn a_followed_source_that_stops_working_raises_a_warning_until_it_works_ag
 #[tokio::test]
 async fn a_check_finds_a_new_video_at_the_end_of_a_long_playlist() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, 1).await;
+    let (node, _dir) = node_with_check_interval(&fixture, 1).await;
     // The filter skips deleted videos, so that only one video is downloaded.
     let mut videos: Vec<_> = (0..130).map(|number| format!("old{number:08}")).collect();
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": videos } }));
@@ -269,7 +269,7 @@ async fn a_check_finds_a_new_video_at_the_end_of_a_long_playlist() {
 #[tokio::test]
 async fn an_episode_keeps_its_identity_when_its_url_and_title_change() {
     let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with(&fixture, 1).await;
+    let (node, _dir) = node_with_check_interval(&fixture, 1).await;
     let feed = format!("{}/paid/bees/feed.xml?auth=SUBSCRIBER", fixture.site());
     let id = request(&node, &feed, json!({ "media": true })).await;
     let archived = until_request(&node, &id, "the episode is archived", |now| now["state"] == "done").await;
@@ -283,7 +283,7 @@ async fn an_episode_keeps_its_identity_when_its_url_and_title_change() {
     let moved = async || Ok(node.own(&path).await?["url"].as_str().unwrap().ends_with("/moved.mp4"));
     node.until("the episode has its new URL", moved).await.unwrap();
     list_again(&node, &id).await;
-    assert_eq!(one(&node, &id).await["videos"], videos);
+    assert_eq!(request_status(&node, &id).await["videos"], videos);
     let after = node.own(&path).await.unwrap();
     assert_eq!((&after["manifest"], &after["gone_at"]), (&episode["manifest"], &Value::Null));
     assert!(!after.to_string().contains("SUBSCRIBER"), "{after}");

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use horahora_testnet::fixture::youtube::watch_url;
 use serde_json::{Value, json};
 
-use crate::youtube::setup::{Setup, items, missing_parts, rendition, subtitles};
+use crate::support::youtube::{Setup, items, missing_parts, rendition, subtitles};
 
 /// The types of requests in the site's log that fetch a part.
 const PARTS: [&str; 4] = ["thumbnail", "timedtext", "comments", "chat"];

@@ -13,6 +13,8 @@ use horahora_testnet::{
 use serde_json::Value;
 use tokio::process::Command;
 
+use crate::support::{imports::import_and_wait, storage::leftover_files};
+
 /// An audio track can be longer by the padding of its encoder, and by one frame of another length.
 const SOUND_S: f64 = 0.15;
 
@@ -44,7 +46,7 @@ async fn every_odd_file_plays_as_it_is_or_says_why_not() {
         }
     }
     assert!(wrong.is_empty(), "{}\n{}", wrong.join("\n"), node.log());
-    assert_eq!(left_over(&node.data().join("jobs")), Vec::<String>::new(), "no file is left behind");
+    assert_eq!(leftover_files(&node.data().join("jobs")), Vec::<String>::new(), "no file is left behind");
 }
 
 async fn check(
@@ -186,20 +188,6 @@ fn is<T: PartialEq + std::fmt::Debug>(what: &str, found: T, wanted: T) -> Result
     if found == wanted { Ok(()) } else { Err(format!("{what} is {found:?}, not {wanted:?}")) }
 }
 
-/// Files in a folder, except for journals, which list the data of interrupted runs.
-pub(crate) fn left_over(dir: &Path) -> Vec<String> {
-    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
-    let mut all = Vec::new();
-    for entry in entries.flatten() {
-        if entry.path().is_dir() {
-            all.extend(left_over(&entry.path()));
-        } else if entry.file_name() != "blobs.log" {
-            all.push(entry.path().display().to_string());
-        }
-    }
-    all
-}
-
 /// A phone was rotated during a live stream, so the second part of the recording has another shape.
 #[tokio::test]
 async fn each_part_of_a_recording_is_shown_in_its_own_shape() {
@@ -330,7 +318,7 @@ async fn audio_with_gaps_stays_in_sync_and_other_audio_is_still_copied() {
     }
     let fixture = horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let videos = crate::download::imported(&node, dir.path()).await;
+    let videos = import_and_wait(&node, dir.path()).await;
     for (name, _, is_copied) in cases {
         let video = videos.iter().find(|video| video["url"] == format!("file:{name}")).unwrap();
         let cid = video["manifest"].as_str().unwrap();

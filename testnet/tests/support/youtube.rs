@@ -12,6 +12,8 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
+use crate::support::long_runs::env_or;
+
 /// The states of a request that has ended or waits for a retry.
 const SETTLED: [&str; 6] = ["done", "waiting", "failed", "gone", "refused", "needs-operator"];
 
@@ -93,7 +95,7 @@ impl Setup {
 
     /// Waits for a condition. A shorter deadline from the environment helps to see a failure sooner.
     pub(crate) async fn until(&self, what: &str, condition: impl AsyncFnMut() -> anyhow::Result<bool>) {
-        let deadline = Duration::from_secs(crate::set("HORAHORA_YOUTUBE_DEADLINE_S", DEADLINE.as_secs()));
+        let deadline = Duration::from_secs(env_or("HORAHORA_YOUTUBE_DEADLINE_S", DEADLINE.as_secs()));
         if let Err(error) = self.node.until_within(deadline, what, condition).await {
             panic!("{error:#}\njobs: {}", self.node.own("/api/v1/jobs").await.unwrap());
         }

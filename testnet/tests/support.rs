@@ -1,0 +1,15 @@
+//! Helpers that several test files use. Test files never import each other.
+
+pub(crate) mod altered_tools;
+pub(crate) mod browser;
+pub(crate) mod client;
+pub(crate) mod groups;
+pub(crate) mod imports;
+pub(crate) mod long_runs;
+pub(crate) mod python;
+pub(crate) mod repository;
+pub(crate) mod routes;
+pub(crate) mod sites;
+pub(crate) mod storage;
+pub(crate) mod uploads;
+pub(crate) mod youtube;

@@ -1,0 +1,75 @@
+//! An HTTP client that sends the cookie and the origin like a browser.
+
+use horahora_testnet::cluster::Node;
+use reqwest::{Method, StatusCode, header};
+use serde_json::{Value, json};
+
+pub(crate) const PASSWORD: &str = "correct horse battery";
+
+/// A browser with its cookie. It sends the node's own origin with every change.
+pub(crate) struct Browser<'a> {
+    node: &'a Node,
+    pub(crate) cookie: String,
+}
+
+impl<'a> Browser<'a> {
+    /// Opens the node's login link.
+    pub(crate) async fn operator(node: &'a Node) -> Self {
+        let link = node.say(&["login"]).await.unwrap()["login"].as_str().unwrap().to_owned();
+        let link = link.strip_prefix(&node.url("")).unwrap();
+        let answer = node.ask(Method::GET, link).send().await.unwrap();
+        Self { node, cookie: cookie(&answer) }
+    }
+
+    /// Creates an account with an invitation for this role.
+    pub(crate) async fn invited(node: &'a Node, name: &str, rank: &str) -> Self {
+        let made = node.post("/api/v1/invitations", &json!({ "rank": rank })).await.unwrap();
+        let code = made.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned();
+        let body = json!({ "name": name, "password": PASSWORD, "code": code });
+        let answer = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;
+        assert_eq!(answer.status(), StatusCode::CREATED);
+        Self { node, cookie: cookie(&answer) }
+    }
+
+    /// A browser with an existing cookie.
+    pub(crate) fn with(node: &'a Node, cookie: String) -> Self {
+        Self { node, cookie }
+    }
+
+    /// A browser without an account.
+    pub(crate) fn nobody(node: &'a Node) -> Self {
+        Self { node, cookie: String::new() }
+    }
+
+    /// A request like those of the page scripts.
+    pub(crate) fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
+        self.node
+            .ask(method, path)
+            .header(header::ORIGIN, self.node.url(""))
+            .header(header::COOKIE, &self.cookie)
+    }
+
+    /// Sends JSON like a page script.
+    pub(crate) async fn send(&self, method: Method, path: &str, body: &Value) -> reqwest::Response {
+        let request = self.node.ask(method, path).header(header::ORIGIN, self.node.url(""));
+        request.header(header::COOKIE, &self.cookie).json(body).send().await.unwrap()
+    }
+
+    /// Sends a form.
+    pub(crate) async fn form(&self, path: &str, form: &[(&str, &str)]) -> reqwest::Response {
+        let body = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
+        let request = self.node.ask(Method::POST, path).header(header::ORIGIN, self.node.url("")).body(body);
+        let typed = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+        typed.header(header::COOKIE, &self.cookie).send().await.unwrap()
+    }
+
+    pub(crate) async fn get(&self, path: &str) -> reqwest::Response {
+        self.node.ask(Method::GET, path).header(header::COOKIE, &self.cookie).send().await.unwrap()
+    }
+}
+
+pub(crate) fn cookie(answer: &reqwest::Response) -> String {
+    let set = answer.headers()[header::SET_COOKIE].to_str().unwrap();
+    assert!(set.contains("HttpOnly") && set.contains("SameSite=Lax"), "{set}");
+    set.split(';').next().unwrap().to_owned()
+}

@@ -1,0 +1,48 @@
+//! Virtual environments for tests that use Python programs.
+
+use std::{
+    fs,
+    path::PathBuf,
+    process::Command,
+    sync::{Mutex, PoisonError},
+};
+
+use horahora_testnet::cluster::shared_dir;
+
+use crate::support::repository::{root, run};
+
+/// Programs of a virtual environment with the packages of a file, created at the first call.
+pub(crate) fn python_environment(name: &str, list: &str) -> PathBuf {
+    static ONE: Mutex<()> = Mutex::new(());
+    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let venv = shared_dir().unwrap().join(format!("{name}-venv"));
+    let (wanted, marker) = (root().join(list), venv.join("installed"));
+    let list = fs::read_to_string(&wanted).unwrap();
+    if fs::read_to_string(&marker).is_ok_and(|installed| installed == list) {
+        return venv.join("bin");
+    }
+    let own = venv.join("bin/python");
+    let mut pip = Command::new("python3");
+    pip.args(["-m", "venv", "--clear"]).arg(&venv);
+    // Using the pip of the nodes' tools is faster than creating another one.
+    if let Some(tools) = horahora_system::tools::find(&shared_dir().unwrap().join("tools")) {
+        run(pip.arg("--without-pip"));
+        pip = Command::new(tools.python);
+        pip.args(["-m", "pip", "--python"]).arg(&own);
+    } else {
+        run(&mut pip);
+        pip = Command::new(&own);
+        pip.args(["-m", "pip"]);
+    }
+    pip.args([
+        "install",
+        "--quiet",
+        "--disable-pip-version-check",
+        "--no-deps",
+        "--no-compile",
+        "--requirement",
+    ]);
+    run(pip.arg(&wanted));
+    fs::write(marker, list).unwrap();
+    venv.join("bin")
+}

@@ -1,0 +1,56 @@
+//! Nodes that archive from the simulated sites.
+
+use std::{fmt::Write as _, os::unix::fs::PermissionsExt};
+
+use horahora_testnet::{
+    cluster::{self, Node},
+    fixture::Fixture,
+};
+use serde_json::Value;
+use tempfile::TempDir;
+
+/// A node that can reach the made-up sites, with additional options.
+pub(crate) async fn node_with_options(fixture: &Fixture, more: &[&str]) -> Node {
+    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+    let options = ["--allow-private-sources", "--proxy", &proxy, &args];
+    Node::start(&[&options, more].concat()).await.unwrap()
+}
+
+/// A node that checks followed sources at this interval in seconds. The interval is an environment variable, so a script in
+/// the node's folder sets it and then starts the program.
+pub(crate) async fn node_with_check_interval(fixture: &Fixture, seconds: u32) -> (Node, TempDir) {
+    let dir = TempDir::with_prefix("horahora-follow-").unwrap();
+    let (script, program) = (dir.path().join("horahora"), cluster::binary().unwrap());
+    let mut text = "#!/bin/sh\n".to_owned();
+    writeln!(text, "HORAHORA_CHECK_SECONDS={seconds} exec '{}' \"$@\"", program.display()).unwrap();
+    std::fs::write(&script, text).unwrap();
+    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+    // No request limit, because the interval would otherwise grow to respect it.
+    let settings = "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n[sites.\"youtube.com\"]\nrequests_per_minute = 0\n";
+    std::fs::write(dir.path().join("config.toml"), settings).unwrap();
+    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+    let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
+    (Node::start_in(dir.path(), &options).await.unwrap(), dir)
+}
+
+/// A node that reaches the simulated Niconico through this proxy, with these settings for the site.
+pub(crate) async fn node_with_niconico_settings(
+    fixture: &Fixture,
+    proxy: &str,
+    set: &str,
+) -> (Node, TempDir) {
+    let dir = TempDir::with_prefix("horahora-pace-").unwrap();
+    std::fs::write(dir.path().join("config.toml"), format!("[sites.\"nicovideo.jp\"]\n{set}\n")).unwrap();
+    let args = format!("--ytdlp-args={}", fixture.ytdlp_args());
+    let node =
+        Node::start_in(dir.path(), &["--allow-private-sources", "--proxy", proxy, &args]).await.unwrap();
+    (node, dir)
+}
+
+pub(crate) fn tag_url(name: &str) -> String {
+    format!("https://www.nicovideo.jp/tag/{name}")
+}
+
+pub(crate) async fn request_status(node: &Node, id: &str) -> Value {
+    node.own(&format!("/api/v1/requests/{id}")).await.unwrap()
+}

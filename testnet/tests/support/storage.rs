@@ -1,0 +1,82 @@
+//! Inspects the data that nodes store, and restores it.
+
+use std::{
+    path::{Path, PathBuf},
+    process::Stdio,
+};
+
+use horahora_protocol::Cid;
+use horahora_testnet::cluster::{Node, binary};
+use serde_json::Value;
+use tokio::{io::AsyncWriteExt, process::Command};
+
+pub(crate) async fn storage_state(node: &Node, path: &str) -> Value {
+    node.own(path).await.unwrap_or_default()["held"].clone()
+}
+
+/// Number of nodes with a complete copy of each of these videos.
+pub(crate) async fn count_copies(nodes: &[Node], videos: &[&str]) -> Vec<usize> {
+    let mut all = Vec::new();
+    for video in videos {
+        let mut whole = 0;
+        for node in nodes {
+            whole += usize::from(
+                storage_state(node, &format!("/api/v1/videos/niconico%3A{video}")).await == "whole",
+            );
+        }
+        all.push(whole);
+    }
+    all
+}
+
+pub(crate) fn blob_path(node: &Node, cid: &Cid) -> PathBuf {
+    let name = cid.to_string();
+    node.data().join("blobs").join(&name[name.len() - 3..name.len() - 1]).join(name)
+}
+
+/// Files in a folder, except for journals, which list the data of interrupted runs.
+pub(crate) fn leftover_files(dir: &Path) -> Vec<String> {
+    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
+    let mut all = Vec::new();
+    for entry in entries.flatten() {
+        if entry.path().is_dir() {
+            all.extend(leftover_files(&entry.path()));
+        } else if entry.file_name() != "blobs.log" {
+            all.push(entry.path().display().to_string());
+        }
+    }
+    all
+}
+
+/// The videos in a node's API, without the times and notes that a rebuild does not restore.
+pub(crate) async fn restorable_videos(node: &Node) -> Vec<Value> {
+    let mut all = node.own("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
+    for video in &mut all {
+        // The safety state follows the reports of other nodes, which come later.
+        video
+            .as_object_mut()
+            .unwrap()
+            .retain(|key, _| !["added_at", "reason", "safety"].contains(&key.as_str()));
+    }
+    all.sort_by_key(|video| video["id"].as_str().unwrap().to_owned());
+    all
+}
+
+pub(crate) async fn comments_of(node: &Node, video: &str) -> Value {
+    node.own(&format!("{video}/comments")).await.unwrap()["items"].clone()
+}
+
+/// Restores the node with these words into a folder. Returns whether this succeeded, and the output.
+pub(crate) async fn restore_from_peer(node: &Node, from: &str, words: &str) -> (bool, String) {
+    let mut child = Command::new(binary().unwrap())
+        .args(["restore", "--from", from, "--data-dir"])
+        .arg(node.data())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    child.stdin.take().unwrap().write_all(format!("{words}\n").as_bytes()).await.unwrap();
+    let done = child.wait_with_output().await.unwrap();
+    (done.status.success(), String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned())
+}
