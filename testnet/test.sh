@@ -84,7 +84,7 @@ if [ "${1:-}" = --long ]; then
   PROPTEST_CASES=5000 step "properties, ten times the cases" \
     checked test --workspace --locked --release --test properties --test golden
   for round in $(seq 1 3); do
-    step "crashes, round $round of 3" integration --test-threads=2 crash::
+    step "crashes, round $round of 3" integration --test-threads=2 storage::crash::
   done
   step "100 nodes share out 10,000 jobs under loss and crashes, simulated" \
     target/release/testnet sim claims --loss 5 --crash-every-s 1800
@@ -97,18 +97,18 @@ if [ "${1:-}" = --long ]; then
   step "months in the life of a private group" target/release/testnet chaos life
   # Skips tests that damage or share files on the disk, need a full disk, or cannot reach a bucket.
   HORAHORA_TEST_BUCKET=1 step "the tests once more, with all blobs in a bucket" \
-    integration --test-threads=3 --skip tidy:: \
-    --skip nat:: --skip audits:: --skip scrub:: --skip verify_finds --skip where_room_is_scarce --skip clocks_jump \
+    integration --test-threads=3 --skip repository::conventions:: \
+    --skip network::nat:: --skip storage::storage_checks:: --skip storage::scrub:: --skip verify_finds --skip where_room_is_scarce --skip clocks_jump \
     --skip what_a_shared_folder_has --skip a_site_that_means_harm --skip answers_follow_each_other
   HORAHORA_HOUSES=300 step "ten nodes in three houses with 300 videos, of which one house is gone" \
-    integration --ignored houses::
+    integration --ignored storage::failure_domains::
   step "twenty nodes on a network that fails" integration --ignored --test-threads=1 \
-    mesh::twenty_nodes_agree mesh::twenty_nodes_fetch_two_hundred_videos_once_while
+    network::mesh::twenty_nodes_agree network::mesh::twenty_nodes_fetch_two_hundred_videos_once_while
   HORAHORA_DANMAKU=100000 step "a video with a hundred thousand danmaku" integration ten_thousand_comments
-  HORAHORA_FOLDER=40 step "a folder of 40 videos" integration --ignored import::
+  HORAHORA_FOLDER=40 step "a folder of 40 videos" integration --ignored import::folders::
   HORAHORA_TAG=60 HORAHORA_SPACE=40 HORAHORA_CHANNEL=100 \
     step "a tag of 60, a space of 40 and a channel of 100 of sites that send eager guests away" \
-    integration --ignored --test-threads=3 pooled::
+    integration --ignored --test-threads=3 archiving::group_listing::
   say "done"
   [ ${#failed[@]} -eq 0 ] || { printf 'failed: %s\n' "${failed[@]}" >&2; exit 1; }
   exit 0

@@ -119,10 +119,12 @@ fn protocol_is_made_of_what_is_listed() {
         list(&protocol["dependencies"]).filter(kinds).map(|d| text(&d["name"])).collect();
     let mut broken = vec![];
     for name in found.difference(&PROTOCOL_DEPENDENCIES.into()) {
-        broken.push(format!("protocol/Cargo.toml: {name} is new; may it wait, read, send or ask for the time? Then not here, else list it in tidy.rs"));
+        broken.push(format!("protocol/Cargo.toml: {name} is new; may it wait, read, send or ask for the time? Then not here, else list it in conventions.rs"));
     }
     for name in BTreeSet::from(PROTOCOL_DEPENDENCIES).difference(&found) {
-        broken.push(format!("protocol/Cargo.toml: {name} is gone; take it from the list in tidy.rs, too"));
+        broken.push(format!(
+            "protocol/Cargo.toml: {name} is gone; take it from the list in conventions.rs, too"
+        ));
     }
     assert_no_violations(&broken);
 }
@@ -260,7 +262,7 @@ fn every_setting_is_documented() {
                 .push(format!("{file}:{number}: {key} cannot be set by the environment; give it an env")),
         }
     }
-    assert!(settings > 0, "{file}: RunOptions was not found; tell tidy.rs its new name");
+    assert!(settings > 0, "{file}: RunOptions was not found; tell conventions.rs its new name");
     assert_no_violations(&broken);
 }
 
@@ -290,7 +292,7 @@ fn documents_are_linked_and_short() {
     assert_no_violations(&broken);
 }
 
-/// Each promise in SECURITY.md names tests as `module::name`, or `module::beginning…`.
+/// Each promise in SECURITY.md names tests as `folder::file::name`, or `folder::file::beginning…`.
 #[test]
 fn promises_are_held_by_tests_that_there_are() {
     let mut broken = vec![];
@@ -302,10 +304,10 @@ fn promises_are_held_by_tests_that_there_are() {
             broken.push(format!("docs/SECURITY.md: nothing holds {row}"));
         }
         for test in tests {
-            let (module, name) = test.split_once("::").unwrap_or((test, "?"));
+            let (module, name) = test.rsplit_once("::").unwrap_or((test, "?"));
             let name =
                 name.strip_suffix('…').map_or_else(|| format!("fn {name}("), |name| format!("fn {name}"));
-            if !read(&format!("testnet/tests/{module}.rs")).contains(&name) {
+            if !read(&format!("testnet/tests/integration/{}.rs", module.replace("::", "/"))).contains(&name) {
                 broken.push(format!("docs/SECURITY.md: there is no test {test}"));
             }
         }
@@ -323,7 +325,9 @@ fn crates_have_allowed_licences() {
     for (name, _, _) in LICENCE_EXCEPTIONS {
         let ours = list(&METADATA["packages"]).any(|package| package["name"] == name);
         if !ours && !npm.contains(&format!("\"{name}\"")) {
-            broken.push(format!("tidy.rs: {name} is not used any more; take it from LICENCE_EXCEPTIONS"));
+            broken.push(format!(
+                "conventions.rs: {name} is not used any more; take it from LICENCE_EXCEPTIONS"
+            ));
         }
     }
     assert_no_violations(&broken);
@@ -582,17 +586,17 @@ fn licence_trouble(file: &str, name: &str, licence: &Value) -> Option<String> {
     let excepted =
         |id: &str| LICENCE_EXCEPTIONS.iter().any(|(package, licence, _)| *package == name && *licence == id);
     let Some(expression) = licence.as_str() else {
-        let why = format!("{file}: {name} names no licence; read its files and decide in tidy.rs");
+        let why = format!("{file}: {name} names no licence; read its files and decide in conventions.rs");
         return (!excepted("")).then_some(why);
     };
     match permits(expression, &|id| LICENCES.contains(&id) || excepted(id)) {
         Some(true) => None,
         Some(false) => Some(format!(
-            "{file}: {name} is under {expression}; use another, or except it by name in tidy.rs"
+            "{file}: {name} is under {expression}; use another, or except it by name in conventions.rs"
         )),
-        None => {
-            Some(format!("{file}: {name}: {expression:?} is no licence expression that tidy.rs understands"))
-        }
+        None => Some(format!(
+            "{file}: {name}: {expression:?} is no licence expression that conventions.rs understands"
+        )),
     }
 }
 

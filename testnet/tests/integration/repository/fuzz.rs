@@ -3,7 +3,7 @@
 use std::{fs, path::Path, process::Command};
 
 #[expect(unreachable_pub, reason = "to the fuzzer this is a crate")]
-#[path = "../fuzz/src/lib.rs"]
+#[path = "../../../fuzz/src/lib.rs"]
 mod decoders;
 
 /// Number of damaged variants of each input.

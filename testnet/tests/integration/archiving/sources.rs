@@ -13,7 +13,7 @@ use tokio::process::Command;
 
 use crate::support::sites::node_with_niconico_settings;
 
-const URLS: &str = include_str!("../testdata/urls.tsv");
+const URLS: &str = include_str!("../../../testdata/urls.tsv");
 
 #[tokio::test]
 async fn no_field_of_a_site_stops_or_hides_a_video() {
