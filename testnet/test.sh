@@ -98,8 +98,8 @@ if [ "${1:-}" = --long ]; then
   # Skips tests that damage or share files on the disk, need a full disk, or cannot reach a bucket.
   HORAHORA_TEST_BUCKET=1 step "the tests once more, with all blobs in a bucket" \
     integration --test-threads=3 --skip repository::conventions:: \
-    --skip network::nat:: --skip storage::storage_checks:: --skip storage::scrub:: --skip verify_finds --skip where_room_is_scarce --skip clocks_jump \
-    --skip what_a_shared_folder_has --skip a_site_that_means_harm --skip answers_follow_each_other
+    --skip network::nat:: --skip storage::storage_checks:: --skip storage::scrub:: --skip verify_finds --skip low_disks_drop_surplus --skip clocks_jump \
+    --skip blobs_from_a_shared_folder --skip malicious_site_cannot_harm --skip pipelined_responses
   HORAHORA_HOUSES=300 step "ten nodes in three houses with 300 videos, of which one house is gone" \
     integration --ignored storage::failure_domains::
   step "twenty nodes on a network that fails" integration --ignored --test-threads=1 \

@@ -50,7 +50,7 @@ async fn becomes(node: &Node, number: u64, state: &str, code: &str) {
 }
 
 #[tokio::test]
-async fn listed_videos_wait_and_are_decided_singly_by_creator_and_by_tag() {
+async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) = node(&fixture).await;
     node.say(&["group", "policy", "--approve", "always"]).await.unwrap();
@@ -112,7 +112,7 @@ async fn listed_videos_wait_and_are_decided_singly_by_creator_and_by_tag() {
 }
 
 #[tokio::test]
-async fn what_one_member_approves_of_counts_for_all_and_known_creators_need_no_approval() {
+async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     let fixture = fixture().await.unwrap();
     let ((a, _first), (b, _second)) = (node(&fixture).await, node(&fixture).await);
     let nodes = [a, b];
@@ -144,7 +144,7 @@ async fn what_one_member_approves_of_counts_for_all_and_known_creators_need_no_a
 }
 
 #[tokio::test]
-async fn what_a_list_does_not_tell_is_asked_for_before_people_decide() {
+async fn missing_creators_and_tags_are_fetched_before_approval() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node(&fixture).await;
     node.say(&["group", "policy", "--approve", "always"]).await.unwrap();

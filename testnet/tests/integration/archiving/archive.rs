@@ -52,7 +52,7 @@ async fn every_kind_of_media_becomes_playable() {
 }
 
 #[tokio::test]
-async fn a_video_is_downloaded_once_however_it_is_asked_for() {
+async fn video_is_downloaded_once_for_all_forms_of_its_link() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     fixture.hold(true);
@@ -89,7 +89,7 @@ async fn a_video_is_downloaded_once_however_it_is_asked_for() {
 }
 
 #[tokio::test]
-async fn a_creator_is_archived_whole_and_listed_newest_first() {
+async fn all_videos_of_a_creator_are_archived_and_listed_newest_first() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let videos = node.archive(&format!("{}/fixtube/user/u1", fixture.site())).await.unwrap();
@@ -111,7 +111,7 @@ async fn a_creator_is_archived_whole_and_listed_newest_first() {
 }
 
 #[tokio::test]
-async fn a_site_that_fails_for_a_while_is_asked_again() {
+async fn download_is_retried_after_a_temporary_site_failure() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     fixture.set_error("fx7", Some("503"));

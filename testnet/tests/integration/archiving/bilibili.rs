@@ -46,7 +46,7 @@ async fn danmaku(node: &Node, video: &Value) -> Vec<(u64, String)> {
 }
 
 #[tokio::test]
-async fn the_parts_of_a_video_are_videos_with_all_their_danmaku() {
+async fn each_part_is_archived_as_a_video_with_all_its_danmaku() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     let parts = node.archive("https://www.bilibili.com/video/BV1Part00012").await.unwrap();
@@ -84,7 +84,7 @@ async fn the_parts_of_a_video_are_videos_with_all_their_danmaku() {
 }
 
 #[tokio::test]
-async fn danmaku_of_a_long_video_do_not_end_where_the_sites_file_does() {
+async fn long_video_gets_more_danmaku_than_the_xml_file_contains() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     let long = node.archive("https://www.bilibili.com/video/BV1Long00001").await.unwrap();
@@ -106,7 +106,7 @@ async fn danmaku_of_a_long_video_do_not_end_where_the_sites_file_does() {
 }
 
 #[tokio::test]
-async fn a_space_is_archived_but_for_what_is_gone_from_it() {
+async fn space_is_archived_except_for_deleted_videos() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     fixture.set_error("BV1Hora00002", Some("removed"));
@@ -147,7 +147,7 @@ async fn a_space_is_archived_but_for_what_is_gone_from_it() {
 }
 
 #[tokio::test]
-async fn a_space_does_not_say_which_videos_have_parts_and_all_of_them_are_archived() {
+async fn all_parts_are_archived_although_the_space_does_not_list_them() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     let id = node.request("https://space.bilibili.com/9001/video").await.unwrap();
@@ -170,7 +170,7 @@ async fn a_space_does_not_say_which_videos_have_parts_and_all_of_them_are_archiv
 }
 
 #[tokio::test]
-async fn what_is_blocked_by_risk_control_waits_and_is_fetched_when_that_ends() {
+async fn video_blocked_by_risk_control_is_downloaded_after_the_block() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     fixture.set_error("7001", Some("412"));
@@ -193,7 +193,7 @@ async fn what_is_blocked_by_risk_control_waits_and_is_fetched_when_that_ends() {
 }
 
 #[tokio::test]
-async fn a_channel_is_archived_with_its_tabs_and_the_lists_in_them() {
+async fn channel_is_archived_with_its_tabs_and_their_playlists() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
     let url = format!("{}/fixtube/channel/rabbit_4", fixture.site());

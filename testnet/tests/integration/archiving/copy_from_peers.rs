@@ -15,7 +15,7 @@ async fn whole(node: &Node, video: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn what_a_followed_node_has_is_mirrored_into_the_group() {
+async fn video_of_a_followed_node_is_copied_into_the_group() {
     let fixture = fixture().await.unwrap();
     let mut x = Node::at(&fixture).await.unwrap();
     let made = x.archive(SM9_URL).await.unwrap().remove(0);
@@ -40,7 +40,7 @@ async fn what_a_followed_node_has_is_mirrored_into_the_group() {
 }
 
 #[tokio::test]
-async fn what_is_gone_at_the_site_is_mirrored_from_strangers_if_that_is_allowed() {
+async fn deleted_video_is_copied_from_unknown_peers_if_allowed() {
     let fixture = fixture().await.unwrap();
     let x = Node::at(&fixture).await.unwrap();
     // A list can still contain a video that was deleted.
@@ -72,7 +72,7 @@ async fn what_is_gone_at_the_site_is_mirrored_from_strangers_if_that_is_allowed(
 }
 
 #[tokio::test]
-async fn two_captures_of_one_video_are_one_page_and_every_node_shows_the_same_one() {
+async fn two_captures_share_one_page_and_all_nodes_prefer_the_same() {
     let fixture = fixture().await.unwrap();
     // The nodes do not know each other, so each captures the video.
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
@@ -104,7 +104,7 @@ async fn two_captures_of_one_video_are_one_page_and_every_node_shows_the_same_on
 }
 
 #[tokio::test]
-async fn a_poorer_capture_plays_while_nobody_has_the_better_one() {
+async fn worse_capture_plays_while_the_better_one_is_unavailable() {
     let fixture = fixture().await.unwrap();
     let (poor, mut good) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
     let url = format!("{}/fixtube/watch/fxm7", fixture.site());
@@ -134,7 +134,7 @@ async fn a_poorer_capture_plays_while_nobody_has_the_better_one() {
 }
 
 #[tokio::test]
-async fn what_yt_dlp_called_otherwise_before_is_the_same_video() {
+async fn video_with_an_earlier_yt_dlp_id_is_not_archived_twice() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let made = node.archive(&format!("{}/fixtube/user/m_2", fixture.site())).await.unwrap();

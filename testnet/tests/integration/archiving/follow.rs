@@ -27,7 +27,7 @@ fn has(request: &Value, video: &str) -> bool {
 }
 
 #[tokio::test]
-async fn a_new_upload_is_archived_soon_and_pages_say_when_the_next_check_is() {
+async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_with_check_interval(&fixture, 2).await;
     let url = format!("{}/fixtube/channel/rabbit_2", fixture.site());

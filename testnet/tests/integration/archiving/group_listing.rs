@@ -30,17 +30,17 @@ const MOST: usize = 20;
 type Stands = BTreeMap<String, (String, String)>;
 
 #[tokio::test]
-async fn a_group_gets_a_tag_whole_from_a_site_that_sends_eager_guests_away() {
+async fn group_archives_a_complete_tag_within_the_rate_limit() {
     a_tag_is_archived(3, 18, LONG).await;
 }
 
 #[tokio::test]
-async fn a_group_gets_a_space_whole_from_a_site_with_risk_control() {
+async fn group_archives_a_complete_space_despite_risk_control() {
     a_space_is_archived(3, 6, LONG).await;
 }
 
 #[tokio::test]
-async fn a_group_gets_a_channel_whole_with_its_tabs_and_lists() {
+async fn group_archives_a_complete_channel_with_its_tabs_and_lists() {
     a_channel_is_archived(3, 8, LONG).await;
 }
 
@@ -48,21 +48,21 @@ async fn a_group_gets_a_channel_whole_with_its_tabs_and_lists() {
 /// videos than 2,000.
 #[tokio::test]
 #[ignore = "takes two hours"]
-async fn five_nodes_get_a_tag_of_two_thousand_whole() {
+async fn five_nodes_archive_a_tag_of_two_thousand_videos() {
     a_tag_is_archived(5, env_or("HORAHORA_TAG", 2_000), HOURS).await;
 }
 
 /// Takes half an hour, because a video needs nine requests. `HORAHORA_SPACE` sets another number, below 1,000.
 #[tokio::test]
 #[ignore = "takes half an hour"]
-async fn five_nodes_get_a_space_of_three_hundred_whole() {
+async fn five_nodes_archive_a_space_of_three_hundred_videos() {
     a_space_is_archived(5, env_or("HORAHORA_SPACE", 300), HOURS).await;
 }
 
 /// `HORAHORA_CHANNEL` sets another number of videos.
 #[tokio::test]
 #[ignore = "takes half an hour"]
-async fn five_nodes_get_a_channel_of_a_thousand_whole() {
+async fn five_nodes_archive_a_channel_of_a_thousand_videos() {
     a_channel_is_archived(5, env_or("HORAHORA_CHANNEL", 1_000), HOURS).await;
 }
 

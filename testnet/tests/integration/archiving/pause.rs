@@ -16,7 +16,7 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 #[tokio::test]
-async fn a_node_that_rests_begins_nothing_until_it_goes_on() {
+async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
     let told = node.say(&["pause", "2"]).await.unwrap();
@@ -35,7 +35,7 @@ async fn a_node_that_rests_begins_nothing_until_it_goes_on() {
 }
 
 #[tokio::test]
-async fn a_service_reads_its_settings_again_when_it_is_asked_to() {
+async fn service_reloads_its_settings_on_request() {
     let node = Node::start(&[]).await.unwrap();
     let month = async || node.own("/api/v1/rest").await.unwrap()["month"].clone();
     std::fs::write(node.data().join("config.toml"), "month_gb = 300\n").unwrap();
@@ -47,7 +47,7 @@ async fn a_service_reads_its_settings_again_when_it_is_asked_to() {
 }
 
 #[tokio::test]
-async fn copies_wait_and_what_is_watched_comes() {
+async fn paused_node_delays_copies_but_fetches_watched_videos() {
     let nodes = group_of_two().await;
     let (attic, barn) = (&nodes[0], &nodes[1]);
     let dir = tempfile::tempdir().unwrap();

@@ -16,7 +16,7 @@ async fn site(node: &Node) -> Value {
 }
 
 #[tokio::test]
-async fn what_a_day_allows_is_kept_over_a_restart_and_told() {
+async fn daily_limit_survives_a_restart_and_is_shown() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_day = 12").await;
@@ -41,7 +41,7 @@ async fn what_a_day_allows_is_kept_over_a_restart_and_told() {
 }
 
 #[tokio::test]
-async fn a_site_that_wants_to_be_left_alone_is_over_a_restart_until_a_person_says_otherwise() {
+async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
     fixture.set_error("sm9", Some("429"));
@@ -62,7 +62,7 @@ async fn a_site_that_wants_to_be_left_alone_is_over_a_restart_until_a_person_say
 }
 
 #[tokio::test]
-async fn a_long_listing_that_was_broken_off_goes_on_where_it_was() {
+async fn interrupted_listing_resumes_at_its_position() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
@@ -86,7 +86,7 @@ async fn a_long_listing_that_was_broken_off_goes_on_where_it_was() {
 }
 
 #[tokio::test]
-async fn cookies_are_given_on_the_page_and_mistakes_are_told() {
+async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let give = async |site: &str, text: String| {

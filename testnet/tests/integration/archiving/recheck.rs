@@ -9,7 +9,7 @@ use crate::support::{
 };
 
 #[tokio::test]
-async fn later_comments_and_words_are_kept_beside_the_first_ones_and_a_loss_is_told() {
+async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
@@ -72,7 +72,7 @@ async fn later_comments_and_words_are_kept_beside_the_first_ones_and_a_loss_is_t
 }
 
 #[tokio::test]
-async fn what_nobody_holds_any_more_is_fetched_from_its_origin_again() {
+async fn video_without_any_copy_is_downloaded_again() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
@@ -106,7 +106,7 @@ async fn what_nobody_holds_any_more_is_fetched_from_its_origin_again() {
 }
 
 #[tokio::test]
-async fn what_was_deleted_comes_back_from_a_file() {
+async fn deleted_video_is_restored_by_an_import() {
     let (node, dir) = (Node::start(&[]).await.unwrap(), tempfile::tempdir().unwrap());
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     let path = "/api/v1/videos/niconico%3Asm1";
@@ -132,7 +132,7 @@ async fn what_was_deleted_comes_back_from_a_file() {
 }
 
 #[tokio::test]
-async fn what_is_offered_in_a_better_form_is_captured_once_more_and_both_stay() {
+async fn better_quality_is_archived_as_a_second_capture() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
@@ -164,7 +164,7 @@ async fn what_is_offered_in_a_better_form_is_captured_once_more_and_both_stay() 
 }
 
 #[tokio::test]
-async fn words_alone_are_kept_where_no_more_is_wanted_and_the_picture_comes_when_it_is() {
+async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;

@@ -22,7 +22,7 @@ async fn one(node: &Node, id: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_paused_request_begins_nothing_and_goes_on_when_it_is_resumed() {
+async fn paused_request_starts_no_jobs_until_it_is_resumed() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     fixture.set_rate(Some(20_000));
@@ -55,7 +55,7 @@ async fn a_paused_request_begins_nothing_and_goes_on_when_it_is_resumed() {
 }
 
 #[tokio::test]
-async fn options_choose_which_videos_are_fetched_and_say_why_others_are_not() {
+async fn request_options_filter_videos_and_skipped_ones_show_the_reason() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let url = format!("{}/fixtube/user/m_30", fixture.site());
@@ -89,7 +89,7 @@ async fn options_choose_which_videos_are_fetched_and_say_why_others_are_not() {
 }
 
 #[tokio::test]
-async fn a_removed_request_stops_keeps_what_is_archived_and_can_be_asked_anew() {
+async fn removed_request_stops_keeps_its_videos_and_can_be_repeated() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let url = format!("{}/fixtube/user/m_5", fixture.site());
@@ -114,7 +114,7 @@ async fn a_removed_request_stops_keeps_what_is_archived_and_can_be_asked_anew() 
 }
 
 #[tokio::test]
-async fn a_list_is_looked_at_again_and_its_new_videos_are_fetched() {
+async fn recheck_of_a_list_downloads_its_new_videos() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let id = ask(&node, "https://www.nicovideo.jp/tag/YTPMV_1", &json!({})).await;
@@ -131,7 +131,7 @@ async fn a_list_is_looked_at_again_and_its_new_videos_are_fetched() {
 }
 
 #[tokio::test]
-async fn what_one_member_says_of_a_request_counts_for_all() {
+async fn pausing_and_resuming_a_request_applies_to_all_members() {
     let fixture = fixture().await.unwrap();
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
     a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
@@ -164,7 +164,7 @@ async fn what_one_member_says_of_a_request_counts_for_all() {
 }
 
 #[tokio::test]
-async fn who_asks_for_what_is_wanted_already_is_a_subscriber_and_one_priority_counts_for_all() {
+async fn duplicate_request_adds_a_subscriber_and_shares_its_priority() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&nodes).await;
@@ -189,7 +189,7 @@ async fn who_asks_for_what_is_wanted_already_is_a_subscriber_and_one_priority_co
 }
 
 #[tokio::test]
-async fn what_vanished_from_its_origin_is_told_and_stays() {
+async fn video_deleted_on_the_original_site_is_marked_and_kept() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let url = "https://www.nicovideo.jp/tag/GONE_3";

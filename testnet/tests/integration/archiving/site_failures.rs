@@ -5,7 +5,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn what_can_never_be_a_source_is_refused_at_once() {
+async fn invalid_links_are_refused_immediately() {
     let fixture = fixture().await.unwrap();
     let node = Node::start(&["--proxy", &fixture.proxy()]).await.unwrap();
     for (body, code) in [
@@ -33,7 +33,7 @@ async fn what_can_never_be_a_source_is_refused_at_once() {
 }
 
 #[tokio::test]
-async fn what_a_site_refuses_gets_its_code_and_reason() {
+async fn site_refusals_get_their_code_and_reason() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let secret = node.data().join("secret.txt");
@@ -94,7 +94,7 @@ async fn what_a_site_refuses_gets_its_code_and_reason() {
 }
 
 #[tokio::test]
-async fn unknown_things_are_not_found() {
+async fn unknown_ids_and_paths_return_not_found() {
     let node = Node::start(&[]).await.unwrap();
     let unknown = horahora_protocol::Cid::of(horahora_protocol::Codec::Raw, b"nobody has this");
     let sha = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy";
@@ -122,7 +122,7 @@ async fn unknown_things_are_not_found() {
 }
 
 #[tokio::test]
-async fn dead_proxies_and_bad_cookies_are_told_in_plain_words() {
+async fn unreachable_proxies_and_invalid_cookies_get_clear_messages() {
     let fixture = fixture().await.unwrap();
     let args = format!("--ytdlp-args={}", fixture.ytdlp_args());
     let mut node =
@@ -152,7 +152,7 @@ async fn dead_proxies_and_bad_cookies_are_told_in_plain_words() {
 }
 
 #[tokio::test]
-async fn a_full_disk_is_told_and_what_waits_for_room_goes_on_by_itself() {
+async fn full_disk_is_reported_and_waiting_jobs_resume_automatically() {
     let fixture = fixture().await.unwrap();
     let disk = SmallDisk::mount("220m").await;
     let args = format!("--ytdlp-args={}", fixture.ytdlp_args());

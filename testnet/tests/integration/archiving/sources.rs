@@ -16,7 +16,7 @@ use crate::support::sites::node_with_niconico_settings;
 const URLS: &str = include_str!("../../../testdata/urls.tsv");
 
 #[tokio::test]
-async fn no_field_of_a_site_stops_or_hides_a_video() {
+async fn odd_metadata_from_a_site_neither_fails_nor_hides_a_video() {
     let python = tools().await.unwrap().python;
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/driver.py");
     let checked = Command::new(python).args(["-I", "-X", "utf8"]).arg(script).arg(DRIVER).output();
@@ -25,7 +25,7 @@ async fn no_field_of_a_site_stops_or_hides_a_video() {
 }
 
 #[tokio::test]
-async fn links_are_told_apart_without_asking_anyone() {
+async fn links_are_classified_without_network_requests() {
     let tools = tools().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let plugins = write_plugins(dir.path()).unwrap();
@@ -58,7 +58,7 @@ async fn inspected(node: &Node, url: &str, offline: bool) -> Value {
 }
 
 #[tokio::test]
-async fn a_link_says_what_it_is_before_it_is_archived() {
+async fn link_is_previewed_before_it_is_archived() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let short = inspected(&node, "https://nico.ms/sm9", true).await;
@@ -93,7 +93,7 @@ async fn a_tag_of_niconico_is_archived_by_our_own_lister() {
 }
 
 #[tokio::test]
-async fn a_creator_has_a_page_with_what_is_archived_of_them() {
+async fn creator_page_lists_their_archived_videos() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     for id in ["sm11", "sm12"] {
@@ -129,7 +129,7 @@ async fn a_missing_part_of_a_list_is_named_and_has_its_own_exit_status() {
 }
 
 #[tokio::test]
-async fn lists_of_every_kind_are_archived_whole() {
+async fn lists_of_every_kind_are_archived_completely() {
     let fixture = fixture().await.unwrap();
     let free = "requests_per_minute = 0\n[sites.\"bilibili.com\"]\nrequests_per_minute = 0";
     let (node, _dir) = node_with_niconico_settings(&fixture, &fixture.proxy(), free).await;
@@ -183,7 +183,7 @@ async fn lists_of_every_kind_are_archived_whole() {
 }
 
 #[tokio::test]
-async fn a_podcasts_feed_is_a_list_of_its_files() {
+async fn podcast_feed_is_archived_as_a_list_of_its_files() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let request = node.request(&format!("{}/feed.xml", fixture.site())).await.unwrap();

@@ -22,7 +22,7 @@ async fn a_friend_watches_the_videos_of_a_new_user() {
 }
 
 #[tokio::test]
-async fn a_request_names_what_is_missing_and_strangers_see_no_paths() {
+async fn incomplete_request_lists_its_failures_and_hides_paths_from_visitors() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let id = node.request(&format!("{}/fixtube/list/rabbit_1_lost", fixture.site())).await.unwrap();

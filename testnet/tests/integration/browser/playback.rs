@@ -21,7 +21,7 @@ async fn archive_and_watch(node: &Node, source: &str, subtitles: &str, shots: &s
 }
 
 #[tokio::test]
-async fn paste_watch_and_look() {
+async fn pasted_link_plays_in_the_browser() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     fixture.set_rate(Some(400_000));
@@ -33,7 +33,7 @@ async fn paste_watch_and_look() {
 }
 
 #[tokio::test]
-async fn two_operators_share_a_private_group() {
+async fn two_admins_create_and_join_a_private_group() {
     let (ada, bob) =
         (Node::start(&["--name", "ada"]).await.unwrap(), Node::start(&["--name", "bob"]).await.unwrap());
     let (here, other) = (login_link(&ada).await, login_link(&bob).await);
@@ -71,7 +71,7 @@ async fn two_operators_share_a_private_group() {
 }
 
 #[tokio::test]
-async fn a_viewer_seeks_and_changes_everything_there_is_to_change() {
+async fn player_seeks_and_switches_quality_audio_and_subtitles() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fxlong", fixture.site())).await.unwrap();
@@ -85,7 +85,7 @@ async fn a_viewer_seeks_and_changes_everything_there_is_to_change() {
 }
 
 #[tokio::test]
-async fn somebody_makes_an_account_finds_a_video_and_says_something() {
+async fn new_user_signs_up_searches_and_comments() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -117,7 +117,7 @@ async fn somebody_makes_an_account_finds_a_video_and_says_something() {
 }
 
 #[tokio::test]
-async fn members_send_films_play_lists_and_report_and_moderators_answer() {
+async fn members_upload_play_lists_and_report_videos_to_moderators() {
     fixture().await.unwrap();
     let node = Node::start(&[]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -146,7 +146,7 @@ async fn members_send_films_play_lists_and_report_and_moderators_answer() {
 }
 
 #[tokio::test]
-async fn an_operator_looks_after_the_house_and_a_person_moves_to_another_one() {
+async fn admin_pages_work_and_an_account_moves_to_another_node() {
     fixture().await.unwrap();
     let start = async |name| {
         let address = ports::fixed_address().unwrap();

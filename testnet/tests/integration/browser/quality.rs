@@ -69,7 +69,7 @@ async fn is_light(node: &Node) {
 }
 
 #[tokio::test]
-async fn the_home_page_is_light_and_controls_stay_under_the_pointer() {
+async fn pages_load_little_data_and_controls_stay_under_the_pointer() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let visitor = Node::start(&["--peer", &node.address().await.unwrap()]).await.unwrap();
@@ -143,7 +143,7 @@ async fn plays_by_itself(node: &Node, path: &str) {
 }
 
 #[tokio::test]
-async fn lighthouse_finds_home_and_watch_good() {
+async fn home_and_watch_pages_pass_lighthouse() {
     fixture().await.unwrap();
     let node = Node::start(&[]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

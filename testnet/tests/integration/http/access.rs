@@ -14,7 +14,7 @@ use tokio::{
 };
 
 #[tokio::test]
-async fn changing_needs_the_token_or_the_login_link_and_the_own_origin() {
+async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     let node = Node::start(&[]).await.unwrap();
     let body = json!({ "url": "not a link" }).to_string();
     let post = || node.ask(Method::POST, "/api/v1/requests").body(body.clone());
@@ -76,7 +76,7 @@ async fn a_session_and_the_identity_survive_a_restart() {
 }
 
 #[tokio::test]
-async fn blobs_are_immutable_and_ranged() {
+async fn blobs_are_served_as_immutable_and_support_ranges() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let videos = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
@@ -111,7 +111,7 @@ async fn blobs_are_immutable_and_ranged() {
 
 /// The kernel sends data from files, and hyper everything else. All bytes must arrive in the correct order.
 #[tokio::test]
-async fn answers_follow_each_other_on_one_line() {
+async fn pipelined_responses_keep_their_order() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let videos = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();

@@ -30,7 +30,7 @@ const EXAMPLES: u32 = 4;
 const REACHED: usize = 80;
 
 #[tokio::test]
-async fn the_document_says_who_may_call_what() {
+async fn openapi_document_states_the_role_of_each_operation() {
     let node = Node::start(&[]).await.unwrap();
     let document = node.get("/api/v1/openapi.json").await.unwrap();
     assert_eq!(document["openapi"], "3.1.0");
@@ -54,7 +54,7 @@ async fn the_document_says_who_may_call_what() {
 }
 
 #[tokio::test]
-async fn every_error_has_one_form() {
+async fn all_errors_have_the_same_json_format() {
     let node = Node::start(&[]).await.unwrap();
     let code = async |request: reqwest::RequestBuilder| {
         let answer = request.send().await.unwrap();
@@ -77,7 +77,7 @@ async fn every_error_has_one_form() {
 }
 
 #[tokio::test]
-async fn the_page_shows_every_operation_and_loads_nothing_from_elsewhere() {
+async fn api_page_lists_every_operation_without_external_resources() {
     let node = Node::start(&[]).await.unwrap();
     let answer = node.ask(Method::GET, "/api").send().await.unwrap();
     assert_eq!(answer.status(), StatusCode::OK);
@@ -103,7 +103,7 @@ async fn the_page_shows_every_operation_and_loads_nothing_from_elsewhere() {
 }
 
 #[tokio::test]
-async fn the_page_is_translated_and_the_document_stays_english() {
+async fn api_page_is_translated_and_the_openapi_document_stays_english() {
     let node = Node::start(&[]).await.unwrap();
     let read = async |path: &str, language: &str| {
         let request = node.ask(Method::GET, path).header(header::ACCEPT_LANGUAGE, language);
@@ -176,7 +176,7 @@ async fn ask(
 }
 
 #[tokio::test]
-async fn whatever_is_asked_is_answered_as_the_document_says() {
+async fn generated_requests_get_the_documented_responses() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

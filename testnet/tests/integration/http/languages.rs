@@ -18,7 +18,7 @@ async fn page(node: &Node, path: &str, accepted: &str, cookie: &str) -> String {
 }
 
 #[tokio::test]
-async fn everybody_is_answered_in_their_language() {
+async fn pages_use_the_language_of_the_browser() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let answer = asked(&node, "/", "ja,en;q=0.5", "").await;
     assert_eq!(answer.headers()[header::CONTENT_LANGUAGE], "ja");
@@ -55,7 +55,7 @@ async fn everybody_is_answered_in_their_language() {
 }
 
 #[tokio::test]
-async fn a_language_is_chosen_and_the_way_back_stays_here() {
+async fn language_switch_redirects_only_within_the_node() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let choose = async |from: Option<&str>, lang: &str| {
         let mut request = Browser::nobody(&node).request(Method::POST, "/language");
@@ -88,7 +88,7 @@ async fn a_language_is_chosen_and_the_way_back_stays_here() {
 }
 
 #[tokio::test]
-async fn what_people_write_is_text_in_every_language() {
+async fn user_text_is_escaped_in_every_language() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

@@ -64,7 +64,7 @@ async fn node() -> (Node, tempfile::TempDir) {
 }
 
 #[tokio::test]
-async fn script_in_every_field_stays_text_on_every_page() {
+async fn scripts_in_any_field_are_escaped_on_every_page() {
     let (node, _dir) = node().await;
     let admin = Browser::invited(&node, "ada", "admin").await;
     let (post, put) = (Method::POST, Method::PUT);
@@ -155,7 +155,7 @@ async fn script_in_every_field_stays_text_on_every_page() {
 
 /// A page of another site cannot change anything, even if the browser sends this node's cookies.
 #[tokio::test]
-async fn no_form_of_another_site_changes_anything() {
+async fn cross_site_forms_change_nothing() {
     let node = Node::start(&[]).await.unwrap();
     let admin = Browser::invited(&node, "ada", "admin").await;
     let before = admin.get("/api/v1/audit").await.json::<Value>().await.unwrap();
@@ -184,7 +184,7 @@ async fn no_form_of_another_site_changes_anything() {
 }
 
 #[tokio::test]
-async fn a_session_that_somebody_else_chose_is_never_logged_in() {
+async fn login_never_reuses_a_session_chosen_by_an_attacker() {
     let node = Node::start(&[]).await.unwrap();
     let name = Browser::invited(&node, "ada", "viewer").await.cookie;
     let name = name.split('=').next().unwrap().to_owned();
@@ -202,7 +202,7 @@ async fn a_session_that_somebody_else_chose_is_never_logged_in() {
 }
 
 #[tokio::test]
-async fn no_address_leads_away_from_the_node_or_out_of_its_folders() {
+async fn open_redirects_and_path_traversal_are_refused() {
     let (node, _dir) = node().await;
     Browser::invited(&node, "ada", "viewer").await;
     let away = [
@@ -274,7 +274,7 @@ async fn no_address_leads_away_from_the_node_or_out_of_its_folders() {
 
 /// A title or a file name never becomes a header.
 #[tokio::test]
-async fn a_name_with_line_ends_is_no_header() {
+async fn line_breaks_in_names_cannot_inject_headers() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -300,7 +300,7 @@ async fn a_name_with_line_ends_is_no_header() {
 
 /// Images with a small file size and huge dimensions, and HTML pages, are rejected as thumbnails.
 #[tokio::test]
-async fn a_picture_that_is_a_bomb_or_a_page_is_no_thumbnail() {
+async fn decompression_bombs_and_html_are_rejected_as_thumbnails() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let ada = Browser::invited(&node, "ada", "trusted").await;
@@ -353,7 +353,7 @@ fn bomb() -> Vec<u8> {
 
 /// The page of a video with very many comments stays usable.
 #[tokio::test]
-async fn ten_thousand_comments_and_far_more_danmaku_are_shown_within_bounds() {
+async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
     fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -422,7 +422,7 @@ async fn ten_thousand_comments_and_far_more_danmaku_are_shown_within_bounds() {
 
 /// Like a shell with a low limit for open files. Without a limit for connections, one client could use all of them.
 #[tokio::test]
-async fn whoever_says_nothing_loses_the_line_and_others_are_served() {
+async fn idle_connections_are_closed_and_other_clients_are_served() {
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     node.kill().await.unwrap();
     let program = node.data().join("horahora");

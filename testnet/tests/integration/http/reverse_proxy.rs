@@ -44,7 +44,7 @@ async fn proxy(node: &Node, dir: &Path) -> (Child, String) {
 }
 
 #[tokio::test]
-async fn a_node_works_below_a_path_and_beside_another_node() {
+async fn node_works_under_a_base_path_beside_another_node() {
     let fixture = fixture().await.unwrap();
     let (node, other) = (Node::at(&fixture).await.unwrap(), Node::start(&["--encoders", "0"]).await.unwrap());
     let dir = tempfile::tempdir().unwrap();

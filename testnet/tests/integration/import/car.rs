@@ -39,7 +39,7 @@ fn told(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn a_file_brings_videos_to_a_node_that_never_met_the_first() {
+async fn car_file_transfers_videos_to_an_unconnected_node() {
     let dir = tempfile::tempdir().unwrap();
     let (first, said) = full(dir.path()).await;
     assert_eq!(said["videos"], 2);
@@ -80,7 +80,7 @@ async fn a_file_brings_videos_to_a_node_that_never_met_the_first() {
 }
 
 #[tokio::test]
-async fn the_tools_of_ipfs_fetch_and_check_what_a_node_has() {
+async fn ipfs_tools_fetch_and_verify_the_blobs_of_a_node() {
     let dir = tempfile::tempdir().unwrap();
     let (node, _) = full(dir.path()).await;
     let video = node.own(VIDEO).await.unwrap();

@@ -77,7 +77,7 @@ async fn an_exported_folder_brings_the_same_videos_to_another_node() {
 }
 
 #[tokio::test]
-async fn files_of_others_are_never_replaced() {
+async fn export_never_overwrites_files_that_it_did_not_write() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();

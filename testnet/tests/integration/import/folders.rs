@@ -150,7 +150,7 @@ async fn a_folder_is_imported(videos: usize) {
 }
 
 #[tokio::test]
-async fn what_is_no_video_is_said_and_one_file_comes_alone() {
+async fn invalid_file_is_reported_and_a_single_file_can_be_imported() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
     for wrong in [json!({ "dir": dir.path().join("none") }), json!({ "dir": 7 }), json!({})] {
         let answer = node.post("/api/v1/imports", &wrong).await.unwrap();
@@ -273,7 +273,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
 }
 
 #[tokio::test]
-async fn of_several_copies_in_one_folder_the_best_plays_and_a_broken_one_is_named() {
+async fn best_of_several_copies_plays_and_a_broken_one_is_reported() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
     copy(dir.path(), "a large", "good.mp4").await;
     copy(dir.path(), "b small", "mini.mp4").await;
@@ -290,7 +290,7 @@ async fn of_several_copies_in_one_folder_the_best_plays_and_a_broken_one_is_name
 }
 
 #[tokio::test]
-async fn a_name_that_is_not_utf8_and_an_unreadable_file_stop_no_other() {
+async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
     let media = samples().await.unwrap();
     // An archive from Windows was unpacked without creating its folders.
@@ -367,7 +367,7 @@ async fn a_file_archived_before_its_site_was_known_stays_one_video() {
 }
 
 #[tokio::test]
-async fn a_file_of_one_member_is_not_downloaded_by_another() {
+async fn video_imported_by_one_member_is_not_downloaded_by_another() {
     let fixture = fixture().await.unwrap();
     let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());

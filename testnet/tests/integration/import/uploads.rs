@@ -62,7 +62,7 @@ fn different(bytes: &[u8], mark: u8) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_file_comes_in_pieces_over_a_crash_and_is_a_video_then() {
+async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let film = fs::read(samples().await.unwrap().join("bbb.mp4")).unwrap();
@@ -127,7 +127,7 @@ async fn a_file_comes_in_pieces_over_a_crash_and_is_a_video_then() {
 }
 
 #[tokio::test]
-async fn a_client_of_the_protocol_gets_to_the_end_over_a_broken_connection() {
+async fn tus_client_finishes_an_upload_over_a_broken_connection() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let film = samples().await.unwrap().join("bbb.mp4");
@@ -154,7 +154,7 @@ async fn a_client_of_the_protocol_gets_to_the_end_over_a_broken_connection() {
 }
 
 #[tokio::test]
-async fn many_files_come_at_once_over_a_broken_connection_and_keep_their_titles() {
+async fn parallel_uploads_survive_a_broken_connection_and_keep_their_titles() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -200,7 +200,7 @@ async fn many_files_come_at_once_over_a_broken_connection_and_keep_their_titles(
 }
 
 #[tokio::test]
-async fn of_viewers_a_moderator_looks_at_each_file_first() {
+async fn uploads_of_viewers_wait_for_a_moderator() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let sound = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
@@ -260,7 +260,7 @@ async fn of_viewers_a_moderator_looks_at_each_file_first() {
 }
 
 #[tokio::test]
-async fn what_is_no_film_does_no_harm_and_the_house_says_who_may() {
+async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let ada = Browser::invited(&node, "ada", "trusted").await;
@@ -304,7 +304,7 @@ async fn what_is_no_film_does_no_harm_and_the_house_says_who_may() {
 }
 
 #[tokio::test]
-async fn a_form_without_script_is_enough() {
+async fn upload_form_works_without_javascript() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let sound = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();

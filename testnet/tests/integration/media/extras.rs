@@ -102,7 +102,7 @@ async fn colour(tools: &Toolset, sheet: &Path, (x, y): (u32, u32)) -> [u8; 3] {
 }
 
 #[tokio::test]
-async fn a_file_shows_its_chapters_its_texts_small_pictures_and_how_loud_it_is() {
+async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
     let tools = tools().await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     film(&tools, folder.path()).await;
@@ -171,7 +171,7 @@ async fn a_file_shows_its_chapters_its_texts_small_pictures_and_how_loud_it_is()
 }
 
 #[tokio::test]
-async fn danmaku_of_all_days_are_one_list_and_each_is_there_once() {
+async fn danmaku_of_all_rechecks_are_merged_without_duplicates() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let all = async |id: &str| -> Value {

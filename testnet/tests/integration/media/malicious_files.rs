@@ -115,7 +115,7 @@ async fn good(tools: &Toolset) -> std::path::PathBuf {
 }
 
 #[tokio::test]
-async fn files_that_are_made_to_do_harm_do_none() {
+async fn malicious_files_are_refused_or_play_without_harm() {
     let tools = tools().await.unwrap();
     let good = good(&tools).await;
     let dir = tempfile::tempdir().unwrap();

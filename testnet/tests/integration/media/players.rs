@@ -33,7 +33,7 @@ async fn frames(ffmpeg: &std::path::Path, input: &str) -> (u64, String) {
 }
 
 #[tokio::test]
-async fn ffmpeg_and_yt_dlp_play_it_to_the_end() {
+async fn ffmpeg_and_yt_dlp_play_a_video_to_the_end() {
     let fixture = fixture().await.unwrap();
     let tools = cluster::tools().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
@@ -84,7 +84,7 @@ async fn ffmpeg_and_yt_dlp_play_it_to_the_end() {
 }
 
 #[tokio::test]
-async fn a_capture_in_the_making_is_watched_from_its_beginning() {
+async fn capture_in_progress_plays_from_its_beginning() {
     let fixture = fixture().await.unwrap();
     let tools = cluster::tools().await.unwrap();
     let pausing = AlteredTools::pausing_after(200_000).await;

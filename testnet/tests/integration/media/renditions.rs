@@ -107,7 +107,7 @@ async fn pictures(node: &Node) -> Vec<Rendition> {
 }
 
 #[tokio::test]
-async fn who_does_not_encode_has_it_done_by_the_others() {
+async fn other_members_encode_for_a_node_without_encoders() {
     let dir = tempfile::tempdir().unwrap();
     film(&dir.path().join("film.mp4")).await;
     let nodes = [
@@ -139,7 +139,7 @@ async fn who_does_not_encode_has_it_done_by_the_others() {
 }
 
 #[tokio::test]
-async fn what_shows_something_else_is_refused_and_made_again() {
+async fn rendition_with_other_content_is_rejected_and_encoded_again() {
     let dir = tempfile::tempdir().unwrap();
     film(&dir.path().join("film.mp4")).await;
     let liar = AlteredTools::changing(LIES).await;
@@ -161,7 +161,7 @@ async fn what_shows_something_else_is_refused_and_made_again() {
 }
 
 #[tokio::test]
-async fn what_an_honest_member_made_is_believed_whatever_the_film() {
+async fn honest_renditions_pass_verification_for_every_kind_of_video() {
     let dir = tempfile::tempdir().unwrap();
     for (name, picture, how) in ODD {
         make(&dir.path().join(name), picture, how).await;
@@ -190,7 +190,7 @@ async fn what_an_honest_member_made_is_believed_whatever_the_film() {
 }
 
 #[tokio::test]
-async fn a_graphics_card_makes_what_it_can_and_x264_the_rest() {
+async fn hardware_encoding_falls_back_to_x264() {
     let dir = tempfile::tempdir().unwrap();
     film(&dir.path().join("film.mp4")).await;
     let made_by = async |change: Option<&str>| {

@@ -147,7 +147,7 @@ async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill()
 }
 
 #[tokio::test]
-async fn what_is_archived_is_made_anew_where_recipes_differ_and_only_there() {
+async fn reencoding_replaces_only_renditions_with_another_recipe() {
     let dir = tempfile::tempdir().unwrap();
     folder(dir.path()).await;
     std::fs::remove_file(dir.path().join("encoded.mkv")).unwrap();
@@ -196,7 +196,7 @@ async fn what_is_archived_is_made_anew_where_recipes_differ_and_only_there() {
 
 /// Running ffmpeg with the arguments of a recipe gives the same bytes, although the node uses faster ways.
 #[tokio::test]
-async fn what_is_copied_is_what_the_bare_command_gives() {
+async fn copied_streams_equal_the_output_of_the_plain_ffmpeg_command() {
     let dir = tempfile::tempdir().unwrap();
     let ffmpeg = tools().await.unwrap().ffmpeg;
     let fragmented = "-movflags +frag_keyframe+empty_moov+default_base_moof";

@@ -19,7 +19,7 @@ use crate::support::{imports::import_and_wait, storage::leftover_files};
 const SOUND_S: f64 = 0.15;
 
 #[tokio::test]
-async fn every_odd_file_plays_as_it_is_or_says_why_not() {
+async fn every_unusual_file_plays_or_fails_with_a_reason() {
     let tools = tools().await.unwrap();
     let (dir, ffmpeg) = (shared_dir().unwrap().join("zoo"), tools.ffmpeg.clone());
     let folder = tokio::task::spawn_blocking(move || zoo::make(&dir, &ffmpeg)).await.unwrap().unwrap();
@@ -190,7 +190,7 @@ fn is<T: PartialEq + std::fmt::Debug>(what: &str, found: T, wanted: T) -> Result
 
 /// A phone was rotated during a live stream, so the second part of the recording has another shape.
 #[tokio::test]
-async fn each_part_of_a_recording_is_shown_in_its_own_shape() {
+async fn each_part_of_a_recording_keeps_its_aspect_ratio() {
     let tools = tools().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let run = async |args: &str| {
@@ -230,7 +230,7 @@ async fn each_part_of_a_recording_is_shown_in_its_own_shape() {
 /// The frame times from a file's index are equal to those that ffprobe finds by reading the whole file. Otherwise the index
 /// is not used.
 #[tokio::test]
-async fn an_index_says_what_reading_the_whole_file_says() {
+async fn frame_times_from_the_index_match_a_full_scan() {
     let tools = tools().await.unwrap();
     let (dir, ffmpeg) = (shared_dir().unwrap().join("zoo"), tools.ffmpeg.clone());
     let folder = tokio::task::spawn_blocking(move || zoo::make(&dir, &ffmpeg)).await.unwrap().unwrap();

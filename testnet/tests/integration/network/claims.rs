@@ -81,7 +81,7 @@ async fn a_group_downloads_each_video_once_and_shares_the_work() {
 }
 
 #[tokio::test]
-async fn what_one_cannot_fetch_another_does_and_the_page_says_why() {
+async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
     let (blocked, open) = (fixture().await.unwrap(), fixture().await.unwrap());
     for number in 30_000..30_003 {
         blocked.set_error(&format!("sm{number}"), Some("geo"));
@@ -166,7 +166,7 @@ fn logs(nodes: &[Node]) -> String {
 }
 
 #[tokio::test]
-async fn a_long_list_in_one_group_leaves_a_worker_to_another() {
+async fn long_list_in_one_group_does_not_starve_another_group() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();

@@ -17,7 +17,7 @@ fn reaches(case: &table::Case, jobs: u32) {
 }
 
 #[test]
-fn one_seed_is_one_run() {
+fn same_seed_gives_the_same_run() {
     let options = Options {
         nodes: 30,
         jobs: 300,
@@ -38,26 +38,26 @@ fn a_hundred_nodes_do_each_job_once() {
 }
 
 #[test]
-fn a_hundred_nodes_take_over_what_crashes_break_off() {
+fn a_hundred_nodes_take_over_the_jobs_of_crashed_nodes() {
     reaches(&table::hundred()[1], 2_000);
 }
 
 #[test]
-fn a_hundred_nodes_bear_a_partition() {
+fn a_hundred_nodes_tolerate_a_partition() {
     // This case needs all jobs: the cost of a split network does not depend on their number, but its limit is a share of all
     // jobs.
     reaches(&table::hundred()[2], 10_000);
 }
 
 #[test]
-fn a_hundred_nodes_bear_ten_liars() {
+fn a_hundred_nodes_tolerate_ten_malicious_nodes() {
     for case in &table::hundred()[3..] {
         reaches(case, 500);
     }
 }
 
 #[test]
-fn each_step_of_the_design_is_for_something() {
+fn each_mechanism_of_the_claim_protocol_improves_the_result() {
     let options = Options { nodes: 50, jobs: 500, loss: 5, ..Options::default() };
     let [gossip, sync, witness] = [Coordination::Gossip, Coordination::Sync, Coordination::Witness]
         .map(|coordination| run(&Options { coordination, ..options.clone() }));
@@ -66,7 +66,7 @@ fn each_step_of_the_design_is_for_something() {
 }
 
 #[test]
-fn a_failing_run_is_made_small() {
+fn failing_run_is_shrunk_to_a_minimal_case() {
     // This invented error occurs with more than three jobs, message loss and at least ten nodes.
     let mut fails = |options: &Options| options.jobs > 3 && options.loss > 0 && options.nodes >= 10;
     let options =
@@ -81,7 +81,7 @@ fn a_failing_run_is_made_small() {
 }
 
 #[test]
-fn every_run_of_three_nodes_keeps_what_claims_promise() {
+fn claim_invariants_hold_in_every_run_of_three_nodes() {
     let small =
         Bound { jobs: 1, workers: 2, losses: 0, crashes: 0, ends: 0, horizon_ms: 1_000, ..Bound::default() };
     for bound in [
@@ -101,7 +101,7 @@ fn every_run_of_three_nodes_keeps_what_claims_promise() {
 }
 
 #[test]
-fn the_model_finds_what_forgetful_witnesses_break() {
+fn model_checker_detects_witnesses_that_lose_their_state() {
     let bound =
         Bound { jobs: 1, workers: 2, losses: 0, ends: 0, horizon_ms: 0, forgetful: true, ..Bound::default() };
     let findings = check(&bound);

@@ -58,7 +58,7 @@ async fn joins(node: &Node, ticket: &str) {
 }
 
 #[tokio::test]
-async fn nodes_come_in_by_tickets_and_are_ruled_by_admins() {
+async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
     let made = a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     assert!(made["id"].as_str().unwrap().starts_with("bafyr4i"), "{made}");
@@ -111,7 +111,7 @@ async fn nodes_come_in_by_tickets_and_are_ruled_by_admins() {
 }
 
 #[tokio::test]
-async fn tickets_that_do_not_work_say_why() {
+async fn invalid_tickets_are_refused_with_a_reason() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
     a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let once = ticket(&a, &[]).await;
@@ -145,7 +145,7 @@ async fn tickets_that_do_not_work_say_why() {
 }
 
 #[tokio::test]
-async fn a_ticket_is_redeemed_when_its_maker_comes_back() {
+async fn ticket_is_redeemed_when_its_issuer_is_online_again() {
     let listen = fixed_address().unwrap();
     let mut a = Node::start(&["--name", "ada", "--listen", &listen]).await.unwrap();
     let mut b = named("bob").await;
@@ -162,7 +162,7 @@ async fn a_ticket_is_redeemed_when_its_maker_comes_back() {
 }
 
 #[tokio::test]
-async fn a_video_belongs_to_the_groups_that_asked_for_it_and_who_says_where_it_is() {
+async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it() {
     let fixture = fixture().await.unwrap();
     let a = Node::at(&fixture).await.unwrap();
     let b = named("bob").await;
@@ -259,7 +259,7 @@ async fn a_video_belongs_to_the_groups_that_asked_for_it_and_who_says_where_it_i
 }
 
 #[tokio::test]
-async fn a_restored_backup_is_no_liar() {
+async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let listen = fixed_address().unwrap();
     let dir = tempfile::tempdir().unwrap();
     let (data, backup) = (dir.path().join("data"), dir.path().join("backup"));

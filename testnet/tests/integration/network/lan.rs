@@ -108,7 +108,7 @@ fn follows(name: &'static str) -> impl Fn(&Value) -> bool {
 }
 
 #[tokio::test]
-async fn two_nodes_on_one_network_find_and_follow_each_other_by_themselves() {
+async fn nodes_on_one_network_discover_and_follow_each_other() {
     let lan = Lan::new("whole").await;
     let (data_a, data_b) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     let mut a = lan.start(0, "attic", &data_a);
@@ -121,7 +121,7 @@ async fn two_nodes_on_one_network_find_and_follow_each_other_by_themselves() {
 
 /// A node's connection can arrive before its mDNS answer.
 #[tokio::test]
-async fn a_node_that_called_before_it_was_heard_of_is_followed_too() {
+async fn peer_that_connects_before_its_mdns_response_is_followed() {
     let lan = Lan::new("late").await;
     let (data_a, data_b) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     // Questions of RFC 6762 pass, but answers (the first bit of the flags) do not.

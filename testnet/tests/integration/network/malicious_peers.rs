@@ -149,7 +149,7 @@ fn segments(video: &Value) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn blobs_that_are_not_what_was_asked_for_are_refused_and_the_sender_left() {
+async fn wrong_blobs_are_refused_and_the_sender_is_disconnected() {
     let a = Honest::start().await;
     let b = Victim::start(&[]).await;
     let lies = [
@@ -185,7 +185,7 @@ async fn blobs_that_are_not_what_was_asked_for_are_refused_and_the_sender_left()
 }
 
 #[tokio::test]
-async fn who_stalls_is_found_out_and_a_viewer_gets_everything_from_another() {
+async fn stalling_peer_is_detected_and_playback_uses_another() {
     let a = Honest::start().await;
     let b = Victim::start(&[]).await;
     let never = a.liar("never", Wants::Never, Says::Truth);
@@ -212,7 +212,7 @@ async fn who_stalls_is_found_out_and_a_viewer_gets_everything_from_another() {
 }
 
 #[tokio::test]
-async fn answers_that_are_none_are_refused_and_those_who_say_nothing_are_waited_out() {
+async fn invalid_responses_are_refused_and_silent_peers_time_out() {
     let a = Honest::start().await;
     let b = Victim::start(&[]).await;
     for says in [Says::Nothing, Says::Half] {
@@ -239,7 +239,7 @@ async fn answers_that_are_none_are_refused_and_those_who_say_nothing_are_waited_
 }
 
 #[tokio::test]
-async fn gossip_that_is_forged_or_unreadable_or_too_much_is_refused() {
+async fn forged_malformed_or_excessive_gossip_is_refused() {
     let a = Honest::start().await;
     let b = Victim::start(&["--peer", &a.address]).await;
     b.node.lists(&a.video).await.unwrap();
@@ -277,7 +277,7 @@ async fn gossip_that_is_forged_or_unreadable_or_too_much_is_refused() {
 }
 
 #[tokio::test]
-async fn a_follower_of_a_liar_sees_its_videos_and_absurd_numbers_break_nothing() {
+async fn absurd_numbers_from_a_followed_peer_break_no_page() {
     let a = Honest::start().await;
     let liar = a.liar("absurd", Wants::OtherBytes, Says::Truth);
     let most = u64::MAX;
@@ -302,7 +302,7 @@ async fn a_follower_of_a_liar_sees_its_videos_and_absurd_numbers_break_nothing()
 }
 
 #[tokio::test]
-async fn wants_streams_and_questions_without_end_stop_nobody_from_watching() {
+async fn floods_of_wants_streams_and_queries_do_not_stop_playback() {
     let a = Honest::start().await;
     let b = Victim::start(&["--peer", &a.address]).await;
     let video = b.node.lists(&a.video).await.unwrap();

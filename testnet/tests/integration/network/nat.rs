@@ -248,22 +248,22 @@ async fn from_home_to_home(way: Way, transport: &str, expected: &str) {
 }
 
 #[tokio::test]
-async fn two_nodes_at_home_find_a_direct_way_through_a_third_over_tcp() {
+async fn hole_punching_connects_two_nodes_over_tcp() {
     from_home_to_home(Way::Usual, "/tcp/", "direct").await;
 }
 
 #[tokio::test]
-async fn two_nodes_at_home_find_a_direct_way_through_a_third_over_quic() {
+async fn hole_punching_connects_two_nodes_over_quic() {
     from_home_to_home(Way::Usual, "/quic-v1", "direct").await;
 }
 
 #[tokio::test]
-async fn where_no_direct_way_is_to_be_found_everything_comes_through_the_third() {
+async fn relay_carries_all_traffic_when_hole_punching_fails() {
     from_home_to_home(Way::Shut, "/tcp/", "relayed").await;
 }
 
 #[tokio::test]
-async fn a_slot_is_taken_again_when_the_relay_comes_back_and_known_nodes_are_called_through_it() {
+async fn relay_reservation_is_renewed_after_a_restart_and_known_peers_reconnect() {
     let (data_r, data_a, data_b) =
         (TempDir::new().unwrap(), TempDir::new().unwrap(), TempDir::new().unwrap());
     let net = Internet::new(Way::Shut).await;

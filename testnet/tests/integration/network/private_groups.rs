@@ -77,7 +77,7 @@ fn quiet(seed: &str, story: Story) -> Hostile {
 }
 
 #[tokio::test]
-async fn an_outsider_who_knows_every_name_gets_nothing_of_a_private_group() {
+async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     let group = Group::start().await;
     let spy = quiet("spy", Story::default());
     let manifest_id: Cid = group.video["manifest"].as_str().unwrap().parse().unwrap();
@@ -148,7 +148,7 @@ async fn an_outsider_who_knows_every_name_gets_nothing_of_a_private_group() {
 }
 
 #[tokio::test]
-async fn tickets_and_records_that_are_not_what_they_should_be_change_nothing() {
+async fn invalid_tickets_and_forged_records_change_nothing() {
     let group = Group::start().await;
     let before = group.digest().await;
     let forger = quiet("forger", Story::default());
@@ -234,7 +234,7 @@ fn coup(founder: NodeId, me: NodeId, order: usize) -> Vec<Body> {
 }
 
 #[tokio::test]
-async fn a_member_who_lies_rules_nobody_and_two_stories_are_proven() {
+async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     let group = Group::start().await;
     let founder: NodeId = group.a.id().await.unwrap().parse().unwrap();
     let genesis = {
@@ -313,7 +313,7 @@ async fn a_member_who_lies_rules_nobody_and_two_stories_are_proven() {
 }
 
 #[tokio::test]
-async fn entries_out_of_order_of_others_or_too_large_are_refused_and_leave_no_trace() {
+async fn unordered_foreign_or_oversized_entries_are_refused_and_not_stored() {
     let group = Group::start().await;
     let ticket: Ticket = ticket(&group.a, &[]).await.parse().unwrap();
     let seed = "clumsy";

@@ -52,7 +52,7 @@ async fn connected(node: &Node) -> u64 {
 }
 
 #[tokio::test]
-async fn a_second_node_plays_it_keeps_what_it_watched_and_a_third_plays_it_from_there() {
+async fn watched_video_is_cached_and_served_to_a_third_node() {
     let fixture = fixture().await.unwrap();
     let mut a = Node::at(&fixture).await.unwrap();
     let b = follower(&a).await;
@@ -87,7 +87,7 @@ async fn a_second_node_plays_it_keeps_what_it_watched_and_a_third_plays_it_from_
 }
 
 #[tokio::test]
-async fn a_video_is_watched_elsewhere_while_it_is_still_transcoded() {
+async fn video_plays_on_another_node_while_it_is_transcoded() {
     let fixture = fixture().await.unwrap();
     let pausing = AlteredTools::pausing_after(300_000).await;
     let a = node_with_options(&fixture, &pausing.options()).await;
@@ -126,7 +126,7 @@ async fn a_video_is_watched_elsewhere_while_it_is_still_transcoded() {
 }
 
 #[tokio::test]
-async fn a_kept_video_comes_whole_and_is_let_go_again() {
+async fn pinned_video_is_copied_completely_and_can_be_unpinned() {
     let fixture = fixture().await.unwrap();
     let mut a = Node::at(&fixture).await.unwrap();
     let (listen, peer) = (fixed_address().unwrap(), a.address().await.unwrap());
@@ -164,7 +164,7 @@ async fn a_kept_video_comes_whole_and_is_let_go_again() {
 }
 
 #[tokio::test]
-async fn nodes_find_each_other_again_over_either_transport_alone() {
+async fn nodes_reconnect_over_tcp_or_quic_alone() {
     for listen in ["/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"] {
         let mut a = Node::start(&["--listen", listen, "--name", "a"]).await.unwrap();
         let address = a.address().await.unwrap();
@@ -205,7 +205,7 @@ async fn nodes_find_each_other_again_over_either_transport_alone() {
 }
 
 #[tokio::test]
-async fn nodes_are_added_and_forgotten_by_hand() {
+async fn peers_are_added_and_removed_manually() {
     let fixture = fixture().await.unwrap();
     let a = Node::at(&fixture).await.unwrap();
     let b = Node::start(&[]).await.unwrap();
@@ -237,7 +237,7 @@ async fn nodes_are_added_and_forgotten_by_hand() {
 }
 
 #[tokio::test]
-async fn ten_nodes_in_a_chain_show_and_play_it_with_three_of_them_gone() {
+async fn video_plays_across_a_chain_of_ten_nodes_with_three_offline() {
     let fixture = fixture().await.unwrap();
     let mut chain = vec![Node::at(&fixture).await.unwrap()];
     for _ in 1..10 {

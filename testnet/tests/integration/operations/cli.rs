@@ -16,7 +16,7 @@ fn complaint(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn archive_list_status_id_and_login() {
+async fn archive_list_status_id_and_login_commands_work() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let empty = node.cli(&["videos"]).await.unwrap();
@@ -79,7 +79,7 @@ async fn verify_finds_a_changed_byte_with_and_without_a_node() {
 }
 
 #[tokio::test]
-async fn what_stands_beside_a_node_works_without_one() {
+async fn offline_commands_work_without_a_running_node() {
     let dir = tempfile::tempdir().unwrap();
     let run = async |args: &[&str]| {
         let done = Command::new(binary().unwrap()).arg("--data-dir").arg(dir.path()).args(args).output();
@@ -101,7 +101,7 @@ async fn what_stands_beside_a_node_works_without_one() {
 }
 
 #[tokio::test]
-async fn prometheus_reads_what_a_node_measures() {
+async fn metrics_are_valid_for_prometheus_and_cover_alerts_and_dashboard() {
     let node = Node::start(&[]).await.unwrap();
     let numbers = async || String::from_utf8(node.bytes("/metrics").await.unwrap().to_vec()).unwrap();
     let scrubbed = async || Ok(numbers().await.contains("horahora_scrub_lost_videos 0"));

@@ -122,7 +122,7 @@ fn compose_and_image_use_real_options() {
 }
 
 #[test]
-fn who_watches_the_nodes_finds_them_and_their_tokens() {
+fn monitoring_configuration_names_the_nodes_and_their_tokens() {
     let all = COMPOSE["services"].as_object().unwrap();
     for (name, service) in all.iter().filter(|(_, service)| !service["profiles"].is_null()) {
         let image = service["image"].as_str().unwrap();
@@ -163,7 +163,7 @@ fn kubernetes_starts_nodes_with_real_options() {
 }
 
 #[test]
-fn the_image_is_made_of_what_is_there() {
+fn dockerfile_copies_only_files_that_exist() {
     let text = fs::read_to_string(root().join("node/Dockerfile")).unwrap();
     assert!(!text.contains("latest"), "node/Dockerfile pins every image");
     let ignore = fs::read_to_string(root().join(".dockerignore")).unwrap();
@@ -195,12 +195,12 @@ fn the_image_is_made_of_what_is_there() {
 }
 
 #[test]
-fn the_image_is_written_as_usual() {
+fn dockerfile_passes_hadolint() {
     run(Command::new(program("hadolint")).args(["--no-color", "node/Dockerfile"]));
 }
 
 #[tokio::test]
-async fn tools_are_installed_by_command() {
+async fn tools_command_installs_the_tools() {
     tools().await.unwrap();
     let dir = shared_dir().unwrap().join("tools");
     let ask = |dir: &Path| {

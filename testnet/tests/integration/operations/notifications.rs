@@ -16,7 +16,7 @@ use tokio::{net::TcpListener, task::JoinSet};
 use crate::support::client::Browser;
 
 #[tokio::test]
-async fn a_node_tells_its_operator_when_it_needs_somebody() {
+async fn admin_is_notified_when_the_node_needs_attention() {
     fixture().await.unwrap();
     let (heard, broken) = (Arc::<Mutex<Vec<Value>>>::default(), Arc::new(AtomicBool::new(true)));
     // One phone always answers, the other one only later.

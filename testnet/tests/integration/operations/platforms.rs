@@ -140,7 +140,7 @@ async fn a_deno_that_starts_but_runs_no_script_is_reported() {
 }
 
 #[tokio::test]
-async fn a_disk_without_programs_is_named_and_nothing_is_installed() {
+async fn noexec_disk_is_reported_and_nothing_is_installed() {
     let fixture = fixture().await.unwrap();
     let disk = Mounted::new(&["-t", "tmpfs", "-o", "noexec", "tmpfs"]).await.unwrap();
     let folder = disk.path().join("tools");

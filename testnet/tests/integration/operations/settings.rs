@@ -18,7 +18,7 @@ async fn nothing_waits(node: &Node) -> bool {
 }
 
 #[tokio::test]
-async fn settings_are_saved_and_count_at_once_or_once_the_node_begins_again() {
+async fn saved_settings_apply_immediately_or_after_a_restart() {
     // The node restarts at the same address.
     let port = free_port().unwrap();
     let node = Node::start(&["--http", &format!("127.0.0.1:{port}")]).await.unwrap();
@@ -87,7 +87,7 @@ async fn settings_are_saved_and_count_at_once_or_once_the_node_begins_again() {
 }
 
 #[tokio::test]
-async fn common_notations_are_accepted_and_errors_stand_at_their_field() {
+async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("config.toml");
     let show = async |args: &[&str], variables: &[(&str, &str)]| {
@@ -141,7 +141,7 @@ async fn common_notations_are_accepted_and_errors_stand_at_their_field() {
 }
 
 #[tokio::test]
-async fn admins_write_the_pages_of_the_house_and_nothing_in_them_acts() {
+async fn admins_edit_the_info_pages_and_their_html_is_escaped() {
     let node = Node::start(&[]).await.unwrap();
     let admin = Browser::invited(&node, "ada", "admin").await;
     let stranger = Browser::nobody(&node);
@@ -166,7 +166,7 @@ async fn admins_write_the_pages_of_the_house_and_nothing_in_them_acts() {
 }
 
 #[tokio::test]
-async fn a_port_that_another_program_has_is_named() {
+async fn port_in_use_is_reported() {
     let other = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = other.local_addr().unwrap().port();
     let address = format!("127.0.0.1:{port}");

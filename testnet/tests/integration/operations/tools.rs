@@ -22,7 +22,7 @@ async fn version(node: &Node) -> String {
 }
 
 #[tokio::test]
-async fn a_yt_dlp_that_broke_is_left_for_the_last_good_one() {
+async fn broken_yt_dlp_is_replaced_by_the_last_working_version() {
     let fixture = fixture().await.unwrap();
     let (dir, _) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
@@ -63,7 +63,7 @@ async fn make_wheels(python: &Path, versions: &[&str]) -> TempDir {
 }
 
 #[tokio::test]
-async fn an_update_that_breaks_downloads_is_taken_back() {
+async fn update_that_breaks_downloads_is_rolled_back() {
     let fixture = fixture().await.unwrap();
     let (dir, python) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
@@ -114,7 +114,7 @@ async fn a_newer_yt_dlp_is_used_once_it_passed_its_check() {
 }
 
 #[tokio::test]
-async fn a_node_whose_program_was_replaced_on_the_disk_goes_on() {
+async fn node_keeps_working_after_its_program_file_is_replaced() {
     let fixture = fixture().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let copy = dir.path().join("horahora");

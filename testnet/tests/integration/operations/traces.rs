@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::{net::TcpListener, task::JoinSet};
 
 #[tokio::test]
-async fn a_collector_hears_what_took_how_long() {
+async fn otlp_collector_receives_the_spans_of_jobs_and_requests() {
     fixture().await.unwrap();
     let heard = Arc::<Mutex<Vec<u8>>>::default();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

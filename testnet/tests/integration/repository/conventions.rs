@@ -112,7 +112,7 @@ const TOP_LEVEL: [&str; 10] = [
 ];
 
 #[test]
-fn protocol_is_made_of_what_is_listed() {
+fn protocol_has_only_the_listed_dependencies() {
     let protocol = member("horahora-protocol");
     let kinds = |dependency: &&Value| dependency["kind"] != "dev";
     let found: BTreeSet<&str> =
@@ -130,7 +130,7 @@ fn protocol_is_made_of_what_is_listed() {
 }
 
 #[test]
-fn protocol_decides_and_never_does() {
+fn protocol_performs_no_io() {
     let paths =
         ["std::fs", "std::net", "std::time", "std::thread", "std::env", "std::process", "tokio", "futures"];
     let words = ["HashMap", "HashSet", "async", "println", "eprintln"];
@@ -171,7 +171,7 @@ fn the_crate_system_imports_nothing_about_videos_groups_or_users() {
 }
 
 #[test]
-fn each_foreign_api_has_one_door() {
+fn each_external_api_is_used_in_one_module() {
     let mut broken = vec![];
     for file in sources() {
         for (line, path) in paths_in(&file) {
@@ -186,7 +186,7 @@ fn each_foreign_api_has_one_door() {
 }
 
 #[test]
-fn files_say_what_they_are() {
+fn source_files_start_with_a_module_comment() {
     let mut broken = vec![];
     for file in tracked().into_iter().filter(|file| is_rust(file)) {
         if file.ends_with("/mod.rs") {
@@ -294,7 +294,7 @@ fn documents_are_linked_and_short() {
 
 /// Each promise in SECURITY.md names tests as `folder::file::name`, or `folder::file::beginning…`.
 #[test]
-fn promises_are_held_by_tests_that_there_are() {
+fn security_promises_name_existing_tests() {
     let mut broken = vec![];
     let security = read("docs/SECURITY.md");
     let rows: Vec<_> = security.lines().skip_while(|line| !line.starts_with("| Promise ")).skip(2).collect();
@@ -357,7 +357,7 @@ fn npm_packages_have_allowed_licences_and_no_address() {
 }
 
 #[test]
-fn licence_expressions_are_understood() {
+fn licence_expressions_are_parsed() {
     let allowed = |id: &str| ["MIT", "ISC", "Apache-2.0 WITH LLVM-exception"].contains(&id);
     let good = [
         "MIT",
@@ -386,7 +386,7 @@ fn licence_expressions_are_understood() {
 }
 
 #[test]
-fn the_top_level_shows_nothing_else() {
+fn top_level_contains_only_the_listed_entries() {
     let expected = BTreeSet::from(TOP_LEVEL.map(str::to_owned));
     let files = git(&["ls-files"]);
     let found: BTreeSet<String> = files
@@ -438,7 +438,7 @@ fn dependencies_come_from_the_registry() {
 }
 
 #[test]
-fn every_crate_is_held_to_the_lints() {
+fn every_crate_uses_the_workspace_lints() {
     let mut broken = vec![];
     for dir in crates() {
         let file = format!("{dir}/Cargo.toml");
@@ -450,7 +450,7 @@ fn every_crate_is_held_to_the_lints() {
 }
 
 #[test]
-fn no_file_knows_the_machine_it_was_written_on() {
+fn no_file_contains_machine_specific_paths() {
     let places = ["work", "root", "home"].map(|place| format!("/{place}/"));
     let mut broken = vec![];
     for file in tracked().into_iter().filter(|file| file != "Cargo.lock") {

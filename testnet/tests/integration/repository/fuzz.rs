@@ -23,7 +23,7 @@ fn damage(bytes: &mut Vec<u8>, chance: &mut fastrand::Rng) {
 }
 
 #[test]
-fn no_decoder_breaks_on_what_strangers_send() {
+fn decoders_do_not_panic_on_damaged_input() {
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus");
     let unpacked = tempfile::tempdir().unwrap();
     let mut chance = fastrand::Rng::with_seed(1);

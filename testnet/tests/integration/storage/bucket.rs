@@ -38,7 +38,7 @@ async fn verify(node: &Node) -> Value {
 }
 
 #[tokio::test]
-async fn a_bucket_that_is_away_costs_nothing_and_brings_a_lost_disk_back() {
+async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     let (fixture, mut s3) = (fixture().await.unwrap(), S3::start().await.unwrap());
     let url = s3.bucket("archive").unwrap();
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));

@@ -9,47 +9,47 @@ async fn holds(scenario: Scenario, times: usize) {
 }
 
 #[tokio::test]
-async fn a_node_that_is_killed_again_and_again_loses_nothing() {
+async fn repeated_kills_lose_no_data() {
     holds(Scenario::Kill, 5).await;
 }
 
 #[tokio::test]
-async fn what_a_node_said_survives_the_power() {
+async fn acknowledged_writes_survive_a_power_cut() {
     holds(Scenario::Power, 5).await;
 }
 
 #[tokio::test]
-async fn a_node_goes_on_by_itself_after_its_disk_was_full() {
+async fn node_resumes_automatically_after_a_full_disk() {
     holds(Scenario::Disk, 1).await;
 }
 
 #[tokio::test]
-async fn what_a_disk_lost_comes_back_with_a_new_database() {
+async fn corrupted_data_is_recovered_with_a_new_database() {
     holds(Scenario::Rot, 3).await;
 }
 
 #[tokio::test]
-async fn nothing_is_fetched_twice_when_clocks_jump() {
+async fn nothing_is_downloaded_twice_when_clocks_jump() {
     holds(Scenario::Clock, 10).await;
 }
 
 #[tokio::test]
-async fn everything_reaches_a_bucket_that_goes_and_comes() {
+async fn all_blobs_reach_a_bucket_despite_outages() {
     holds(Scenario::Bucket, 2).await;
 }
 
 #[tokio::test]
-async fn a_site_that_means_harm_does_none() {
+async fn malicious_site_cannot_harm_the_node() {
     holds(Scenario::Sites, 1).await;
 }
 
 #[tokio::test]
-async fn nodes_on_a_network_that_fails_agree_in_the_end() {
+async fn nodes_converge_on_an_unreliable_network() {
     holds(Scenario::Churn, 3).await;
 }
 
 #[tokio::test]
-async fn connections_that_say_nothing_keep_nobody_waiting() {
+async fn idle_connections_do_not_delay_other_clients() {
     holds(Scenario::Connections, 500).await;
 }
 

@@ -30,7 +30,7 @@ async fn set(node: &Node, new: Value) {
 }
 
 #[tokio::test]
-async fn watched_videos_are_deleted_after_a_preview_and_wanted_ones_stay() {
+async fn cleanup_deletes_watched_videos_after_a_preview_and_keeps_requested_ones() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -131,7 +131,7 @@ async fn size_of(dir: &Path) -> u64 {
 }
 
 #[tokio::test]
-async fn copies_for_the_group_make_way_for_downloads_and_others_keep_theirs() {
+async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     let nodes = group_of_two().await;
     let (attic, barn) = (&nodes[0], &nodes[1]);
     set_copies(attic, 1).await;

@@ -63,7 +63,7 @@ async fn killed_at(node: &mut Node, source: &str, moment: impl Fn(&Path) -> bool
 }
 
 #[tokio::test]
-async fn killed_while_downloading_it_resumes() {
+async fn download_resumes_after_a_kill() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
     fixture.hold(true);
@@ -79,7 +79,7 @@ async fn killed_while_downloading_it_resumes() {
 }
 
 #[tokio::test]
-async fn killed_while_packaging_transcoding_publishing_it_finishes() {
+async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() {
     let fixture = fixture().await.unwrap();
     let pausing = AlteredTools::pausing_after(100_000).await;
     let mut node = node_with_options(&fixture, &pausing.options()).await;
@@ -121,7 +121,7 @@ async fn killed_while_packaging_transcoding_publishing_it_finishes() {
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_is_there_after_a_kill() {
+async fn acknowledged_requests_survive_a_kill() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
     fixture.hold(true);

@@ -28,7 +28,7 @@ fn sizes(blobs: &Path) -> (u64, u64) {
 }
 
 #[tokio::test]
-async fn what_is_archived_takes_the_disk_once() {
+async fn originals_and_segments_share_disk_space() {
     fixture().await.unwrap();
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
     let media = samples().await.unwrap();

@@ -102,7 +102,7 @@ async fn begin_to_play(node: &Node, video: &str) -> u64 {
 
 #[tokio::test]
 #[ignore = "takes minutes; testnet/test.sh --long runs it"]
-async fn a_house_is_gone_and_every_video_plays_and_gets_its_copies_back() {
+async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
     fixture().await.unwrap();
     let mut nodes = Vec::new();
     for number in 0..NODES {

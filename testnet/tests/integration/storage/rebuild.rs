@@ -15,7 +15,7 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 #[tokio::test]
-async fn a_lost_database_is_made_again_from_the_blobs() {
+async fn lost_database_is_rebuilt_from_the_blobs() {
     let mut nodes = group_of_two().await;
     let (dir, own, far) =
         (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -17,7 +17,7 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 #[tokio::test]
-async fn each_video_gets_as_many_copies_as_the_group_wants() {
+async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     let nodes = group_of_three(&[]).await;
     let videos = ["sm1", "sm2", "sm3", "sm4"];
     let dir = tempfile::tempdir().unwrap();
@@ -64,7 +64,7 @@ async fn each_video_gets_as_many_copies_as_the_group_wants() {
 }
 
 #[tokio::test]
-async fn who_knows_one_address_gets_every_video_of_a_node_that_is_wiped() {
+async fn mirror_with_one_address_keeps_every_video_of_a_wiped_node() {
     let fixture = fixture().await.unwrap();
     let mut nodes = vec![Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&nodes).await;
@@ -113,7 +113,7 @@ async fn who_knows_one_address_gets_every_video_of_a_node_that_is_wiped() {
 }
 
 #[tokio::test]
-async fn what_was_deleted_here_is_not_brought_into_a_group() {
+async fn deleted_video_is_not_shared_with_a_group() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -135,7 +135,7 @@ async fn what_was_deleted_here_is_not_brought_into_a_group() {
 }
 
 #[tokio::test]
-async fn what_a_shared_folder_has_is_taken_from_there_and_stays() {
+async fn blobs_from_a_shared_folder_become_independent_copies() {
     fixture().await.unwrap();
     let first = Node::start(&["--encoders", "0"]).await.unwrap();
     let shared = first.data().join("blobs").display().to_string();
@@ -163,7 +163,7 @@ async fn what_a_shared_folder_has_is_taken_from_there_and_stays() {
 }
 
 #[tokio::test]
-async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_backup() {
+async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     let mut nodes = group_of_three(&[]).await;
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(
@@ -231,7 +231,7 @@ async fn the_last_copy_goes_only_on_purpose_and_a_lost_node_comes_back_from_its_
 }
 
 #[tokio::test]
-async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_scarce() {
+async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     let mut nodes = group_of_three(&[]).await;
     let videos = ["sm1", "sm2", "sm3", "sm4"];
     let dir = tempfile::tempdir().unwrap();
@@ -280,7 +280,7 @@ async fn who_decides_sees_what_copies_take_and_those_too_many_go_where_room_is_s
 }
 
 #[tokio::test]
-async fn what_is_tagged_or_voted_for_gets_more_copies_than_the_rest() {
+async fn tagged_or_upvoted_videos_get_more_copies() {
     let nodes = group_of_three(&[]).await;
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(
@@ -323,7 +323,7 @@ async fn what_is_tagged_or_voted_for_gets_more_copies_than_the_rest() {
 }
 
 #[tokio::test]
-async fn an_admin_sees_how_the_node_fares() {
+async fn health_report_shows_the_state_of_the_node() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let health = node.own("/api/v1/health").await.unwrap();
     let titles: Vec<_> =

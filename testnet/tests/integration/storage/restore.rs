@@ -16,7 +16,7 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 #[tokio::test]
-async fn words_on_paper_bring_a_lost_node_back_from_a_member() {
+async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let mut nodes = group_of_two().await;
     let [attic, barn] = nodes.as_mut_slice() else { unreachable!("two") };
     let dir = tempfile::tempdir().unwrap();

@@ -39,7 +39,7 @@ async fn verified(node: &Node) {
 }
 
 #[tokio::test]
-async fn what_the_disk_loses_comes_back_at_once_or_when_somebody_has_it() {
+async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
     let mut nodes = group_of_two().await;
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
@@ -93,7 +93,7 @@ async fn what_the_disk_loses_comes_back_at_once_or_when_somebody_has_it() {
 
 /// Btrfs detects changed blocks and returns an error, like a disk with a bad sector.
 #[tokio::test]
-async fn what_the_disk_cannot_read_comes_back_too() {
+async fn unreadable_blobs_are_repaired_from_a_peer() {
     if !fs::read_to_string("/proc/filesystems").unwrap().contains("btrfs") {
         return println!("this kernel has no Btrfs");
     }
@@ -147,7 +147,7 @@ async fn what_the_disk_cannot_read_comes_back_too() {
 }
 
 #[tokio::test]
-async fn what_nothing_needs_goes_and_what_any_block_links_stays() {
+async fn unreferenced_blobs_are_deleted_and_linked_ones_stay() {
     fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     assert!(scrub(&node).await.0);
@@ -168,7 +168,7 @@ async fn what_nothing_needs_goes_and_what_any_block_links_stays() {
 }
 
 #[tokio::test]
-async fn parts_of_a_video_stay_while_its_manifest_is_gone() {
+async fn blobs_of_a_video_stay_while_its_manifest_is_missing() {
     let mut nodes = group_of_two().await;
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;

@@ -60,7 +60,7 @@ async fn archive(node: &Node) {
 }
 
 #[tokio::test]
-async fn who_lost_files_is_found_counts_no_more_and_fetches_them_again() {
+async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     let nodes = group_of_three(&["--repair-after-min", "0"]).await;
     archive(&nodes[0]).await;
     set_copies(&nodes[0], 2).await;
@@ -114,7 +114,7 @@ async fn let_in(peer: &Hostile, node: &Node) -> Cid {
 }
 
 #[tokio::test]
-async fn who_lets_others_answer_for_it_is_found_and_others_take_its_place() {
+async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let nodes = group_of_three(&["--repair-after-min", "0"]).await;
     let [attic, barn, cellar] = nodes.as_slice() else { unreachable!("three") };
     archive(attic).await;

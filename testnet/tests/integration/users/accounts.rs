@@ -16,7 +16,7 @@ async fn code(answer: reqwest::Response) -> (u16, String) {
 }
 
 #[tokio::test]
-async fn people_come_in_change_their_password_and_go() {
+async fn users_sign_up_change_their_password_and_delete_their_account() {
     let node = Node::start(&[]).await.unwrap();
     let operator = Browser::operator(&node).await;
     let page = operator.get("/sign-up").await.text().await.unwrap();
@@ -98,7 +98,7 @@ async fn people_come_in_change_their_password_and_go() {
 }
 
 #[tokio::test]
-async fn who_is_elsewhere_watches_only_as_the_house_says() {
+async fn remote_visitors_watch_only_if_the_access_policy_allows_it() {
     let node = Node::start(&[]).await.unwrap();
     // The headers of a proxy on the same computer.
     let elsewhere = |path: &str| node.ask(Method::GET, path).header("x-forwarded-for", "203.0.113.5").send();
@@ -126,7 +126,7 @@ async fn code_of(browser: &Browser<'_>, method: Method, path: &str, body: Value)
 }
 
 #[tokio::test]
-async fn each_rank_may_do_what_it_may_and_no_more() {
+async fn each_role_reaches_exactly_its_routes() {
     let node = Node::start(&[]).await.unwrap();
     let ranks = ["nobody", "viewer", "trusted", "moderator", "admin"];
     let routes = routes();
@@ -175,7 +175,7 @@ async fn each_rank_may_do_what_it_may_and_no_more() {
 }
 
 #[tokio::test]
-async fn a_token_does_what_its_owner_lets_it_and_no_more() {
+async fn token_has_only_the_rights_that_its_owner_grants() {
     let node = Node::start(&[]).await.unwrap();
     let ada = Browser::invited(&node, "ada", "moderator").await;
     let make = async |may: &str| {

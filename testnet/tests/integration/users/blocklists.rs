@@ -92,7 +92,7 @@ async fn three() -> [Node; 3] {
 }
 
 #[tokio::test]
-async fn what_one_node_decides_counts_where_it_is_trusted_and_nowhere_else() {
+async fn blocklist_applies_only_on_nodes_that_trust_it() {
     let nodes = three().await;
     let [attic, barn, cellar] = &nodes;
     for node in [barn, cellar] {
@@ -183,7 +183,7 @@ async fn what_one_node_decides_counts_where_it_is_trusted_and_nowhere_else() {
 }
 
 #[tokio::test]
-async fn what_is_decided_while_apart_counts_afterwards() {
+async fn blocks_made_while_disconnected_apply_after_reconnecting() {
     let mut nodes = three().await;
     weigh(&nodes[1], &nodes[0], 2).await;
     nodes[1].stop().await.unwrap();
@@ -200,7 +200,7 @@ async fn what_is_decided_while_apart_counts_afterwards() {
 }
 
 #[tokio::test]
-async fn all_by_a_creator_is_hidden_by_one_word_and_what_is_said_alone_here_stays_here() {
+async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
     let nodes = three().await;
     let [attic, barn, _] = &nodes;
     weigh(barn, attic, 2).await;
@@ -276,7 +276,7 @@ async fn lose_everything(node: &mut Node) {
 }
 
 #[tokio::test]
-async fn decisions_survive_a_rebuild_a_backup_and_the_loss_of_everything() {
+async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     let mut nodes = group_of_two().await;
     let [attic, barn] = nodes.as_mut_slice() else { unreachable!("two") };
     let (dir, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -38,7 +38,7 @@ async fn sent(browser: &Browser<'_>, path: &str, body: Value) -> Value {
 }
 
 #[tokio::test]
-async fn what_is_said_on_one_node_is_there_on_the_others() {
+async fn comments_and_votes_reach_the_other_members() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let start = async |name| Node::start(&["--name", name, "--encoders", "0"]).await.unwrap();
     let nodes = [start("attic").await, start("barn").await, start("cellar").await];
@@ -114,7 +114,7 @@ async fn what_is_said_on_one_node_is_there_on_the_others() {
 }
 
 #[tokio::test]
-async fn what_was_said_while_apart_is_there_afterwards() {
+async fn comments_written_while_disconnected_arrive_after_reconnecting() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let address = [(); 2].map(|()| horahora_testnet::ports::fixed_address().unwrap());
     let attic = Node::start(&["--name", "attic", "--listen", &address[0]]).await.unwrap();
@@ -139,7 +139,7 @@ async fn what_was_said_while_apart_is_there_afterwards() {
 }
 
 #[tokio::test]
-async fn what_people_said_at_the_origin_stands_below_what_they_say_here() {
+async fn comments_from_the_original_site_appear_below_local_comments() {
     let fixture = horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();

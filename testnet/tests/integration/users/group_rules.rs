@@ -47,7 +47,7 @@ async fn answers(node: &Node, path: &str, wanted: StatusCode) {
 }
 
 #[tokio::test]
-async fn a_fetched_video_is_for_moderators_until_enough_members_approve_of_showing_it() {
+async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
     let nodes = two().await;
     let [attic, barn] = &nodes;
     let dir = tempfile::tempdir().unwrap();
@@ -102,7 +102,7 @@ async fn a_fetched_video_is_for_moderators_until_enough_members_approve_of_showi
 }
 
 #[tokio::test]
-async fn a_group_switches_off_what_people_may_do_and_its_moderators_correct_tags() {
+async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     let nodes = two().await;
     let [attic, barn] = &nodes;
     let dir = tempfile::tempdir().unwrap();

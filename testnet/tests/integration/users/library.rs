@@ -23,7 +23,7 @@ async fn on(browser: &Browser<'_>, list: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn favourites_and_history_are_each_persons_own() {
+async fn favourites_and_history_are_private_to_each_user() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -196,7 +196,7 @@ async fn invitation(node: &Node) -> String {
 }
 
 #[tokio::test]
-async fn another_browser_goes_on_where_the_first_one_stopped() {
+async fn second_browser_resumes_at_the_saved_position() {
     cluster::fixture().await.unwrap();
     let node = Node::start(&[]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

@@ -16,7 +16,7 @@ async fn json_of(who: &Browser<'_>, path: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_list_is_played_in_its_order_and_seen_by_whom_its_owner_wants() {
+async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -86,7 +86,7 @@ async fn a_list_is_played_in_its_order_and_seen_by_whom_its_owner_wants() {
 }
 
 #[tokio::test]
-async fn what_people_report_a_moderator_answers() {
+async fn moderator_resolves_the_reports_of_users() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

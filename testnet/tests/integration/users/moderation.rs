@@ -18,7 +18,7 @@ async fn json_of(browser: &Browser<'_>, path: &str) -> Value {
 }
 
 #[tokio::test]
-async fn what_is_hidden_is_gone_for_all_but_moderators_and_the_log_tells() {
+async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();

@@ -26,7 +26,7 @@ async fn finds(node: &Node, query: &str, wanted: &[&str]) {
 }
 
 #[tokio::test]
-async fn titles_tags_and_creators_are_found_at_once_after_a_loss_of_the_index_and_by_those_who_may() {
+async fn search_finds_titles_tags_and_creators_respects_access_and_survives_index_loss() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let mut node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
