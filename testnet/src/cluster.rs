@@ -234,7 +234,7 @@ impl Node {
             started = self.until("the node starts", async || Ok(fs::read_to_string(&out)?.ends_with('\n'))) => started,
             status = child.wait() => Err(anyhow!("the node ended: {}", status?)),
         };
-        started.with_context(|| self.last_words())?;
+        started.with_context(|| self.log_tail())?;
         self.cpu_time = CpuTime::of(child.id());
         self.child = Some(child);
         let said: Value = serde_json::from_str(fs::read_to_string(&out)?.trim())?;
@@ -324,7 +324,7 @@ impl Node {
     /// # Errors
     /// When the answer is not a success.
     pub async fn bytes(&self, path: &str) -> Result<bytes::Bytes> {
-        let answer = self.ask(Method::GET, path).send().await?;
+        let answer = self.http_request(Method::GET, path).send().await?;
         let (status, body) = (answer.status(), answer.bytes().await?);
         ensure!(status.is_success(), "{path} was answered {status}: {}", String::from_utf8_lossy(&body));
         Ok(body)
@@ -388,13 +388,13 @@ impl Node {
     }
 
     /// The last lines of the node's log, for the message of a failed test.
-    fn last_words(&self) -> String {
+    fn log_tail(&self) -> String {
         let lines = self.log();
         lines.lines().skip(lines.lines().count().saturating_sub(30)).map(|line| format!("{line}\n")).collect()
     }
 
     /// Creates a request without additional headers.
-    pub fn ask(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
+    pub fn http_request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
         self.http.request(method, self.url(path))
     }
 
@@ -403,15 +403,15 @@ impl Node {
     /// # Errors
     /// When the response is an error or not JSON.
     pub async fn get(&self, path: &str) -> Result<Value> {
-        Ok(self.ask(Method::GET, path).send().await?.error_for_status()?.json().await?)
+        Ok(self.http_request(Method::GET, path).send().await?.error_for_status()?.json().await?)
     }
 
     /// Gets JSON from a path, as the node's admin.
     ///
     /// # Errors
     /// When the response is an error or not JSON.
-    pub async fn own(&self, path: &str) -> Result<Value> {
-        let asked = self.ask(Method::GET, path).bearer_auth(&self.token);
+    pub async fn get_as_admin(&self, path: &str) -> Result<Value> {
+        let asked = self.http_request(Method::GET, path).bearer_auth(&self.token);
         Ok(asked.send().await?.error_for_status()?.json().await?)
     }
 
@@ -419,7 +419,7 @@ impl Node {
     ///
     /// # Errors
     /// When the command fails, with its error message.
-    pub async fn say(&self, args: &[&str]) -> Result<Value> {
+    pub async fn cli_json(&self, args: &[&str]) -> Result<Value> {
         let done = self.cli(&[&["--json"], args].concat()).await?;
         ensure!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr).trim());
         Ok(serde_json::from_slice(&done.stdout)?)
@@ -430,7 +430,7 @@ impl Node {
     /// # Errors
     /// When the node does not list it.
     pub async fn group(&self, name: &str) -> Result<Value> {
-        let groups = self.own("/api/v1/groups").await?;
+        let groups = self.get_as_admin("/api/v1/groups").await?;
         let found = groups.as_array().into_iter().flatten().find(|group| group["name"] == name);
         found.cloned().with_context(|| format!("no group {name} in {groups}"))
     }
@@ -440,7 +440,7 @@ impl Node {
     /// # Errors
     /// When the node does not answer.
     pub async fn post(&self, path: &str, body: &Value) -> Result<Response> {
-        Ok(self.ask(Method::POST, path).bearer_auth(&self.token).json(body).send().await?)
+        Ok(self.http_request(Method::POST, path).bearer_auth(&self.token).json(body).send().await?)
     }
 
     /// Requests a link and returns the ID of the request.
@@ -466,7 +466,7 @@ impl Node {
             Ok(states.contains(&request["state"].as_str().unwrap_or_default()))
         });
         if let Err(late) = reached.await {
-            bail!("{late:#}; it is {}\n{}", self.get(&path).await?, self.last_words());
+            bail!("{late:#}; it is {}\n{}", self.get(&path).await?, self.log_tail());
         }
         self.get(&path).await
     }
@@ -478,7 +478,7 @@ impl Node {
     pub async fn archive(&self, url: &str) -> Result<Vec<Value>> {
         let id = self.request(url).await?;
         let request = self.settled(&id, &["done", "failed", "gone", "refused", "needs-operator"]).await?;
-        ensure!(request["state"] == "done", "{url} ended as {request}\n{}", self.last_words());
+        ensure!(request["state"] == "done", "{url} ended as {request}\n{}", self.log_tail());
         let mut videos = Vec::new();
         for video in request["videos"].as_array().into_iter().flatten() {
             let path = video.as_str().unwrap_or_default().replace(':', "%3A");
@@ -516,6 +516,6 @@ impl Node {
         mut condition: impl AsyncFnMut() -> Result<bool>,
     ) -> Result<()> {
         let Err(last) = wait::until(deadline, &mut condition).await else { return Ok(()) };
-        bail!("within {deadline:?} it did not happen that {what} ({last:?})\n{}", self.last_words())
+        bail!("within {deadline:?} it did not happen that {what} ({last:?})\n{}", self.log_tail())
     }
 }

@@ -158,7 +158,7 @@ impl Mesh {
         command.arg("--tools-dir").arg(shared_dir()?.join("tools"));
         command.stderr(log).stdout(Stdio::null()).kill_on_drop(true);
         self.nodes[number].child = Some(command.spawn()?);
-        self.until(number, "it answers", async || !self.say(number, &["status"]).await.is_null()).await
+        self.until(number, "it answers", async || !self.cli_json(number, &["status"]).await.is_null()).await
     }
 
     /// Whether a node is running.
@@ -203,7 +203,7 @@ impl Mesh {
     }
 
     /// Runs a command on a node and returns its JSON output, or null if the command fails.
-    pub async fn say(&self, number: usize, args: &[&str]) -> Value {
+    pub async fn cli_json(&self, number: usize, args: &[&str]) -> Value {
         self.must(number, args).await.unwrap_or_default()
     }
 
@@ -256,7 +256,7 @@ impl Mesh {
     /// Number of members, and digest of the group, on each running node.
     async fn states(&self) -> Vec<(u64, String)> {
         let all = (0..self.size()).map(async |number| {
-            let groups = self.say(number, &["group", "list"]).await;
+            let groups = self.cli_json(number, &["group", "list"]).await;
             let mut all = groups.as_array().into_iter().flatten();
             let group = all.find(|group| group["name"] == GROUP)?;
             Some((group["members"].as_u64()?, group["state_digest"].as_str()?.to_owned()))

@@ -30,8 +30,9 @@ impl App {
     /// # Errors
     /// When the node refuses.
     pub async fn sign_up(node: &Node, name: &str, password: &str) -> Result<Self> {
-        let made =
-            node.ask(Method::POST, "/api/v1/people").json(&json!({ "name": name, "password": password }));
+        let made = node
+            .http_request(Method::POST, "/api/v1/people")
+            .json(&json!({ "name": name, "password": password }));
         made.send().await?.error_for_status()?;
         Self::log_in(node, name, password).await
     }
@@ -41,14 +42,15 @@ impl App {
     /// # Errors
     /// When the node refuses.
     pub async fn log_in(node: &Node, name: &str, password: &str) -> Result<Self> {
-        let asked = node.ask(Method::POST, "/Users/AuthenticateByName").header(AUTHORIZATION, CLIENT);
+        let asked =
+            node.http_request(Method::POST, "/Users/AuthenticateByName").header(AUTHORIZATION, CLIENT);
         let answer = asked.json(&json!({ "Username": name, "Pw": password })).send().await?;
         ensure!(answer.status().is_success(), "{}", answer.text().await?);
         let session: Value = answer.json().await?;
         let token = session["AccessToken"].as_str().context("a token")?;
         let authorization = format!("{CLIENT}, Token=\"{token}\"");
         let user = session["User"]["Id"].as_str().context("an ID of the user")?.to_owned();
-        let views = node.ask(Method::GET, &format!("/UserViews?userId={user}"));
+        let views = node.http_request(Method::GET, &format!("/UserViews?userId={user}"));
         let views: Value = views.header(AUTHORIZATION, &authorization).send().await?.json().await?;
         let view = views["Items"][0]["Id"].as_str().context("a library")?.to_owned();
         Ok(Self { authorization, user, view })
@@ -56,7 +58,7 @@ impl App {
 
     /// A request with the app's token.
     pub fn request(&self, node: &Node, method: Method, path: &str) -> RequestBuilder {
-        node.ask(method, path).header(AUTHORIZATION, &self.authorization)
+        node.http_request(method, path).header(AUTHORIZATION, &self.authorization)
     }
 
     /// The JSON at a path.
@@ -75,7 +77,8 @@ impl App {
         };
         let token = self.authorization.rsplit('"').nth(1).context("a token")?;
         let positions = json!({ "items": (0..WATCHED).map(position).collect::<Vec<_>>() });
-        let kept = node.ask(Method::PUT, "/api/v1/account/progress").bearer_auth(token).json(&positions);
+        let kept =
+            node.http_request(Method::PUT, "/api/v1/account/progress").bearer_auth(token).json(&positions);
         let kept = kept.send().await?;
         ensure!(kept.status().is_success(), "{}", kept.text().await?);
         for (name, paths) in self.home_screen(&[0], limit) {

@@ -101,7 +101,7 @@ async fn import(file: String, content: &[u8], options: &HistoryOptions) -> Resul
     .await?;
     let invitation: Value = node.post("/api/v1/invitations", &json!({})).await?.json().await?;
     let account = json!({ "name": "ada", "password": "correct horse battery", "code": invitation["code"] });
-    let request = |path: &str| node.ask(Method::POST, path).header(header::ORIGIN, node.url(""));
+    let request = |path: &str| node.http_request(Method::POST, path).header(header::ORIGIN, node.url(""));
     let signed_up = request("/api/v1/people").json(&account).send().await?.error_for_status()?;
     let cookie = signed_up.headers().get(header::SET_COOKIE).context("the node set no cookie")?.to_str()?;
     let upload = request("/library")

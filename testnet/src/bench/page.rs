@@ -157,7 +157,7 @@ pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
     fill(&node.data().join("db"), &sample, videos)?;
     let begun = clock::now();
     node.restart().await?;
-    let all = async || Ok(node.own("/api/v1/search").await?["total"] == videos + 1);
+    let all = async || Ok(node.get_as_admin("/api/v1/search").await?["total"] == videos + 1);
     node.until_within(INDEXED, "all videos are found", all).await?;
     node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
     Ok((node, clock::now().ms_since(begun) as f64 / 1000.0))
@@ -181,7 +181,9 @@ async fn kind(
 /// Creates an account and returns its cookie.
 async fn sign_up(node: &Node, name: &str) -> Result<String> {
     let person = json!({ "name": name, "password": PASSWORD });
-    let asked = node.ask(Method::POST, "/api/v1/people").header("origin", node.url("").trim_end_matches('/'));
+    let asked = node
+        .http_request(Method::POST, "/api/v1/people")
+        .header("origin", node.url("").trim_end_matches('/'));
     let made = asked.json(&person).send().await?;
     ensure!(made.status().is_success(), "{}", made.text().await?);
     let cookie = made.headers().get("set-cookie").and_then(|cookie| cookie.to_str().ok());
@@ -197,7 +199,7 @@ async fn comes_and_says(node: &Node, options: &PageOptions) -> Result<f64> {
             let begun = clock::now();
             let cookie = sign_up(node, &format!("person {number}")).await?;
             let said = node
-                .ask(Method::POST, &format!("/api/v1/videos/niconico%3Asm{number}/comments"))
+                .http_request(Method::POST, &format!("/api/v1/videos/niconico%3Asm{number}/comments"))
                 .header("origin", &origin)
                 .header("cookie", cookie)
                 .json(&json!({ "text": "ここ伝説" }));
@@ -221,13 +223,13 @@ pub(super) async fn sample(node: &Node) -> Result<VideoRow> {
     let dir = TempDir::with_prefix("horahora-bench-")?;
     std::fs::copy(samples().await?.join("mini.mp4"), dir.path().join("film.mp4"))?;
     node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await?;
-    let there = async || Ok(node.own("/api/v1/videos").await?["items"][0]["state"] == "done");
+    let there = async || Ok(node.get_as_admin("/api/v1/videos").await?["items"][0]["state"] == "done");
     node.until("a video is there", there).await?;
     let id: VideoId =
-        node.own("/api/v1/videos").await?["items"][0]["id"].as_str().context("an id")?.parse()?;
+        node.get_as_admin("/api/v1/videos").await?["items"][0]["id"].as_str().context("an id")?.parse()?;
     // This needs the running node, because no other process can read its database.
-    let manifest = node.own("/api/v1/videos").await?["items"][0]["manifest"].clone();
-    let video = node.own(&format!("/api/v1/videos/{}", id.in_path())).await?;
+    let manifest = node.get_as_admin("/api/v1/videos").await?["items"][0]["manifest"].clone();
+    let video = node.get_as_admin(&format!("/api/v1/videos/{}", id.in_path())).await?;
     let capture = video["captures"][0]["id"].as_str().context("a capture")?.parse()?;
     let mut row = VideoRow::queued(id, String::new(), "https://example.com/".to_owned(), clock::now());
     (row.manifest, row.capture) = (Some(manifest.as_str().context("a manifest")?.parse()?), Some(capture));

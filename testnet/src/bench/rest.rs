@@ -109,7 +109,9 @@ pub async fn rest(options: &RestOptions) -> Result<RestFigures> {
     node.stop().await?;
     page::fill(&node.data().join("db"), &sample, options.videos)?;
     node.restart().await?;
-    let all = async || Ok(node.own("/api/v1/search").await?["total"].as_u64() > Some(options.videos as u64));
+    let all = async || {
+        Ok(node.get_as_admin("/api/v1/search").await?["total"].as_u64() > Some(options.videos as u64))
+    };
     node.until_within(INDEXED, "all videos are found", all).await?;
     resting.push(rests(&mut node, options.videos, options).await?);
     Ok(RestFigures { resting, scrub_mb_per_s, hash_mb_per_s })
@@ -141,8 +143,8 @@ async fn scrub(node: &Node, options: &RestOptions) -> Result<(f64, f64)> {
     media::import(node, &film).await?;
     media::published(node).await?;
     // The first scrub compresses the files and loads them into memory, so it is not measured.
-    node.say(&["scrub"]).await?;
-    let round = node.say(&["scrub"]).await?;
+    node.cli_json(&["scrub"]).await?;
+    let round = node.cli_json(&["scrub"]).await?;
     let of = |name: &str| round[name].as_f64().context("a number");
     let scrubbed = of("bytes")? / 1e3 / (of("ended")? - of("begun")?).max(1.0);
     let blobs = chaos::blobs(node.data());

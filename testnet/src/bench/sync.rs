@@ -106,11 +106,12 @@ pub async fn sync(options: &SyncOptions) -> Result<SyncFigures> {
     let limit = limit(&made, &scratch)?;
     drop(made);
     let maker = Node::start_in(&data, &["--name", "maker"]).await?;
-    let group = maker.own("/api/v1/groups").await?[0]["id"].as_str().context("a group")?.to_owned();
+    let group = maker.get_as_admin("/api/v1/groups").await?[0]["id"].as_str().context("a group")?.to_owned();
     let taker = Node::start(&["--name", "taker", "--peer", &maker.address().await?]).await?;
     let path = format!("/api/v1/groups/{group}/members");
     let head = async || -> Result<Option<u64>> {
-        let answer = taker.ask(reqwest::Method::GET, &path).bearer_auth(taker.token()).send().await?;
+        let answer =
+            taker.http_request(reqwest::Method::GET, &path).bearer_auth(taker.token()).send().await?;
         if !answer.status().is_success() {
             return Ok(None);
         }

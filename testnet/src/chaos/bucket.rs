@@ -36,7 +36,7 @@ pub(super) async fn run(
         node.settled(request, &["done"]).await?;
     }
     let there = async || {
-        let health = node.own("/api/v1/health").await?;
+        let health = node.get_as_admin("/api/v1/health").await?;
         let findings = health["findings"].as_array().context("findings")?;
         let bucket = findings.iter().find(|finding| finding["title"] == "Bucket").context("a bucket")?;
         Ok(bucket["said"].as_str().is_some_and(|said| said.starts_with("All data is stored in")))

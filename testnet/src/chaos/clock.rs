@@ -87,13 +87,13 @@ struct Visitor(String);
 impl Visitor {
     async fn new(node: &Node) -> Result<Self> {
         let link = node.login.strip_prefix(&node.url("")).context("a link of the node")?;
-        let answer = node.ask(Method::GET, link).send().await?;
+        let answer = node.http_request(Method::GET, link).send().await?;
         let cookie = answer.headers().get(header::SET_COOKIE).context("a cookie")?.to_str()?;
         Ok(Self(cookie.split(';').next().unwrap_or_default().to_owned()))
     }
 
     async fn is_known(&self, node: &Node) -> Result<bool> {
-        let asked = node.ask(Method::GET, "/api/v1/groups").header(header::COOKIE, &self.0);
+        let asked = node.http_request(Method::GET, "/api/v1/groups").header(header::COOKIE, &self.0);
         Ok(asked.send().await?.status().is_success())
     }
 }
@@ -125,7 +125,7 @@ pub(super) async fn run(
     let asked = nodes[0].post("/api/v1/requests", &json!({ "url": url, "group": group })).await?;
     let said: Value = asked.error_for_status()?.json().await?;
     let id = said["id"].as_str().context("the request's id")?;
-    let said = nodes[0].own(&format!("/api/v1/requests/{id}")).await?;
+    let said = nodes[0].get_as_admin(&format!("/api/v1/requests/{id}")).await?;
     let ahead_ms = said["at"].as_u64().context("when it was asked for")?.saturating_sub(clock::now().0);
     ensure!(ahead_ms > clock::DAY_MS / 2, "its clock is not wrong: {ahead_ms} ms ahead");
     for time in 1..=times {
@@ -140,7 +140,7 @@ pub(super) async fn run(
         *figures.entry("jumps").or_default() += 1;
     }
     let archived = async |node: &Node| {
-        let page = node.own("/api/v1/videos?limit=200").await?;
+        let page = node.get_as_admin("/api/v1/videos?limit=200").await?;
         let items = page["items"].as_array().cloned().unwrap_or_default();
         anyhow::Ok(items.iter().filter(|video| video["manifest"].is_string()).count() == videos)
     };

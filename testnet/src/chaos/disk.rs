@@ -52,7 +52,7 @@ pub(super) async fn run(
         tokio::time::sleep(Duration::from_millis(chance.u64(..BEFORE_MS))).await;
         fill(&disk)?;
         let told = async || {
-            let health = node.own("/api/v1/health").await?;
+            let health = node.get_as_admin("/api/v1/health").await?;
             let findings = health["findings"].as_array().context("findings")?;
             Ok(findings.iter().any(|finding| finding["title"] == "Disk" && finding["state"] == "bad"))
         };

@@ -27,7 +27,7 @@ pub(super) async fn run(
     let mut node = Node::start(&options).await?;
     let other = Node::start(&["--encoders", "0", "--listen", &there, "--name", "other"]).await?;
     let group = group(&[&node, &other]).await?;
-    node.say(&["policy", "set", GROUP, "--copies", "1"]).await?;
+    node.cli_json(&["policy", "set", GROUP, "--copies", "1"]).await?;
     // Each video has many blobs, so a small test needs only a few videos.
     let count = times.map_or(VIDEOS, |times| VIDEOS.min(times + 1));
     for number in 1..=count {
@@ -36,9 +36,9 @@ pub(super) async fn run(
         ensure!(asked.status().is_success(), "{url} was not accepted");
     }
     let whole = async |node: &Node| {
-        let videos = node.own("/api/v1/videos?limit=200").await?;
+        let videos = node.get_as_admin("/api/v1/videos?limit=200").await?;
         let items = videos["items"].as_array().cloned().unwrap_or_default();
-        let jobs = node.own("/api/v1/jobs").await?;
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
         // No lower resolutions are encoded in this test.
         let idle =
             jobs["items"].as_array().is_some_and(|jobs| jobs.iter().all(|job| job["kind"] == "rendition"));
@@ -74,10 +74,10 @@ pub(super) async fn run(
     }
     fs::remove_dir_all(node.data().join("db"))?;
     figures.extend([("blobs", all.len() as u64), ("harmed", harmed.min(all.len()) as u64)]);
-    node.say(&["rebuild"]).await?;
+    node.cli_json(&["rebuild"]).await?;
     node.restart().await?;
     node.until("it holds everything again", async || whole(&node).await).await?;
-    let round = node.say(&["scrub"]).await?;
+    let round = node.cli_json(&["scrub"]).await?;
     ensure!(round["lost"] == json!([]), "not all came back: {round}");
     ensure_clean(&node).await
 }

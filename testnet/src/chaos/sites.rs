@@ -53,7 +53,7 @@ pub(super) async fn run(figures: &mut Figures) -> Result<()> {
 
     let endless = node.request("http://fixtube.test/files/endless.mp4").await?;
     node.settled(&endless, &["needs-operator"]).await?;
-    let videos = node.own(&format!("/api/v1/requests/{endless}/videos")).await?;
+    let videos = node.get_as_admin(&format!("/api/v1/requests/{endless}/videos")).await?;
     ensure!(videos["items"][0]["code"] == "too_large", "a video without an end: {videos}");
     let gone = async || Ok(bytes_below(&data.join("jobs"))? < 1 << 20);
     node.until("what came of it is gone", gone).await?;

@@ -103,7 +103,7 @@ pub(super) async fn first_picture() -> Result<FirstPicture> {
     let here = look(&node).await?;
     let bare: Bare = ask(&node, "browser/bare-player.mjs").await?;
     let other = Node::start(&["--encoders", "0", "--peer", &node.address().await?]).await?;
-    let listed = async || Ok(other.own("/api/v1/videos").await?["items"][0]["manifest"].is_string());
+    let listed = async || Ok(other.get_as_admin("/api/v1/videos").await?["items"][0]["manifest"].is_string());
     other.until("the other node lists it", listed).await?;
     let elsewhere = look(&other).await?;
     Ok(FirstPicture {
@@ -121,7 +121,7 @@ async fn look(node: &Node) -> Result<Shown> {
 
 /// Runs a script that opens the video's page, and parses its output.
 async fn ask<T: serde::de::DeserializeOwned>(node: &Node, script: &str) -> Result<T> {
-    let login = node.say(&["login"]).await?;
+    let login = node.cli_json(&["login"]).await?;
     let login = login["login"].as_str().context("a login link")?;
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
     let mut browser = Command::new("node");

@@ -106,7 +106,7 @@ async fn of_bare(tools: &Toolset, file: &Path, recipes: &[&[String]]) -> Result<
 
 /// The manifest of the node's only video, with its address.
 async fn made(node: &Node) -> Result<(String, Manifest)> {
-    let video = node.own("/api/v1/videos").await?["items"][0].clone();
+    let video = node.get_as_admin("/api/v1/videos").await?["items"][0].clone();
     let manifest = video["manifest"].as_str().context("a manifest")?;
     let made = Manifest::decode(&node.bytes(&format!("/blobs/{manifest}")).await?)?;
     Ok((manifest.to_owned(), made))

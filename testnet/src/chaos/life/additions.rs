@@ -58,7 +58,7 @@ impl Life {
         let (node, file) = (self.world.node(number), self.world.fixture.tiny_file(&name).await?);
         let [filename, title] = [format!("{name}.mp4"), name].map(|text| BASE64.encode(text.as_bytes()));
         let request = node
-            .ask(Method::POST, "/api/v1/uploads")
+            .http_request(Method::POST, "/api/v1/uploads")
             .bearer_auth(node.token())
             .header("tus-resumable", "1.0.0")
             .header("upload-length", file.len())

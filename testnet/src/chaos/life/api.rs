@@ -20,7 +20,7 @@ pub(super) async fn send(
     body: &Value,
 ) -> Result<(StatusCode, Value)> {
     let response =
-        node.ask(method, path).bearer_auth(node.token()).json(body).timeout(DEADLINE).send().await?;
+        node.http_request(method, path).bearer_auth(node.token()).json(body).timeout(DEADLINE).send().await?;
     Ok((response.status(), response.json().await.unwrap_or_default()))
 }
 
@@ -44,7 +44,7 @@ pub(super) async fn command(node: &Node, arguments: &[&str]) -> Result<()> {
 pub(super) async fn videos(node: &Node, filter: &str) -> Result<Vec<Value>> {
     let (mut videos, mut after) = (Vec::new(), String::new());
     loop {
-        let page = node.own(&format!("/api/v1/videos?limit=200{filter}{after}")).await?;
+        let page = node.get_as_admin(&format!("/api/v1/videos?limit=200{filter}{after}")).await?;
         videos.extend(array(&page["items"]).cloned());
         let Some(next) = page["next"].as_str() else { return Ok(videos) };
         after = format!("&after={next}");

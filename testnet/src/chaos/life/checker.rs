@@ -216,7 +216,7 @@ impl Checker {
     async fn open_work(&self, world: &World) -> Result<BTreeSet<String>> {
         let mut work = outsider::unread_feeds(world).await;
         for (number, peer) in &world.nodes {
-            let jobs = peer.node.own("/api/v1/jobs").await?;
+            let jobs = peer.node.get_as_admin("/api/v1/jobs").await?;
             // A new member has queued jobs for the lists that others read before it joined. Steps wait for their own lists.
             let is_active = |job: &&Value| {
                 job["state"] == "running" || (job["state"] == "queued" && job["kind"] != "list")

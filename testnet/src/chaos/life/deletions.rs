@@ -53,7 +53,7 @@ impl Life {
         // A node deletes nothing for a limit that it cannot reach anyway, so the limit is the current size.
         set(node, "total_gb", &format!("{} B", used_bytes(node).await?)).await?;
         let mut is_noticed = async || {
-            let page = node.ask(Method::GET, "/settings").bearer_auth(node.token()).send().await?;
+            let page = node.http_request(Method::GET, "/settings").bearer_auth(node.token()).send().await?;
             Ok(page.text().await?.contains("In use now"))
         };
         let _ = wait::until(LIMIT_REACTION, &mut is_noticed).await;
@@ -61,9 +61,9 @@ impl Life {
         let path = format!("/api/v1/requests/{}", self.start_import(number).await?);
         let is_decided = async || {
             // A request is still running while only its preview images wait for space.
-            let jobs = node.own("/api/v1/jobs").await?;
+            let jobs = node.get_as_admin("/api/v1/jobs").await?;
             let waits = api::array(&jobs["items"]).any(|job| job["code"] == "disk_full");
-            Ok(waits || ["waiting", "done"].contains(&api::text(&node.own(&path).await?["state"])))
+            Ok(waits || ["waiting", "done"].contains(&api::text(&node.get_as_admin(&path).await?["state"])))
         };
         node.until_within(DEADLINE, "the import waits or ends", is_decided).await?;
         let mut has_made_way = async || {
@@ -100,7 +100,8 @@ impl Life {
         let (path, mut requests) = (api::video_path(id), Vec::new());
         for number in disks.holders(id) {
             let node = self.world.node(number);
-            let (video, mut body) = (node.own(&path).await?, json!({ "reason": "No longer wanted" }));
+            let (video, mut body) =
+                (node.get_as_admin(&path).await?, json!({ "reason": "No longer wanted" }));
             let captures: Vec<_> =
                 api::array(&video["captures"]).map(|capture| api::text(&capture["id"])).collect();
             match confirmation {
@@ -132,7 +133,7 @@ impl Life {
 /// Turns rules on for one pass. Returns the number of videos in their preview.
 async fn apply_rules(node: &Node, rules: &Value) -> Result<usize> {
     let planned = api::array(&api::succeed(node, Method::POST, CLEANUP, rules).await?["videos"]).count();
-    let mut is_done = async || Ok(api::array(&node.own(CLEANUP).await?["videos"]).next().is_none());
+    let mut is_done = async || Ok(api::array(&node.get_as_admin(CLEANUP).await?["videos"]).next().is_none());
     let _ = wait::until(CLEANUP_PASS, &mut is_done).await;
     api::succeed(node, Method::POST, CLEANUP, &json!({})).await?;
     Ok(planned)
@@ -144,7 +145,8 @@ async fn watch(node: &Node, name: &str, videos: impl Iterator<Item = &str>) -> R
         api::succeed(node, Method::POST, "/api/v1/invitations", &json!({ "rank": "trusted" })).await?;
     let account =
         json!({ "name": name, "password": "kettle and rabbit on the moon", "code": invitation["code"] });
-    let from_page = |method: Method, path: &str| node.ask(method, path).header(header::ORIGIN, node.url(""));
+    let from_page =
+        |method: Method, path: &str| node.http_request(method, path).header(header::ORIGIN, node.url(""));
     let response =
         from_page(Method::POST, "/api/v1/people").json(&account).send().await?.error_for_status()?;
     let cookie =

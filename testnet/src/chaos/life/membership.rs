@@ -172,7 +172,7 @@ impl Life {
 
     /// The entry of a node in a member's list of members.
     async fn member(&self, number: usize, id: &str) -> Result<Option<Value>> {
-        let members = self.world.node(number).own(&self.group_path("members")).await?;
+        let members = self.world.node(number).get_as_admin(&self.group_path("members")).await?;
         Ok(api::array(&members).find(|member| member["node_id"] == id).cloned())
     }
 

@@ -77,8 +77,10 @@ impl Outsider {
         }
 
         // The database may store text in another form, so the search includes the responses.
-        let (requests, jobs) =
-            (node.own("/api/v1/requests?limit=200").await?, node.own("/api/v1/jobs").await?);
+        let (requests, jobs) = (
+            node.get_as_admin("/api/v1/requests?limit=200").await?,
+            node.get_as_admin("/api/v1/jobs").await?,
+        );
         let responses = world.folder.join("responses-of-the-outsider.json");
         std::fs::write(&responses, serde_json::to_vec(&(videos, requests, jobs))?)?;
         let mut grep = Command::new("grep");
@@ -105,7 +107,7 @@ pub(super) async fn unread_feeds(world: &World) -> BTreeSet<String> {
     for peer in world.nodes.values().chain(&world.former) {
         let Some(group) = &peer.public_group else { continue };
         let path = format!("/api/v1/groups/{group}/members");
-        let head = async |node: &Node| node.own(&path).await.ok()?[0]["head"].as_u64();
+        let head = async |node: &Node| node.get_as_admin(&path).await.ok()?[0]["head"].as_u64();
         let published = head(&peer.node).await;
         if published.is_some() && published != head(&world.outsider).await {
             unread.insert(format!("the outsider lacks public entries of {}", peer.id));
@@ -115,7 +117,8 @@ pub(super) async fn unread_feeds(world: &World) -> BTreeSet<String> {
 }
 
 async fn serves_original(node: &Node, manifest: &Cid) -> bool {
-    let request = node.ask(Method::GET, &format!("/media/{manifest}/original/0")).bearer_auth(node.token());
+    let request =
+        node.http_request(Method::GET, &format!("/media/{manifest}/original/0")).bearer_auth(node.token());
     let download =
         async { request.timeout(DOWNLOAD_DEADLINE).send().await?.error_for_status()?.bytes().await };
     download.await.is_ok()

@@ -91,7 +91,7 @@ async fn compare_routes(
         }
     }
     if let Some((id, video)) = listed.iter().nth(world.step % listed.len().max(1))
-        && node.own(&api::video_path(id)).await?["safety"] != video["safety"]
+        && node.get_as_admin(&api::video_path(id)).await?["safety"] != video["safety"]
     {
         differences
             .push(format!("the list and the details of node {number} differ for {}", world.describe(id)));

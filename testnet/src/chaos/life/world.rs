@@ -106,7 +106,7 @@ impl World {
         self.last_number += 1;
         let data = self.folder.join(format!("node-{}", self.last_number));
         let node = self.launcher.start(&self.fixture, &data, self.day).await?;
-        let groups = node.own("/api/v1/groups").await?;
+        let groups = node.get_as_admin("/api/v1/groups").await?;
         let public = api::array(&groups).find(|group| group["private"] == false);
         let public_group = public.and_then(|group| group["id"].as_str()).map(str::to_owned);
         self.let_outsider_follow(&node).await?;

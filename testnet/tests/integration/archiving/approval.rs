@@ -23,7 +23,8 @@ async fn stands(node: &Node, numbers: impl Iterator<Item = u64>) -> Vec<(String,
     let mut all = Vec::new();
     for number in numbers {
         // Members that did not list the video receive the decision a moment later.
-        let video = node.own(&format!("/api/v1/videos/niconico%3Asm{number}")).await.unwrap_or_default();
+        let video =
+            node.get_as_admin(&format!("/api/v1/videos/niconico%3Asm{number}")).await.unwrap_or_default();
         let word = |key: &str| video[key].as_str().unwrap_or_default().to_owned();
         all.push((word("state"), word("code")));
     }
@@ -53,8 +54,8 @@ async fn becomes(node: &Node, number: u64, state: &str, code: &str) {
 async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     let fixture = fixture().await.unwrap();
     let (mut node, _dir) = node(&fixture).await;
-    node.say(&["group", "policy", "--approve", "always"]).await.unwrap();
-    let home = node.own("/api/v1/groups").await.unwrap()[0]["id"].as_str().unwrap().to_owned();
+    node.cli_json(&["group", "policy", "--approve", "always"]).await.unwrap();
+    let home = node.get_as_admin("/api/v1/groups").await.unwrap()[0]["id"].as_str().unwrap().to_owned();
     let rules = json!({ "categories": [{ "name": "Music", "words": ["音mad"] }] });
     let answer = node.post(&format!("/api/v1/groups/{home}/rules"), &rules).await.unwrap();
     assert_eq!(answer.json::<Value>().await.unwrap()["approve"], "always");
@@ -62,7 +63,7 @@ async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     let all = || FIRST..FIRST + 7;
     let answer = node.post("/api/v1/requests", &json!({ "url": tag_url("APPROVE_7") })).await.unwrap();
     let id = answer.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
-    let queue = async || node.own("/api/v1/approvals").await;
+    let queue = async || node.get_as_admin("/api/v1/approvals").await;
     node.until("all wait", async || Ok(queue().await?["waiting"] == 7)).await.unwrap();
     let seen = queue().await.unwrap();
     let categories = json!([{ "name": null, "count": 4 }, { "name": "Music", "count": 3 }]);
@@ -70,10 +71,10 @@ async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     let odd =
         seen["items"].as_array().unwrap().iter().find(|video| video["id"] == "niconico:sm30003").unwrap();
     assert_eq!((&odd["creator_id"], &odd["tags"][1]), (&json!("4243"), &json!("例のアレ")));
-    let music = node.own("/api/v1/approvals?category=Music&q=approve_7").await.unwrap();
+    let music = node.get_as_admin("/api/v1/approvals?category=Music&q=approve_7").await.unwrap();
     assert_eq!(music["found"], 3);
     let waits = async || {
-        let request = node.own(&format!("/api/v1/requests/{id}")).await?;
+        let request = node.get_as_admin(&format!("/api/v1/requests/{id}")).await?;
         Ok((&request["state"], &request["code"]) == (&json!("waiting"), &json!("approval")))
     };
     node.until("its listing has ended", waits).await.unwrap();
@@ -85,7 +86,7 @@ async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     becomes(&node, 30_001, "done", "").await;
     approve(&node, &["--tag", "音MAD", "--refuse", "--reason", "too loud"]).await;
     becomes(&node, 30_002, "refused", "disapproved").await;
-    let refused = node.own("/api/v1/videos/niconico%3Asm30002").await.unwrap();
+    let refused = node.get_as_admin("/api/v1/videos/niconico%3Asm30002").await.unwrap();
     assert_eq!(refused["reason"], "A member of the group rejected this video. (too loud)");
     approve(&node, &["--creator", "niconico/4243"]).await;
     for (number, state, code) in [
@@ -104,7 +105,7 @@ async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     approve(&node, &["--tag", "音MAD", "--open"]).await;
     becomes(&node, 30_004, "waiting", "approval").await;
     assert_eq!(served(&fixture, all()), 3);
-    node.say(&["group", "policy", "--approve", "never"]).await.unwrap();
+    node.cli_json(&["group", "policy", "--approve", "never"]).await.unwrap();
     node.settled(&id, &["done"]).await.unwrap();
     assert_eq!(served(&fixture, all()), 7);
     let wrong = node.post("/api/v1/approvals", &json!({ "ruling": "approved" })).await.unwrap();
@@ -118,8 +119,8 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     let nodes = [a, b];
     form_group(&nodes).await;
     let [a, b] = &nodes;
-    a.say(&["group", "policy", GROUP, "--approve", "new-creators"]).await.unwrap();
-    let heard = async || Ok(b.say(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
+    a.cli_json(&["group", "policy", GROUP, "--approve", "new-creators"]).await.unwrap();
+    let heard = async || Ok(b.cli_json(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
     b.until("the rules are heard of", heard).await.unwrap();
     // The node is a member, but not an admin.
     let said = b.cli(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
@@ -127,8 +128,8 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     request_in_group(a, &tag_url("NEWCOMERS_6")).await;
     let group = b.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/approvals?group={group}");
-    b.until("all wait", async || Ok(b.own(&path).await?["waiting"] == 6)).await.unwrap();
-    assert_eq!(b.own(&path).await.unwrap()["creators"].as_array().unwrap().len(), 2);
+    b.until("all wait", async || Ok(b.get_as_admin(&path).await?["waiting"] == 6)).await.unwrap();
+    assert_eq!(b.get_as_admin(&path).await.unwrap()["creators"].as_array().unwrap().len(), 2);
     // sm30001, 2, 4 and 5 are by one creator, 3 and 6 by another.
     approve(b, &["niconico:sm30001", "--group", GROUP]).await;
     becomes(a, 30_001, "done", "").await;
@@ -147,16 +148,16 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
 async fn missing_creators_and_tags_are_fetched_before_approval() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node(&fixture).await;
-    node.say(&["group", "policy", "--approve", "always"]).await.unwrap();
+    node.cli_json(&["group", "policy", "--approve", "always"]).await.unwrap();
     // The lists of this site contain titles and times, but no creators and tags.
     let url = format!("{}/fixtube/user/m_3", fixture.site());
     node.request(&url).await.unwrap();
     let told = async || {
-        let queue = node.own("/api/v1/approvals?q=bunny").await?;
+        let queue = node.get_as_admin("/api/v1/approvals?q=bunny").await?;
         Ok(queue["found"] == 3 && queue["creators"][0]["count"] == 3)
     };
     node.until("creators and tags are known", told).await.unwrap();
-    let queue = node.own("/api/v1/approvals").await.unwrap();
+    let queue = node.get_as_admin("/api/v1/approvals").await.unwrap();
     assert_eq!(queue["creators"][0]["name"], "うさぎP", "{queue}");
     assert_eq!((1..=3).map(|n| fixture.served(&format!("fxm{n}"))).sum::<u64>(), 0);
     approve(&node, &["--creator", "fixtube/u1"]).await;

@@ -78,7 +78,7 @@ async fn video_is_downloaded_once_for_all_forms_of_its_link() {
     let colours: Vec<_> = comments.as_array().unwrap().iter().map(|one| one["colour"].clone()).collect();
     assert_eq!(colours, ["#ffffff", "#ff0000", "#00ff00", "#ffffff", "#ffffff"], "{comments}");
     let path = format!("/media/{}/info.json", video["manifest"].as_str().unwrap());
-    let info = node.ask(reqwest::Method::GET, &path).send().await.unwrap().text().await.unwrap();
+    let info = node.http_request(reqwest::Method::GET, &path).send().await.unwrap().text().await.unwrap();
     assert!(info.contains("uploader"), "the site's metadata is kept");
     for secret in ["\"cookies\"", "\"http_headers\"", "domand_bid"] {
         assert!(!info.contains(secret), "{secret} must not be published");

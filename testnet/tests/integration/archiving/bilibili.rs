@@ -19,7 +19,7 @@ async fn node_at(fixture: &Fixture) -> (Node, TempDir) {
 }
 
 async fn videos(node: &Node, request: &str) -> Vec<Value> {
-    let page = node.own(&format!("/api/v1/requests/{request}/videos?limit=100")).await.unwrap();
+    let page = node.get_as_admin(&format!("/api/v1/requests/{request}/videos?limit=100")).await.unwrap();
     page["items"].as_array().unwrap().clone()
 }
 

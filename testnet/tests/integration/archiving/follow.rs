@@ -39,7 +39,7 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
     fixture.grow("YTPMV_1", 1);
     for video in ["fixtube%3Afxm3", "niconico%3Asm30002"] {
         let found = async || {
-            let video = node.own(&format!("/api/v1/videos/{video}")).await;
+            let video = node.get_as_admin(&format!("/api/v1/videos/{video}")).await;
             Ok(video.is_ok_and(|video| video["state"] == "done"))
         };
         node.until("the new upload is archived", found).await.unwrap();
@@ -92,7 +92,7 @@ async fn members_share_the_checks_and_learn_the_result() {
     fixture.grow("shared_1", 1);
     for node in &nodes {
         let knows = async || {
-            let video = node.own("/api/v1/videos/fixtube%3Afxm2").await;
+            let video = node.get_as_admin("/api/v1/videos/fixtube%3Afxm2").await;
             Ok(video.is_ok_and(|video| video["state"] == "done"))
         };
         node.until("both have the new upload", knows).await.unwrap();
@@ -142,7 +142,7 @@ async fn the_follow_button_also_archives_new_uploads() {
     assert!(page.contains("name=\"archive\"") && page.contains("watch/fixtube:fx1"), "{page}");
     let done = ada.form("/following", &form("new")).await;
     assert_eq!(done.headers()[header::LOCATION], "/creators/fixtube/u1");
-    let requests = node.own("/api/v1/requests").await.unwrap();
+    let requests = node.get_as_admin("/api/v1/requests").await.unwrap();
     let request = &requests["items"][0];
     assert!(request["url"].as_str().unwrap().ends_with("/fixtube/user/u1"), "{request}");
     assert_eq!(request["options"]["follow"], true);

@@ -89,7 +89,7 @@ impl Pool {
     }
 
     async fn seen(&self, request: &str) -> anyhow::Result<Value> {
-        self.nodes[0].own(&format!("/api/v1/requests/{request}")).await
+        self.nodes[0].get_as_admin(&format!("/api/v1/requests/{request}")).await
     }
 
     async fn until_some(&self, request: &str, videos: u64) {
@@ -112,7 +112,7 @@ impl Pool {
         let (mut stands, mut after) = (Stands::new(), String::new());
         loop {
             let path = format!("/api/v1/requests/{request}/videos?limit=200{after}");
-            let page = self.nodes[0].own(&path).await?;
+            let page = self.nodes[0].get_as_admin(&path).await?;
             for video in page["items"].as_array().into_iter().flatten() {
                 let word = |key: &str| video[key].as_str().unwrap_or_default().to_owned();
                 let id = word("id");

@@ -19,7 +19,7 @@ const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
-    let told = node.say(&["pause", "2"]).await.unwrap();
+    let told = node.cli_json(&["pause", "2"]).await.unwrap();
     assert_eq!((&told["rests"], &told["said"]), (&json!(true), &json!(true)));
     let request = node.request("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     let said = node.get(&format!("/api/v1/requests/{request}")).await.unwrap();
@@ -30,14 +30,14 @@ async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     let page = Browser::operator(&node).await.get("/archive").await.text().await.unwrap();
     assert!(page.contains("Paused until") && page.contains("Resume now"), "{page}");
     assert_eq!(fixture.served("sm9"), 0);
-    assert_eq!(node.say(&["resume"]).await.unwrap()["rests"], false);
+    assert_eq!(node.cli_json(&["resume"]).await.unwrap()["rests"], false);
     node.settled(&request, &["done"]).await.unwrap();
 }
 
 #[tokio::test]
 async fn service_reloads_its_settings_on_request() {
     let node = Node::start(&[]).await.unwrap();
-    let month = async || node.own("/api/v1/rest").await.unwrap()["month"].clone();
+    let month = async || node.get_as_admin("/api/v1/rest").await.unwrap()["month"].clone();
     std::fs::write(node.data().join("config.toml"), "month_gb = 300\n").unwrap();
     assert_eq!(month().await, json!(null));
     done("kill", &["-HUP", &node.pid().unwrap().to_string()]).await.unwrap();
@@ -53,13 +53,13 @@ async fn paused_node_delays_copies_but_fetches_watched_videos() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
-    let known = async || Ok(barn.own(VIDEO).await?["manifest"].is_string());
+    let known = async || Ok(barn.get_as_admin(VIDEO).await?["manifest"].is_string());
     barn.until("the other one knows the video", known).await.unwrap();
-    barn.say(&["pause"]).await.unwrap();
+    barn.cli_json(&["pause"]).await.unwrap();
     assert!(barn.cli(&["keep", "niconico:sm1"]).await.unwrap().status.success());
-    assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
+    assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     assert_ne!(storage_state(barn, VIDEO).await, "whole", "the original is not part of what is played");
-    barn.say(&["resume"]).await.unwrap();
+    barn.cli_json(&["resume"]).await.unwrap();
     let kept = async || Ok(storage_state(barn, VIDEO).await == "whole");
     barn.until("it is kept", kept).await.unwrap();
 }

@@ -9,7 +9,7 @@ use crate::support::sites::{node_with_niconico_settings, tag_url};
 const SEARCH: &str = "snapshot.search.nicovideo.jp/api/v2/snapshot/video/contents/search";
 
 async fn site(node: &Node) -> Value {
-    let sites = node.own("/api/v1/sites").await.unwrap();
+    let sites = node.get_as_admin("/api/v1/sites").await.unwrap();
     let mut items = sites["items"].as_array().unwrap().clone();
     items.retain(|site| site["site"] == "nicovideo.jp");
     items.pop().unwrap_or_default()
@@ -51,7 +51,7 @@ async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     node.restart().await.unwrap();
     let said = site(&node).await;
     assert_eq!(said["code"], "rate_limited", "{said}");
-    let page = node.ask(Method::GET, "/sites").bearer_auth(node.token()).send().await.unwrap();
+    let page = node.http_request(Method::GET, "/sites").bearer_auth(node.token()).send().await.unwrap();
     let page = page.text().await.unwrap();
     assert!(page.contains("nicovideo.jp is limiting requests"), "{page}");
     fixture.set_error("sm9", None);
@@ -71,7 +71,7 @@ async fn interrupted_listing_resumes_at_its_position() {
     // No video can be downloaded. This test needs only the list.
     let id = node.request(&tag_url("LONG_2000")).await.unwrap();
     let count = async |node: &Node| {
-        let seen = node.own(&format!("/api/v1/requests/{id}")).await.unwrap();
+        let seen = node.get_as_admin(&format!("/api/v1/requests/{id}")).await.unwrap();
         seen["count"].as_u64().unwrap()
     };
     let some = async || Ok(count(&node).await >= 500);
@@ -91,7 +91,7 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     let node = Node::at(&fixture).await.unwrap();
     let give = async |site: &str, text: String| {
         let path = format!("/api/v1/sites/{site}/cookies");
-        let ask = node.ask(Method::PUT, &path).bearer_auth(node.token());
+        let ask = node.http_request(Method::PUT, &path).bearer_auth(node.token());
         let answer = ask.json(&json!({ "cookies": text })).send().await.unwrap();
         (answer.status().as_u16(), answer.text().await.unwrap())
     };
@@ -113,13 +113,14 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     for (video, words) in [("sm93", "expired"), ("sm9", "This link works: 【初音ミク】月見うさぎ sm9")]
     {
         let path = format!("/sites?try=https%3A%2F%2Fwww.nicovideo.jp%2Fwatch%2F{video}");
-        let ask = node.ask(Method::GET, &path).bearer_auth(node.token());
+        let ask = node.http_request(Method::GET, &path).bearer_auth(node.token());
         let page = ask.send().await.unwrap().text().await.unwrap();
         assert!(page.contains(words), "{video}: {page}");
     }
     let stranger = reqwest::get(node.url("/api/v1/sites")).await.unwrap();
     assert_eq!(stranger.status(), 401);
-    let ask = node.ask(Method::DELETE, "/api/v1/sites/nicovideo.jp/cookies").bearer_auth(node.token());
+    let ask =
+        node.http_request(Method::DELETE, "/api/v1/sites/nicovideo.jp/cookies").bearer_auth(node.token());
     assert_eq!(ask.json(&json!({})).send().await.unwrap().status(), 204);
     assert_eq!(site(&node).await["cookies"], Value::Null);
 }

@@ -15,7 +15,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let made = node.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm9";
-    let before = node.own(path).await.unwrap();
+    let before = node.get_as_admin(path).await.unwrap();
     assert_eq!((before["looks"].as_array().unwrap().len(), made.len()), (0, 1));
     let ask = async || {
         let answer = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
@@ -24,7 +24,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     let look = async || {
         ask().await;
         let over = async || {
-            let jobs = node.own("/api/v1/jobs").await?;
+            let jobs = node.get_as_admin("/api/v1/jobs").await?;
             let mut open = jobs["items"].as_array().into_iter().flatten();
             let job = open.find(|job| job["job"] == "look/niconico:sm9");
             // On a busy computer, the site may answer too late. The node then tries again after minutes, or when a user
@@ -38,30 +38,35 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     };
     // Nothing has changed on the site, so there is no new revision.
     look().await;
-    assert_eq!(node.own(path).await.unwrap()["manifest"], before["manifest"]);
+    assert_eq!(node.get_as_admin(path).await.unwrap()["manifest"], before["manifest"]);
     fixture.remake("sm9");
     look().await;
-    let told = async || Ok(node.own(path).await?["title"].as_str().unwrap().ends_with('改'));
+    let told = async || Ok(node.get_as_admin(path).await?["title"].as_str().unwrap().ends_with('改'));
     node.until("the title is another one", told).await.unwrap();
-    let after = node.own(path).await.unwrap();
+    let after = node.get_as_admin(path).await.unwrap();
     assert_eq!(after["looks"].as_array().unwrap().len(), 1, "{after}");
     assert_eq!(after["captures"][0]["revisions"].as_array().unwrap().last(), Some(&after["manifest"]));
     assert_eq!(after["captures"].as_array().unwrap().len(), 1);
     // The video stays the same, and the page shows the new details.
     assert_eq!(after["renditions"], before["renditions"]);
-    let info = node.own(&format!("/media/{}/info.json", after["manifest"].as_str().unwrap())).await.unwrap();
+    let info = node
+        .get_as_admin(&format!("/media/{}/info.json", after["manifest"].as_str().unwrap()))
+        .await
+        .unwrap();
     assert_eq!(info["title"], after["title"]);
     assert_eq!(fixture.served("sm9"), 1, "no media was fetched again");
     fixture.set_error("sm9", Some("removed"));
     look().await;
-    let gone = async || Ok(node.own(path).await?["gone_at"].is_u64());
+    let gone = async || Ok(node.get_as_admin(path).await?["gone_at"].is_u64());
     node.until("it is gone there", gone).await.unwrap();
     let home = async || Ok(String::from_utf8_lossy(&node.bytes("/").await?).contains("Saved from deletion"));
     node.until("the home page shows it as saved from deletion", home).await.unwrap();
-    assert_eq!(node.own(path).await.unwrap()["state"], "done");
+    assert_eq!(node.get_as_admin(path).await.unwrap()["state"], "done");
     fixture.set_error("sm9", None);
     look().await;
-    node.until("it is there again", async || Ok(node.own(path).await?["gone_at"].is_null())).await.unwrap();
+    node.until("it is there again", async || Ok(node.get_as_admin(path).await?["gone_at"].is_null()))
+        .await
+        .unwrap();
     node.stop().await.unwrap();
     node.restart().await.unwrap();
     let verified = node.post("/api/v1/verify", &json!({})).await.unwrap();
@@ -94,11 +99,15 @@ async fn video_without_any_copy_is_downloaded_again() {
     assert!(!round.status.success(), "nobody has it");
     node.archive(&url).await.unwrap();
     assert_eq!(fixture.served("fxm8"), 2);
-    let again = async || Ok(node.own("/api/v1/videos/fixtube%3Afxm8").await?["held"] == "whole");
+    let again = async || Ok(node.get_as_admin("/api/v1/videos/fixtube%3Afxm8").await?["held"] == "whole");
     node.until("all of it is here again", again).await.unwrap();
-    assert!(node.play_through(&node.own("/api/v1/videos/fixtube%3Afxm8").await.unwrap()).await.unwrap() > 0);
+    assert!(
+        node.play_through(&node.get_as_admin("/api/v1/videos/fixtube%3Afxm8").await.unwrap()).await.unwrap()
+            > 0
+    );
     // After the copy was deleted on this node, a new request downloads the video again.
-    let answer = node.ask(reqwest::Method::DELETE, "/api/v1/videos/fixtube%3Afxm8").bearer_auth(node.token());
+    let answer =
+        node.http_request(reqwest::Method::DELETE, "/api/v1/videos/fixtube%3Afxm8").bearer_auth(node.token());
     let answer = answer.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
     assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
     node.archive(&url).await.unwrap();
@@ -111,22 +120,23 @@ async fn deleted_video_is_restored_by_an_import() {
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     let path = "/api/v1/videos/niconico%3Asm1";
     import_folder(&node, dir.path(), None).await;
-    let idle = async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
+    let idle =
+        async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
     node.until("nothing is made of it any more", idle).await.unwrap();
     // The video can be deleted even if the list of its parts is damaged on the disk.
-    let manifest = node.own(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+    let manifest = node.get_as_admin(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let folders = std::fs::read_dir(node.data().join("blobs")).unwrap().flatten();
     let file = folders.map(|folder| folder.path().join(&manifest)).find(|file| file.is_file()).unwrap();
     std::fs::write(file, "").unwrap();
-    let answer = node.ask(reqwest::Method::DELETE, path).bearer_auth(node.token());
+    let answer = node.http_request(reqwest::Method::DELETE, path).bearer_auth(node.token());
     let answer = answer.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
     assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
-    assert_ne!(node.own(path).await.unwrap()["held"], "whole");
+    assert_ne!(node.get_as_admin(path).await.unwrap()["held"], "whole");
     // Another folder with the same video, like that of another program.
     let other = tempfile::tempdir().unwrap();
     write_audio_folder(other.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(&node, other.path(), None).await;
-    let video = node.own(path).await.unwrap();
+    let video = node.get_as_admin(path).await.unwrap();
     assert_eq!(video["held"], "whole", "{video}");
     assert!(node.play_through(&video).await.unwrap() > 0);
 }
@@ -139,17 +149,17 @@ async fn better_quality_is_archived_as_a_second_capture() {
     let url = format!("{}/fixtube/watch/fxm7", fixture.site());
     node.archive(&url).await.unwrap();
     let path = "/api/v1/videos/fixtube%3Afxm7";
-    let before = node.own(path).await.unwrap();
+    let before = node.get_as_admin(path).await.unwrap();
     fixture.remake("fxm7");
     let answer = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
     assert_eq!(answer.status(), 202);
     let better = async || {
-        let now = node.own(path).await?;
+        let now = node.get_as_admin(path).await?;
         let tallest = now["renditions"].as_array().unwrap().iter().filter_map(|r| r["height"].as_u64()).max();
         Ok(tallest == Some(360) && now["state"] == "done")
     };
     node.until("the better one is shown", better).await.unwrap();
-    let after = node.own(path).await.unwrap();
+    let after = node.get_as_admin(path).await.unwrap();
     assert_eq!(after["captures"].as_array().unwrap().len(), 2, "{after}");
     assert_eq!(after["captures"][1]["id"], before["captures"][0]["id"]);
     assert_eq!((&after["state"], fixture.served("fxm7")), (&json!("done"), 2));
@@ -175,7 +185,7 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     let id = answer["id"].as_str().unwrap();
     node.settled(id, &["done"]).await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm21";
-    let video = node.own(path).await.unwrap();
+    let video = node.get_as_admin(path).await.unwrap();
     assert_eq!((&video["renditions"], &video["danmaku"]), (&json!([]), &json!(["comments"])), "{video}");
     assert_eq!((fixture.served("sm21"), video["poster"].is_string()), (0, true));
     let page = String::from_utf8(node.bytes("/watch/niconico%3Asm21").await.unwrap().to_vec()).unwrap();
@@ -183,9 +193,9 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     // This request also includes the video itself.
     node.post(&format!("/api/v1/requests/{id}"), &json!({ "options": { "media": true } })).await.unwrap();
     node.post(&format!("{path}/look"), &json!({})).await.unwrap();
-    let whole = async || Ok(!node.own(path).await?["renditions"].as_array().unwrap().is_empty());
+    let whole = async || Ok(!node.get_as_admin(path).await?["renditions"].as_array().unwrap().is_empty());
     node.until("its picture is there", whole).await.unwrap();
-    let video = node.own(path).await.unwrap();
+    let video = node.get_as_admin(path).await.unwrap();
     assert!(node.play_through(&video).await.unwrap() > 0);
     assert_eq!(fixture.served("sm21"), 1);
 }

@@ -18,7 +18,7 @@ async fn change(node: &Node, id: &str, body: &Value) -> Value {
 }
 
 async fn one(node: &Node, id: &str) -> Value {
-    node.own(&format!("/api/v1/requests/{id}")).await.unwrap()
+    node.get_as_admin(&format!("/api/v1/requests/{id}")).await.unwrap()
 }
 
 #[tokio::test]
@@ -35,10 +35,10 @@ async fn paused_request_starts_no_jobs_until_it_is_resumed() {
     // Running jobs finish. No others start, even if the same link is requested again.
     let still = async || Ok(one(&node, &id).await["counts"]["running"] == 0);
     node.until("nothing is at work", still).await.unwrap();
-    let videos = node.own(&format!("/api/v1/requests/{id}/videos?limit=4")).await.unwrap();
+    let videos = node.get_as_admin(&format!("/api/v1/requests/{id}/videos?limit=4")).await.unwrap();
     assert_eq!(videos["items"].as_array().unwrap().len(), 4);
     let path = format!("/api/v1/requests/{id}/videos?after={}", videos["next"].as_str().unwrap());
-    let rest = node.own(&path).await.unwrap()["items"].clone();
+    let rest = node.get_as_admin(&path).await.unwrap()["items"].clone();
     for video in rest.as_array().unwrap() {
         assert_eq!(
             (video["state"].as_str(), video["code"].as_str()),
@@ -101,10 +101,10 @@ async fn removed_request_stops_keeps_its_videos_and_can_be_repeated() {
     let waits = async || Ok(one(&node, &id).await["counts"]["waiting"] == 4);
     node.until("the others wait", waits).await.unwrap();
     change(&node, &id, &json!({ "stand": "removed" })).await;
-    assert_eq!(node.own("/api/v1/requests").await.unwrap()["items"], json!([]));
-    let videos = node.own("/api/v1/videos").await.unwrap()["items"].clone();
+    assert_eq!(node.get_as_admin("/api/v1/requests").await.unwrap()["items"], json!([]));
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap()["items"].clone();
     assert_eq!(videos.as_array().unwrap().len(), 1, "{videos}");
-    assert_eq!(node.own("/api/v1/jobs").await.unwrap()["items"], json!([]));
+    assert_eq!(node.get_as_admin("/api/v1/jobs").await.unwrap()["items"], json!([]));
     (2..=5).for_each(|n| fixture.set_error(&format!("fxm{n}"), None));
     let again = ask(&node, &url, &json!({})).await;
     assert_ne!(again, id);
@@ -134,16 +134,17 @@ async fn recheck_of_a_list_downloads_its_new_videos() {
 async fn pausing_and_resuming_a_request_applies_to_all_members() {
     let fixture = fixture().await.unwrap();
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
-    let ticket = a.say(&["group", "invite", "--group", "Keepers"]).await.unwrap();
-    b.say(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    let ticket = a.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap();
+    b.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     // No member can download the video yet.
     (1..=3).for_each(|n| fixture.set_error(&format!("fxm{n}"), Some("503")));
     let url = format!("{}/fixtube/user/m_3", fixture.site());
-    let asked = a.say(&["archive", &url, "--group", "Keepers", "--max-height", "720"]).await.unwrap();
+    let asked = a.cli_json(&["archive", &url, "--group", "Keepers", "--max-height", "720"]).await.unwrap();
     let id = asked["id"].as_str().unwrap().to_owned();
-    let there =
-        async || Ok(b.own(&format!("/api/v1/requests/{id}")).await.is_ok_and(|row| row["count"] == 3));
+    let there = async || {
+        Ok(b.get_as_admin(&format!("/api/v1/requests/{id}")).await.is_ok_and(|row| row["count"] == 3))
+    };
     b.until("the other one has it", there).await.unwrap();
     assert_eq!(one(&b, &id).await["options"]["max_height"], 720);
     change(&b, &id, &json!({ "stand": "paused", "options": { "title": "fxm" } })).await;
@@ -171,7 +172,7 @@ async fn duplicate_request_adds_a_subscriber_and_shares_its_priority() {
     let [one, two] = &nodes;
     let url = format!("{}/fixtube/user/m_3", fixture.site());
     let id = request_in_group(one, &url).await;
-    let known = async || Ok(two.own(&format!("/api/v1/requests/{id}")).await.is_ok());
+    let known = async || Ok(two.get_as_admin(&format!("/api/v1/requests/{id}")).await.is_ok());
     two.until("the request is known", known).await.unwrap();
     let seen = self::one(two, &id).await;
     assert_eq!((seen["subscribers"].as_u64(), seen["subscribed"].as_bool()), (Some(1), Some(false)));
@@ -198,13 +199,13 @@ async fn video_deleted_on_the_original_site_is_marked_and_kept() {
     assert_eq!(ended["counts"]["done"], 3, "{ended}");
     fixture.vanish("sm30002");
     assert_eq!(node.request(url).await.unwrap(), id);
-    let video = async || node.own("/api/v1/videos/niconico%3Asm30002").await;
+    let video = async || node.get_as_admin("/api/v1/videos/niconico%3Asm30002").await;
     let gone = async || Ok(video().await?["gone_at"].is_number());
     node.until("it is known that it is gone", gone).await.unwrap();
     let kept = video().await.unwrap();
     assert_eq!(kept["state"], "done");
     assert!(node.play_through(&kept).await.unwrap() > 0);
-    assert!(node.own("/api/v1/videos/niconico%3Asm30001").await.unwrap()["gone_at"].is_null());
+    assert!(node.get_as_admin("/api/v1/videos/niconico%3Asm30001").await.unwrap()["gone_at"].is_null());
     let page = node.bytes("/watch/niconico:sm30002").await.unwrap();
     assert!(String::from_utf8_lossy(&page).contains("No longer on niconico (since"));
 }

@@ -46,12 +46,13 @@ class LocalPTP(PoTokenProvider):
 const TESTED_VIDEO: &str = "jNQXAC9IVRw";
 
 async fn save_cookies(node: &Node, cookies: &str) {
-    let request = node.ask(Method::PUT, "/api/v1/sites/youtube.com/cookies").bearer_auth(node.token());
+    let request =
+        node.http_request(Method::PUT, "/api/v1/sites/youtube.com/cookies").bearer_auth(node.token());
     assert_eq!(request.json(&json!({ "cookies": cookies })).send().await.unwrap().status(), 204);
 }
 
 async fn cookie_state(node: &Node) -> String {
-    let sites = node.own("/api/v1/sites").await.unwrap();
+    let sites = node.get_as_admin("/api/v1/sites").await.unwrap();
     let site = sites["items"].as_array().unwrap().iter().find(|site| site["site"] == "youtube.com").unwrap();
     site["cookies"].as_str().unwrap().to_owned()
 }
@@ -104,7 +105,7 @@ async fn links_on_other_domains_use_the_proxy_cookies_and_limits_of_the_site() {
     }
     assert_eq!(fixture.youtube().count_through(&fixture.proxy()), 0);
     assert!(fixture.youtube().count_through(&proxy) > 0);
-    let sites = node.own("/api/v1/sites").await.unwrap();
+    let sites = node.get_as_admin("/api/v1/sites").await.unwrap();
     let names: Vec<_> =
         sites["items"].as_array().unwrap().iter().map(|site| site["site"].as_str().unwrap()).collect();
     assert!(names.contains(&"youtube.com") && !names.contains(&"youtu.be"), "{names:?}");
@@ -121,7 +122,8 @@ async fn rotated_cookies_are_shown_until_new_ones_are_saved() {
     assert!(stopped["reason"].as_str().unwrap().contains("has withdrawn the cookies"), "{stopped}");
     node.restart().await.unwrap();
     assert!(cookie_state(&node).await.starts_with("were withdrawn by the site"));
-    let page = node.ask(Method::GET, "/sites").bearer_auth(node.token()).header("accept-language", "ja");
+    let page =
+        node.http_request(Method::GET, "/sites").bearer_auth(node.token()).header("accept-language", "ja");
     assert!(page.send().await.unwrap().text().await.unwrap().contains("サイト側で無効にされました"));
     fixture.youtube().set(json!({ "site": { "rotates_cookies": false } }));
     save_cookies(&node, &COOKIES.replace("secret", "new")).await;
@@ -161,14 +163,14 @@ async fn doctor_tests_the_sites_through_the_running_node_and_archives_nothing() 
     );
     let unlimited = "[sites.\"bilibili.com\"]\nrequests_per_minute = 0\n[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0";
     let node = Node::at_youtube_with(&fixture, unlimited, &[]).await.unwrap();
-    let report = node.say(&["doctor", "--sites"]).await.unwrap();
+    let report = node.cli_json(&["doctor", "--sites"]).await.unwrap();
     assert_eq!((&report["ok"], &report["node_running"]), (&json!(true), &json!(true)), "{report}");
     assert_eq!(report["sites"].as_array().unwrap().iter().map(steps).collect::<Vec<_>>(), ["ok ok ok"; 3]);
     assert!(report["sites"][0]["versions"]["yt-dlp"].is_string(), "{report}");
     let ranges: Vec<_> = fixture.youtube().log().into_iter().filter_map(|entry| entry.range).collect();
     assert_eq!(ranges, ["bytes=0-10240"; 2], "only the start of the video and the audio is requested");
     for list in ["/api/v1/videos", "/api/v1/requests"] {
-        assert_eq!(node.own(list).await.unwrap()["items"], json!([]));
+        assert_eq!(node.get_as_admin(list).await.unwrap()["items"], json!([]));
     }
 
     fixture.youtube().set(json!({ "videos": { TESTED_VIDEO: { "sabr": true, "muxed": false } } }));
@@ -185,7 +187,7 @@ async fn doctor_tests_the_sites_through_the_running_node_and_archives_nothing() 
     assert!(withheld["steps"][1]["message"].as_str().unwrap().contains("withholds better"), "{withheld}");
     let other = node.post("/api/v1/sites/vimeo.com/test", &json!({})).await.unwrap();
     assert_eq!(other.status(), 400);
-    let guest = node.ask(Method::POST, "/api/v1/sites/youtube.com/test").json(&json!({}));
+    let guest = node.http_request(Method::POST, "/api/v1/sites/youtube.com/test").json(&json!({}));
     assert_eq!(guest.send().await.unwrap().status(), 401);
 }
 

@@ -80,7 +80,7 @@ async fn site_refusals_get_their_code_and_reason() {
         let reason = request["reason"].as_str().unwrap();
         assert!(reason.len() > 20 && !reason.contains("secret"), "{url}: {reason}");
     }
-    let health = node.own("/api/v1/health").await.unwrap();
+    let health = node.get_as_admin("/api/v1/health").await.unwrap();
     let asks = health["findings"].as_array().unwrap().iter().find(|one| one["title"] == "Requests").unwrap();
     assert_eq!(asks["said"], "6 recent requests need your attention.");
     // Requests for a paused site show the reason, and a new request ends the pause.
@@ -111,12 +111,12 @@ async fn unknown_ids_and_paths_return_not_found() {
         ("/api/v1/videos?after=xyz".to_owned(), 400, "bad-cursor"),
         ("/api/v2/anything".to_owned(), 404, "unknown-path"),
     ] {
-        let answer = node.ask(Method::GET, &path).send().await.unwrap();
+        let answer = node.http_request(Method::GET, &path).send().await.unwrap();
         assert_eq!(answer.status().as_u16(), status, "{path}");
         let said: Value = answer.json().await.unwrap();
         assert_eq!(said["code"], code, "{path}");
     }
-    let page = node.ask(Method::GET, "/watch/niconico%3Asm1").send().await.unwrap();
+    let page = node.http_request(Method::GET, "/watch/niconico%3Asm1").send().await.unwrap();
     assert_eq!(page.status(), StatusCode::NOT_FOUND);
     assert!(page.text().await.unwrap().contains("does not have this video"));
 }
@@ -168,7 +168,8 @@ async fn full_disk_is_reported_and_waiting_jobs_resume_automatically() {
     assert_eq!(waits["code"], "disk_full", "{waits}");
     assert!(waits["reason"].as_str().unwrap().contains("Free some space"), "{waits}");
     // The rest of the node works.
-    let video = node.own(&format!("/api/v1/videos/{}", first[0]["id"].as_str().unwrap())).await.unwrap();
+    let video =
+        node.get_as_admin(&format!("/api/v1/videos/{}", first[0]["id"].as_str().unwrap())).await.unwrap();
     assert!(node.play_through(&video).await.unwrap() > 0);
     std::fs::remove_file(&filler).unwrap();
     node.settled(&id, &["done"]).await.unwrap();

@@ -54,7 +54,7 @@ async fn links_are_classified_without_network_requests() {
 
 async fn inspected(node: &Node, url: &str, offline: bool) -> Value {
     let query: String = url::form_urlencoded::byte_serialize(url.as_bytes()).collect();
-    node.own(&format!("/api/v1/inspect?url={query}&offline={offline}")).await.unwrap()
+    node.get_as_admin(&format!("/api/v1/inspect?url={query}&offline={offline}")).await.unwrap()
 }
 
 #[tokio::test]
@@ -99,7 +99,7 @@ async fn creator_page_lists_their_archived_videos() {
     for id in ["sm11", "sm12"] {
         node.archive(&format!("https://www.nicovideo.jp/watch/{id}")).await.unwrap();
     }
-    let video = node.own("/api/v1/videos/niconico%3Asm11").await.unwrap();
+    let video = node.get_as_admin("/api/v1/videos/niconico%3Asm11").await.unwrap();
     assert_eq!(video["creator_id"], "4242");
     let seen = node.get("/api/v1/creators/niconico/4242").await.unwrap();
     let ids: Vec<_> = seen["items"].as_array().unwrap().iter().map(|video| video["id"].clone()).collect();
@@ -112,7 +112,7 @@ async fn creator_page_lists_their_archived_videos() {
     let page = node.bytes("/creators/niconico/4242").await.unwrap();
     let page = String::from_utf8(page.to_vec()).unwrap();
     assert!(page.contains("sm11") && page.contains(video["creator"].as_str().unwrap()), "{page}");
-    let none = node.ask(reqwest::Method::GET, "/api/v1/creators/niconico/1").send().await.unwrap();
+    let none = node.http_request(reqwest::Method::GET, "/api/v1/creators/niconico/1").send().await.unwrap();
     assert_eq!(none.status(), 404);
 }
 
@@ -193,13 +193,13 @@ async fn podcast_feed_is_archived_as_a_list_of_its_files() {
         (Some("うさぎラジオ"), Some(2)),
         "{ended}"
     );
-    let page = node.own(&format!("/api/v1/requests/{request}/videos")).await.unwrap();
+    let page = node.get_as_admin(&format!("/api/v1/requests/{request}/videos")).await.unwrap();
     let stands: Vec<_> = page["items"].as_array().unwrap().iter().map(|v| v["state"].clone()).collect();
     assert_eq!(stands, ["done", "done"], "{page}");
     let broken = page["items"][1]["id"].as_str().unwrap().replace(':', "%3A");
-    let broken = node.own(&format!("/api/v1/videos/{broken}")).await.unwrap();
+    let broken = node.get_as_admin(&format!("/api/v1/videos/{broken}")).await.unwrap();
     assert!(broken["renditions"][0]["missing_ms"].as_u64() > Some(2_000), "its end is missing: {broken}");
     let video = page["items"][0]["id"].as_str().unwrap().replace(':', "%3A");
-    let video = node.own(&format!("/api/v1/videos/{video}")).await.unwrap();
+    let video = node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap();
     assert!(video["url"].as_str().unwrap().ends_with("/files/bbb.mp4"), "{video}");
 }

@@ -215,8 +215,10 @@ async fn refusals_get_their_codes_and_request_limits_never_mark_a_video_as_delet
 #[tokio::test]
 async fn cookies_are_sent_only_for_videos_that_need_an_account() {
     let setup = Setup::start().await;
-    let save =
-        setup.node.ask(Method::PUT, "/api/v1/sites/youtube.com/cookies").bearer_auth(setup.node.token());
+    let save = setup
+        .node
+        .http_request(Method::PUT, "/api/v1/sites/youtube.com/cookies")
+        .bearer_auth(setup.node.token());
     assert_eq!(save.json(&json!({ "cookies": COOKIES })).send().await.unwrap().status(), 204);
 
     // The clients that yt-dlp uses for accounts would get only format 18.
@@ -277,7 +279,9 @@ async fn a_channel_includes_all_tabs_and_checks_read_only_its_uploads() {
     set_tabs(&["newvideo___", "translated_"], &["newshort___", "short______"]);
     let path = format!("/api/v1/requests/{}", request["id"].as_str().unwrap());
     setup
-        .until("both uploads are archived", async || Ok(setup.node.own(&path).await?["counts"]["done"] == 5))
+        .until("both uploads are archived", async || {
+            Ok(setup.node.get_as_admin(&path).await?["counts"]["done"] == 5)
+        })
         .await;
 
     let uploads = channel_id("@fixture").replacen("UC", "UU", 1);

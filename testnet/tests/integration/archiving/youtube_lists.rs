@@ -111,7 +111,8 @@ async fn only_the_video_itself_shows_that_it_is_gone_or_back() {
     );
     let channel = request(&node, CHANNEL, json!({})).await;
     node.settled(&channel, &["done"]).await.unwrap();
-    let is_gone = async || node.own(&video_path("youtube:short______")).await.unwrap()["gone_at"].is_u64();
+    let is_gone =
+        async || node.get_as_admin(&video_path("youtube:short______")).await.unwrap()["gone_at"].is_u64();
 
     fixture.youtube().set(json!({ "videos": { "short______": { "refusal": "private" } } }));
     let playlist = request(&node, PLAYLIST, json!({})).await;
@@ -221,7 +222,8 @@ async fn a_new_video_for_members_is_archived_when_it_becomes_public() {
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____", "members____"] } }));
     until_request(&node, &id, "the new video fails", |now| now["counts"]["failed"] == 2).await;
     fixture.youtube().set(json!({ "videos": { "members____": { "needs": null } } }));
-    let archived = async || Ok(node.own(&video_path("youtube:members____")).await?["manifest"].is_string());
+    let archived =
+        async || Ok(node.get_as_admin(&video_path("youtube:members____")).await?["manifest"].is_string());
     node.until("the new video is archived", archived).await.unwrap();
     assert_eq!(fixture.youtube().count("watch", "removed____"), 1, "old videos are not retried so soon");
 }
@@ -239,7 +241,7 @@ async fn a_followed_source_that_stops_working_raises_a_warning_until_it_works_ag
     assert_eq!(until_request(&node, &id, "the checks fail", failing).await["state"], "needs-operator");
     assert!(status(&node).await.contains("The checks for new videos keep failing"));
     let warns = async || {
-        let health = node.own("/api/v1/health").await.unwrap();
+        let health = node.get_as_admin("/api/v1/health").await.unwrap();
         let findings = health["findings"].as_array().unwrap();
         findings.iter().any(|finding| finding["title"] == "Followed sources" && finding["state"] == "warn")
     };
@@ -275,16 +277,16 @@ async fn an_episode_keeps_its_identity_when_its_url_and_title_change() {
     let archived = until_request(&node, &id, "the episode is archived", |now| now["state"] == "done").await;
     let videos = archived["videos"].clone();
     let path = video_path(videos[0].as_str().unwrap());
-    let episode = node.own(&path).await.unwrap();
+    let episode = node.get_as_admin(&path).await.unwrap();
     assert!(episode["description"].as_str().is_some_and(|text| text.starts_with("About bees")), "{episode}");
     assert_eq!((&episode["title"], &episode["creator"]), (&json!("Episode of bees"), &json!("bees")));
 
     fixture.remake("bees");
-    let moved = async || Ok(node.own(&path).await?["url"].as_str().unwrap().ends_with("/moved.mp4"));
+    let moved = async || Ok(node.get_as_admin(&path).await?["url"].as_str().unwrap().ends_with("/moved.mp4"));
     node.until("the episode has its new URL", moved).await.unwrap();
     list_again(&node, &id).await;
     assert_eq!(request_status(&node, &id).await["videos"], videos);
-    let after = node.own(&path).await.unwrap();
+    let after = node.get_as_admin(&path).await.unwrap();
     assert_eq!((&after["manifest"], &after["gone_at"]), (&episode["manifest"], &Value::Null));
     assert!(!after.to_string().contains("SUBSCRIBER"), "{after}");
 }

@@ -227,26 +227,28 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     assert_eq!(missing_parts(&setup.when_idle(id).await), expected);
     assert!(setup.watch_page(id).await.contains("Parts missing"));
 
-    setup.node.say(&["group", "create", "Friends", "--private", "--copies", "0"]).await.unwrap();
-    setup.node.say(&["group", "bring"]).await.unwrap();
+    setup.node.cli_json(&["group", "create", "Friends", "--private", "--copies", "0"]).await.unwrap();
+    setup.node.cli_json(&["group", "bring"]).await.unwrap();
     setup
         .until("the video is in the group", async || Ok(setup.video(id).await["visibility"] == "group"))
         .await;
     setup.node.stop().await.unwrap();
-    setup.node.say(&["rebuild"]).await.unwrap();
+    setup.node.cli_json(&["rebuild"]).await.unwrap();
     setup.node.restart().await.unwrap();
     assert_eq!(missing_parts(&setup.video(id).await), expected, "after a rebuild");
 
     // The member joins after the restart, which changes the first node's address.
     setup.node.address().await.unwrap();
     let (member, path) = (setup.another_node().await, format!("/api/v1/videos/youtube%3A{id}"));
-    let invitation = setup.node.say(&["group", "invite"]).await.unwrap();
-    member.say(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    let invitation = setup.node.cli_json(&["group", "invite"]).await.unwrap();
+    member.cli_json(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     let has_parts = async |count: usize| -> anyhow::Result<bool> {
-        Ok(member.own(&path).await?["missing_parts"].as_array().is_some_and(|parts| parts.len() == count))
+        Ok(member.get_as_admin(&path).await?["missing_parts"]
+            .as_array()
+            .is_some_and(|parts| parts.len() == count))
     };
     setup.until("the member shows the missing parts", async || has_parts(2).await).await;
-    let video = member.own(&path).await.unwrap();
+    let video = member.get_as_admin(&path).await.unwrap();
     assert_eq!(missing_parts(&video), expected);
     assert!(items(&video["missing_parts"]).iter().all(|part| part["retry_at"].is_null()), "{video}");
 
@@ -262,7 +264,7 @@ async fn assert_only_parts_are_missing(setup: &Setup, video: &Value, expected: &
     assert_eq!(missing_parts(video), expected, "{video}");
     assert_eq!(setup.site().await["closed_until"], Value::Null, "{video}");
     let page = setup.watch_page(video["id"].as_str().unwrap().trim_start_matches("youtube:")).await;
-    let jobs = setup.node.own("/api/v1/jobs").await.unwrap();
+    let jobs = setup.node.get_as_admin("/api/v1/jobs").await.unwrap();
     let retries: Vec<_> = items(&jobs["items"]).iter().filter(|job| job["video"] == video["id"]).collect();
     let [retry] = retries[..] else { panic!("exactly one retry is listed: {jobs}") };
     assert!(retry["state"] == "waiting" && retry["reason"].is_string(), "{retry}");
@@ -294,6 +296,7 @@ async fn danmaku(setup: &Setup, video: &Value) -> Vec<String> {
 }
 
 async fn wait_until_found(setup: &Setup, word: &str) {
-    let found = async || Ok(setup.node.own(&format!("/api/v1/search?q={word}")).await?["total"] == 1);
+    let found =
+        async || Ok(setup.node.get_as_admin(&format!("/api/v1/search?q={word}")).await?["total"] == 1);
     setup.until(&format!("a search for {word} finds the video"), found).await;
 }

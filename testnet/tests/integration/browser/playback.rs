@@ -161,7 +161,7 @@ async fn admin_pages_work_and_an_account_moves_to_another_node() {
         import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
         let path = format!("/api/v1/videos/niconico%3A{id}");
         for node in &nodes {
-            let there = async || Ok(node.own(&path).await?["manifest"].is_string());
+            let there = async || Ok(node.get_as_admin(&path).await?["manifest"].is_string());
             node.until("it is there", there).await.unwrap();
         }
     };

@@ -39,14 +39,14 @@ async fn gallery(dir: &Path) {
 
 /// Checks the home page of a node for a new visitor.
 async fn is_light(node: &Node) {
-    let videos = node.own("/api/v1/videos").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     for video in videos["items"].as_array().unwrap() {
         let poster = video["poster"].as_str().unwrap().replace(".jpg", "");
         for size in [320, 640] {
             // While a node is busy, it sends the original thumbnail first.
             let path = format!("{poster}/{size}.avif");
             let small = async || {
-                let answer = node.ask(Method::GET, &path).send().await?.error_for_status()?;
+                let answer = node.http_request(Method::GET, &path).send().await?.error_for_status()?;
                 Ok(answer.headers()[header::CONTENT_TYPE] == "image/avif")
             };
             node.until("the node creates small thumbnails", small).await.unwrap();
@@ -80,8 +80,9 @@ async fn pages_load_little_data_and_controls_stay_under_the_pointer() {
     node.post("/api/v1/videos/niconico%3Asm1/view", &json!({})).await.unwrap().error_for_status().unwrap();
     is_light(&node).await;
     // A node also creates small thumbnails for videos that only other nodes store.
-    let all =
-        async || Ok(visitor.own("/api/v1/videos").await?["items"].as_array().map(Vec::len) == Some(VIDEOS));
+    let all = async || {
+        Ok(visitor.get_as_admin("/api/v1/videos").await?["items"].as_array().map(Vec::len) == Some(VIDEOS))
+    };
     visitor.until("the other node lists all videos", all).await.unwrap();
     is_light(&visitor).await;
 
@@ -123,7 +124,7 @@ async fn plays_by_itself(node: &Node, path: &str) {
         "{seen}"
     );
     let system = &seen["system"];
-    let title = node.own(&path.replace("/watch", "/api/v1/videos")).await.unwrap()["title"].clone();
+    let title = node.get_as_admin(&path.replace("/watch", "/api/v1/videos")).await.unwrap()["title"].clone();
     assert_eq!((&system["title"], &system["paused"]), (&title, &json!(true)));
     assert!(system["image"].as_str().unwrap().ends_with("/poster.jpg"), "{system}");
     assert_eq!((system["at"].as_f64(), system["back"].as_f64()), (Some(3.0), Some(1.0)), "media keys seek");
@@ -149,7 +150,8 @@ async fn home_and_watch_pages_pass_lighthouse() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::copy(cluster::samples().await.unwrap().join("good.mp4"), dir.path().join("夏祭り.mp4")).unwrap();
     import_folder(&node, dir.path(), None).await;
-    let video = node.own("/api/v1/videos").await.unwrap()["items"][0]["id"].as_str().unwrap().to_owned();
+    let video =
+        node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0]["id"].as_str().unwrap().to_owned();
     let path = format!("/watch/{}", video.replace(':', "%3A"));
     let seen = run_browser_script(
         "lighthouse.mjs",

@@ -17,7 +17,7 @@ use tokio::{
 async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     let node = Node::start(&[]).await.unwrap();
     let body = json!({ "url": "not a link" }).to_string();
-    let post = || node.ask(Method::POST, "/api/v1/requests").body(body.clone());
+    let post = || node.http_request(Method::POST, "/api/v1/requests").body(body.clone());
     let json_type = (header::CONTENT_TYPE, "application/json");
     let code = async |request: reqwest::RequestBuilder| {
         let answer = request.send().await.unwrap();
@@ -30,7 +30,8 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     assert_eq!(code(typed(post().bearer_auth("0000"))).await, (401, "login-needed".to_owned()));
     assert_eq!(code(with_token()).await, (415, "json-needed".to_owned()));
     assert_eq!(code(typed(with_token())).await, (400, "not-a-url".to_owned()));
-    let bare = node.ask(Method::DELETE, "/api/v1/rest").bearer_auth(node.token()).send().await.unwrap();
+    let bare =
+        node.http_request(Method::DELETE, "/api/v1/rest").bearer_auth(node.token()).send().await.unwrap();
     assert_eq!(bare.status(), StatusCode::OK, "where there is no body there is nothing to say of it");
     let foreign = typed(with_token()).header(header::ORIGIN, "https://evil.example");
     assert_eq!(code(foreign).await, (403, "other-origin".to_owned()));
@@ -38,12 +39,12 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     assert_eq!(code(rebound).await, (421, "unknown-host".to_owned()));
 
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.ask(Method::GET, &link).send().await.unwrap();
+    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
     assert_eq!(answer.status(), StatusCode::SEE_OTHER);
     let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
     assert!(cookie.contains("HttpOnly") && cookie.contains("SameSite=Lax"), "{cookie}");
     let cookie = cookie.split(';').next().unwrap().to_owned();
-    let again = node.ask(Method::GET, &link).send().await.unwrap();
+    let again = node.http_request(Method::GET, &link).send().await.unwrap();
     assert_eq!(again.status(), StatusCode::FORBIDDEN, "a login link works once");
     let with_cookie = || typed(post()).header(header::COOKIE, &cookie);
     assert_eq!(code(with_cookie()).await, (403, "other-origin".to_owned()), "browsers always send Origin");
@@ -55,7 +56,7 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
 async fn a_session_and_the_identity_survive_a_restart() {
     let mut node = Node::start(&[]).await.unwrap();
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.ask(Method::GET, &link).send().await.unwrap();
+    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
     let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
     let id = node.get("/api/v1/node").await.unwrap()["node_id"].clone();
     node.kill().await.unwrap();
@@ -66,7 +67,8 @@ async fn a_session_and_the_identity_survive_a_restart() {
     for tool in ["yt-dlp", "ffmpeg", "ffprobe"] {
         assert!(now["tools"].as_object().unwrap().contains_key(tool), "{now}");
     }
-    let page = node.ask(Method::GET, "/archive").header(header::COOKIE, cookie).send().await.unwrap();
+    let page =
+        node.http_request(Method::GET, "/archive").header(header::COOKIE, cookie).send().await.unwrap();
     assert!(page.text().await.unwrap().contains("name=\"url\""), "still logged in");
     let mode = |name: &str| {
         use std::os::unix::fs::PermissionsExt;
@@ -82,8 +84,8 @@ async fn blobs_are_served_as_immutable_and_support_ranges() {
     let videos = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     let manifest = videos[0]["manifest"].as_str().unwrap();
     let path = format!("/blobs/{manifest}");
-    let get = |name, value: &str| node.ask(Method::GET, &path).header(name, value).send();
-    let whole = node.ask(Method::GET, &path).send().await.unwrap();
+    let get = |name, value: &str| node.http_request(Method::GET, &path).header(name, value).send();
+    let whole = node.http_request(Method::GET, &path).send().await.unwrap();
     assert_eq!(whole.status(), StatusCode::OK);
     let tag = whole.headers()[header::ETAG].to_str().unwrap().to_owned();
     assert_eq!(tag, format!("\"{manifest}\""));
@@ -102,9 +104,9 @@ async fn blobs_are_served_as_immutable_and_support_ranges() {
     assert_eq!(past.status(), StatusCode::RANGE_NOT_SATISFIABLE);
     assert_eq!(past.headers()[header::CONTENT_RANGE], format!("bytes */{}", whole.len()));
     assert_eq!(get(header::IF_NONE_MATCH, &tag).await.unwrap().status(), StatusCode::NOT_MODIFIED);
-    let head = node.ask(Method::HEAD, &path).send().await.unwrap();
+    let head = node.http_request(Method::HEAD, &path).send().await.unwrap();
     assert_eq!(head.headers()[header::CONTENT_LENGTH], whole.len().to_string());
-    let original = node.ask(Method::GET, &format!("/media/{manifest}/original/0"));
+    let original = node.http_request(Method::GET, &format!("/media/{manifest}/original/0"));
     let original = original.header(header::RANGE, "bytes=4-7").send().await.unwrap();
     assert_eq!(original.bytes().await.unwrap(), "ftyp", "originals are files again");
 }

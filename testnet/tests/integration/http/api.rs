@@ -61,9 +61,9 @@ async fn all_errors_have_the_same_json_format() {
         let status = answer.status().as_u16();
         (status, answer.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned())
     };
-    let get = |path: &str| node.ask(Method::GET, path);
+    let get = |path: &str| node.http_request(Method::GET, path);
     let post = |path: &str, body: &'static str| {
-        let request = node.ask(Method::POST, path).bearer_auth(node.token()).body(body);
+        let request = node.http_request(Method::POST, path).bearer_auth(node.token()).body(body);
         request.header(header::CONTENT_TYPE, "application/json")
     };
     assert_eq!(code(get("/api/v1/videos?limit=many")).await, (400, "bad-request".to_owned()));
@@ -73,13 +73,16 @@ async fn all_errors_have_the_same_json_format() {
     assert_eq!(code(post("/api/v1/house", "{\"visitors\": 1}")).await, (422, "bad-body".to_owned()));
     let large = Box::leak(" ".repeat(3 << 20).into_boxed_str());
     assert_eq!(code(post("/api/v1/house", large)).await, (413, "too-large".to_owned()));
-    assert_eq!(code(node.ask(Method::TRACE, "/api/v1/node")).await, (405, "unknown-method".to_owned()));
+    assert_eq!(
+        code(node.http_request(Method::TRACE, "/api/v1/node")).await,
+        (405, "unknown-method".to_owned())
+    );
 }
 
 #[tokio::test]
 async fn api_page_lists_every_operation_without_external_resources() {
     let node = Node::start(&[]).await.unwrap();
-    let answer = node.ask(Method::GET, "/api").send().await.unwrap();
+    let answer = node.http_request(Method::GET, "/api").send().await.unwrap();
     assert_eq!(answer.status(), StatusCode::OK);
     assert!(
         answer.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("script-src 'self'")
@@ -98,7 +101,8 @@ async fn api_page_lists_every_operation_without_external_resources() {
     for part in ["src=\"http", "href=\"http", "style=\"", "<script>"] {
         assert!(!page.contains(part), "{part}");
     }
-    let abroad = node.ask(Method::GET, "/api/v1/openapi.json").header("x-forwarded-for", "203.0.113.5");
+    let abroad =
+        node.http_request(Method::GET, "/api/v1/openapi.json").header("x-forwarded-for", "203.0.113.5");
     assert_eq!(abroad.send().await.unwrap().status(), StatusCode::UNAUTHORIZED, "it is for who may watch");
 }
 
@@ -106,7 +110,7 @@ async fn api_page_lists_every_operation_without_external_resources() {
 async fn api_page_is_translated_and_the_openapi_document_stays_english() {
     let node = Node::start(&[]).await.unwrap();
     let read = async |path: &str, language: &str| {
-        let request = node.ask(Method::GET, path).header(header::ACCEPT_LANGUAGE, language);
+        let request = node.http_request(Method::GET, path).header(header::ACCEPT_LANGUAGE, language);
         request.send().await.unwrap().text().await.unwrap()
     };
     for (language, summary) in [("ja", "動画を検索"), ("zh", "搜索视频")] {
@@ -235,8 +239,10 @@ async fn ids(node: &Node, viewer: &Browser<'_>, other: &Browser<'_>) -> Value {
     let begun = begun.header("upload-metadata", "filename YS5tcDQ=").send().await.unwrap();
     let upload = begun.headers()[header::LOCATION].to_str().unwrap().rsplit('/').next().unwrap().to_owned();
     let person: Value = other.get("/api/v1/account").await.json().await.unwrap();
-    let (requests, about) =
-        (node.own("/api/v1/requests").await.unwrap(), node.own("/api/v1/node").await.unwrap());
+    let (requests, about) = (
+        node.get_as_admin("/api/v1/requests").await.unwrap(),
+        node.get_as_admin("/api/v1/node").await.unwrap(),
+    );
     json!({
         "video": ["niconico:sm1", "x"],
         "request": [requests["items"][0]["id"], "x"],

@@ -20,21 +20,23 @@ const DEADLINE: Duration = Duration::from_secs(60);
 async fn node_with_private_videos() -> Node {
     fixture().await.unwrap();
     let node = Node::start(&["--with-privacy"]).await.unwrap();
-    node.say(&["group", "create", "family", "--private"]).await.unwrap();
+    node.cli_json(&["group", "create", "family", "--private"]).await.unwrap();
     for (name, sample, audience) in [("a", "good.mp4", "--group=family"), ("b", "mini.mp4", "--private")] {
         let dir = tempfile::tempdir().unwrap();
         fs::copy(samples().await.unwrap().join(sample), dir.path().join(format!("{name}.mp4"))).unwrap();
         let output = node.cli(&["import", dir.path().to_str().unwrap(), audience]).await.unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
-    node.until("the search has both videos", async || Ok(node.own("/api/v1/search").await?["total"] == 2))
-        .await
-        .unwrap();
+    node.until("the search has both videos", async || {
+        Ok(node.get_as_admin("/api/v1/search").await?["total"] == 2)
+    })
+    .await
+    .unwrap();
     node
 }
 
 async fn status(node: &Node, path: &str) -> StatusCode {
-    node.ask(Method::GET, path).send().await.unwrap().status()
+    node.http_request(Method::GET, path).send().await.unwrap().status()
 }
 
 /// The ID, the pass for playback and the pass for the image of an item.
@@ -91,8 +93,11 @@ async fn passes_and_sockets_end_with_their_token_or_role() {
         let videos = app.get(&node, MOVIES).await.unwrap();
         let [id, playback, image] = passes(&videos["Items"][1]);
         let info = app.get(&node, &format!("/Items/{id}/PlaybackInfo")).await.unwrap();
-        let playlist =
-            node.ask(Method::GET, &format!("/Videos/{id}/master.m3u8?tag={playback}")).send().await.unwrap();
+        let playlist = node
+            .http_request(Method::GET, &format!("/Videos/{id}/master.m3u8?tag={playback}"))
+            .send()
+            .await
+            .unwrap();
         let playlist = playlist.text().await.unwrap();
         let addresses = [
             format!("/Videos/{id}/stream?tag={playback}"),
@@ -105,7 +110,8 @@ async fn passes_and_sockets_end_with_their_token_or_role() {
         }
         let mut socket = open_socket(&node, &app).await;
         let events = app.authorization.rsplit('"').nth(1).unwrap();
-        let events = node.ask(Method::GET, "/api/v1/events").bearer_auth(events).send().await.unwrap();
+        let events =
+            node.http_request(Method::GET, "/api/v1/events").bearer_auth(events).send().await.unwrap();
 
         let response = match change {
             "revoke" => {
@@ -116,7 +122,7 @@ async fn passes_and_sockets_end_with_their_token_or_role() {
             "logout" => app.request(&node, Method::POST, "/Sessions/Logout").send().await.unwrap(),
             "lower" => node.post(&account, &json!({ "rank": "viewer" })).await.unwrap(),
             "lock" => node.post(&account, &json!({ "locked": "test" })).await.unwrap(),
-            _ => node.ask(Method::DELETE, &account).bearer_auth(node.token()).send().await.unwrap(),
+            _ => node.http_request(Method::DELETE, &account).bearer_auth(node.token()).send().await.unwrap(),
         };
         assert!(response.status().is_success(), "{change}: {}", response.text().await.unwrap());
 

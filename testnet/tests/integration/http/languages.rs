@@ -9,7 +9,7 @@ use crate::support::{
 };
 
 async fn asked(node: &Node, path: &str, accepted: &str, cookie: &str) -> Response {
-    let request = node.ask(Method::GET, path).header(header::ACCEPT_LANGUAGE, accepted);
+    let request = node.http_request(Method::GET, path).header(header::ACCEPT_LANGUAGE, accepted);
     request.header(header::COOKIE, cookie).send().await.unwrap()
 }
 
@@ -45,8 +45,9 @@ async fn pages_use_the_language_of_the_browser() {
     );
     // Programs get English. The scripts of a page get the language of the page.
     let refused = async |shown: &str| {
-        let request =
-            node.ask(Method::GET, "/api/v1/videos/niconico%3Asm9").header("x-horahora-language", shown);
+        let request = node
+            .http_request(Method::GET, "/api/v1/videos/niconico%3Asm9")
+            .header("x-horahora-language", shown);
         let answer = request.header(header::ACCEPT_LANGUAGE, "ja").send().await.unwrap();
         answer.json::<serde_json::Value>().await.unwrap()["message"].as_str().unwrap().to_owned()
     };

@@ -142,8 +142,10 @@ async fn video_with(node: &Node, files: &[(&str, &str)]) -> (Value, String) {
         fs::write(dir.path().join(format!("Film [sm1].{extension}")), text).unwrap();
     }
     let output = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    node.until("the video is done", async || Ok(node.own(VIDEO).await?["state"] == "done")).await.unwrap();
-    (node.own(VIDEO).await.unwrap(), String::from_utf8_lossy(&output.stderr).into_owned())
+    node.until("the video is done", async || Ok(node.get_as_admin(VIDEO).await?["state"] == "done"))
+        .await
+        .unwrap();
+    (node.get_as_admin(VIDEO).await.unwrap(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
 #[tokio::test]
@@ -168,9 +170,9 @@ async fn large_subtitles_are_converted_once_or_named_as_too_large() {
     assert!(page.contains("too large for the player (limit: 32 MB)"), "{page}");
 
     node.post(&format!("{VIDEO}/redo"), &json!({})).await.unwrap();
-    let has_run_again = async || Ok(node.own(VIDEO).await?["manifest"] != video["manifest"]);
+    let has_run_again = async || Ok(node.get_as_admin(VIDEO).await?["manifest"] != video["manifest"]);
     node.until("the extras were made again", has_run_again).await.unwrap();
-    assert_eq!(node.own(VIDEO).await.unwrap()["subtitles"], video["subtitles"]);
+    assert_eq!(node.get_as_admin(VIDEO).await.unwrap()["subtitles"], video["subtitles"]);
 }
 
 #[tokio::test]

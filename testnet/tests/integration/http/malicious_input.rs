@@ -168,7 +168,7 @@ async fn cross_site_forms_change_nothing() {
         for origin in [Some("https://evil.example"), Some("null"), None] {
             let method: Method = method.parse().unwrap();
             let mut asked = node
-                .ask(method.clone(), &path.replace(['{', '}'], ""))
+                .http_request(method.clone(), &path.replace(['{', '}'], ""))
                 .header(header::COOKIE, &admin.cookie)
                 .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
             if let Some(origin) = origin {

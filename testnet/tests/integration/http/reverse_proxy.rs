@@ -100,12 +100,17 @@ async fn node_works_under_a_base_path_beside_another_node() {
 async fn sessions_of_earlier_versions_stay_valid() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.ask(Method::GET, &link).send().await.unwrap();
+    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
     let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
     let (name, secret) = cookie.split_once('=').unwrap();
     assert!(name.starts_with("horahora_session_"), "{cookie}");
     let status = async |cookie: String| {
-        node.ask(Method::GET, "/settings").header(header::COOKIE, cookie).send().await.unwrap().status()
+        node.http_request(Method::GET, "/settings")
+            .header(header::COOKIE, cookie)
+            .send()
+            .await
+            .unwrap()
+            .status()
     };
     assert_eq!(status(format!("horahora_session={secret}")).await, StatusCode::OK);
     let both = format!("horahora_session=of-another-node; theme=dark; {cookie}");

@@ -13,7 +13,7 @@ const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
 
 async fn whole(node: &Node, video: &str) {
-    let there = async || Ok(node.own(video).await.is_ok_and(|video| video["held"] == "whole"));
+    let there = async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["held"] == "whole"));
     node.until("the video is there whole", there).await.unwrap();
 }
 
@@ -30,7 +30,7 @@ async fn full(dir: &Path) -> (Node, Value) {
     import_folder(&node, files.path(), None).await;
     whole(&node, VIDEO).await;
     whole(&node, OTHER).await;
-    let said = node.say(&["export", dir.join("all.car").to_str().unwrap()]).await.unwrap();
+    let said = node.cli_json(&["export", dir.join("all.car").to_str().unwrap()]).await.unwrap();
     (node, said)
 }
 
@@ -49,13 +49,13 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     let again = first.cli(&["export", path]).await.unwrap();
     assert!(!again.status.success() && told(&again).contains("already exists"), "{}", told(&again));
     let few = dir.path().join("few.car");
-    let said = first.say(&["export", few.to_str().unwrap(), "--query", "tag:音MAD"]).await.unwrap();
+    let said = first.cli_json(&["export", few.to_str().unwrap(), "--query", "tag:音MAD"]).await.unwrap();
     assert_eq!(said["videos"], 1);
     let none = first.cli(&["export", "none.car", "--query", "saxophone"]).await.unwrap();
     assert!(
         told(&none).contains("no matching video is complete on this node") && !Path::new("none.car").exists()
     );
-    let manifest = first.own(VIDEO).await.unwrap()["manifest"].clone();
+    let manifest = first.get_as_admin(VIDEO).await.unwrap()["manifest"].clone();
     drop(first);
 
     let second = Node::start(&["--name", "barn", "--encoders", "0"]).await.unwrap();
@@ -66,16 +66,16 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     assert!(!refused.status.success() && told(&refused).contains("incomplete"), "{}", told(&refused));
     fs::write(&half, b"RIFF is no such file").unwrap();
     assert!(!second.cli(&["import", half.to_str().unwrap()]).await.unwrap().status.success());
-    let said = second.say(&["import", path]).await.unwrap();
+    let said = second.cli_json(&["import", path]).await.unwrap();
     assert_eq!((&said["videos"], &said["incomplete"], &said["damaged"]), (&json!(2), &json!([]), &json!(0)));
     whole(&second, VIDEO).await;
     whole(&second, OTHER).await;
-    let video = second.own(VIDEO).await.unwrap();
+    let video = second.get_as_admin(VIDEO).await.unwrap();
     assert_eq!((&video["title"], &video["captures"][0]["adopted"]), (&json!("Kettle Symphony"), &manifest));
     assert!(second.play_through(&video).await.unwrap() > 0);
     let verified = second.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
     assert_eq!((&verified["problems"], &verified["strays"]), (&json!([]), &json!(0)));
-    let said = second.say(&["import", path]).await.unwrap();
+    let said = second.cli_json(&["import", path]).await.unwrap();
     assert_eq!((&said["videos"], &said["others"]), (&json!(0), &json!(2)), "it has its own now");
 }
 
@@ -83,9 +83,10 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
 async fn ipfs_tools_fetch_and_verify_the_blobs_of_a_node() {
     let dir = tempfile::tempdir().unwrap();
     let (node, _) = full(dir.path()).await;
-    let video = node.own(VIDEO).await.unwrap();
+    let video = node.get_as_admin(VIDEO).await.unwrap();
     let manifest: Cid = video["manifest"].as_str().unwrap().parse().unwrap();
-    let ask = async |query: &str| node.ask(Method::GET, &format!("/ipfs/{query}")).send().await.unwrap();
+    let ask =
+        async |query: &str| node.http_request(Method::GET, &format!("/ipfs/{query}")).send().await.unwrap();
     let raw = ask(&format!("{manifest}?format=raw")).await;
     assert_eq!(raw.headers()[header::CONTENT_TYPE], "application/vnd.ipld.raw");
     assert_eq!(Cid::of(Codec::DagCbor, &raw.bytes().await.unwrap()), manifest);

@@ -21,9 +21,10 @@ async fn import(node: &Node, dir: &Path) -> Vec<(String, String, u64)> {
     let done = node.cli(&["import", dir.to_str().unwrap()]).await.unwrap();
     assert!(done.status.success(), "{done:?}\n{}", node.log());
     let mut all = Vec::new();
-    for video in node.own("/api/v1/videos").await.unwrap()["items"].as_array().unwrap() {
+    for video in node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap() {
         let id = video["id"].as_str().unwrap();
-        let video: Value = node.own(&format!("/api/v1/videos/{}", id.replace(':', "%3A"))).await.unwrap();
+        let video: Value =
+            node.get_as_admin(&format!("/api/v1/videos/{}", id.replace(':', "%3A"))).await.unwrap();
         assert!(node.play_through(&video).await.unwrap() > 0, "{video}");
         let (site, title) = (id.split(':').next().unwrap(), video["title"].as_str().unwrap());
         all.push((site.to_owned(), title.to_owned(), video["duration_s"].as_f64().unwrap().round() as u64));
@@ -49,7 +50,7 @@ async fn a_clip_gets_its_own_page_when_the_whole_video_arrives_later() {
     for folder in [&whole, &clip, &whole] {
         assert_eq!(import(&node, folder.path()).await, both);
     }
-    let video = node.own("/api/v1/videos/niconico%3Asm9").await.unwrap();
+    let video = node.get_as_admin("/api/v1/videos/niconico%3Asm9").await.unwrap();
     assert_eq!(
         (&video["subtitles"], video["captures"].as_array().unwrap().len()),
         (&json!([]), 1),
@@ -57,7 +58,7 @@ async fn a_clip_gets_its_own_page_when_the_whole_video_arrives_later() {
     );
 
     let (folder, second) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
-    node.say(&["export", "--folder", folder.path().to_str().unwrap()]).await.unwrap();
+    node.cli_json(&["export", "--folder", folder.path().to_str().unwrap()]).await.unwrap();
     assert_eq!(import(&second, folder.path()).await, both);
 }
 

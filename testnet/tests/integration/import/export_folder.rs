@@ -13,7 +13,7 @@ const VIDEOS: [&str; 2] = ["/api/v1/videos/niconico%3Asm9", "/api/v1/videos/fixt
 async fn export(node: &Node, folder: &Path) -> Value {
     let tools = shared_dir().unwrap().join("tools");
     let args = ["--tools-dir", tools.to_str().unwrap(), "export", "--folder", folder.to_str().unwrap()];
-    let said = node.say(&args).await.unwrap();
+    let said = node.cli_json(&args).await.unwrap();
     assert_eq!((&said["summary"]["failed"], &said["summary"]["notes"]), (&json!([]), &json!([])), "{said}");
     json!([said["summary"]["written"], said["summary"]["unchanged"]])
 }
@@ -28,7 +28,7 @@ fn endings(folder: &Path, video: &str) -> BTreeSet<String> {
 
 /// All data that an import must restore: details, danmaku, and subtitles with their languages.
 async fn content(node: &Node, video: &str) -> Value {
-    let video = node.own(video).await.unwrap();
+    let video = node.get_as_admin(video).await.unwrap();
     let media = format!("/media/{}", video["manifest"].as_str().unwrap());
     let mut subtitles = BTreeSet::new();
     for (number, lang) in video["subtitles"].as_array().unwrap().iter().enumerate() {
@@ -38,7 +38,7 @@ async fn content(node: &Node, video: &str) -> Value {
     let words = ["id", "title", "description", "creator", "published_at", "tags", "chapters"];
     let words: Vec<_> = words.iter().map(|key| &video[key]).collect();
     let pictures = video["renditions"].as_array().unwrap().iter().map(|one| one["height"].as_u64()).max();
-    let danmaku = node.own(&format!("{media}/danmaku.json")).await.unwrap();
+    let danmaku = node.get_as_admin(&format!("{media}/danmaku.json")).await.unwrap();
     json!([words, pictures, danmaku, subtitles])
 }
 
@@ -72,7 +72,7 @@ async fn an_exported_folder_brings_the_same_videos_to_another_node() {
     assert!(imported.status.success(), "{said}\n{}", second.log());
     for video in VIDEOS {
         assert_eq!(content(&second, video).await, content(&first, video).await);
-        assert!(second.play_through(&second.own(video).await.unwrap()).await.unwrap() > 0);
+        assert!(second.play_through(&second.get_as_admin(video).await.unwrap()).await.unwrap() > 0);
     }
 }
 

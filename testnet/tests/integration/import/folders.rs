@@ -96,7 +96,7 @@ async fn a_folder_is_imported(videos: usize) {
     let asked = node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
     let id = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/requests/{id}");
-    let some = async || Ok(node.own(&path).await?["counts"]["done"].as_u64() >= Some(count / 7));
+    let some = async || Ok(node.get_as_admin(&path).await?["counts"]["done"].as_u64() >= Some(count / 7));
     node.until_within(limit, "some of it is there", some).await.unwrap();
     node.kill().await.unwrap();
     node.restart().await.unwrap();
@@ -223,7 +223,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     let (small, captures) = plays(&node).await;
     assert_eq!(captures, 1);
     let path = better.path().to_str().unwrap();
-    let preview = node.say(&["import", "--dry-run", path]).await.unwrap();
+    let preview = node.cli_json(&["import", "--dry-run", path]).await.unwrap();
     assert_eq!(preview["videos"][0]["archived"], "worse", "{preview}");
     import(&node, better.path()).await;
     let (large, captures) = plays(&node).await;
@@ -235,7 +235,8 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
         "{video}"
     );
     // The page links to the worse copy, which also plays.
-    let page = async |path: &str| node.ask(Method::GET, path).send().await.unwrap().text().await.unwrap();
+    let page =
+        async |path: &str| node.http_request(Method::GET, path).send().await.unwrap().text().await.unwrap();
     let mut captures = video["captures"].as_array().unwrap().iter();
     let other = captures
         .find(|capture| !capture["revisions"].as_array().unwrap().contains(&video["manifest"]))
@@ -249,7 +250,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     fs::rename(better.path().join("large.mp4"), better.path().join("moved.mp4")).unwrap();
     fs::rename(better.path().join("large.info.json"), better.path().join("moved.info.json")).unwrap();
     for folder in [&worse, &better] {
-        let preview = node.say(&["import", "--dry-run", folder.path().to_str().unwrap()]).await.unwrap();
+        let preview = node.cli_json(&["import", "--dry-run", folder.path().to_str().unwrap()]).await.unwrap();
         assert_eq!(preview["videos"][0]["archived"], "same", "{preview}");
         import(&node, folder.path()).await;
     }
@@ -258,17 +259,17 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     // A CAR file contains both copies.
     let file = worse.path().join("all.car");
     let file = file.to_str().unwrap();
-    assert_eq!(node.say(&["export", file]).await.unwrap()["videos"], 1);
+    assert_eq!(node.cli_json(&["export", file]).await.unwrap()["videos"], 1);
     let second = Node::start(&[]).await.unwrap();
-    let taken = second.say(&["import", file]).await.unwrap();
+    let taken = second.cli_json(&["import", file]).await.unwrap();
     assert_eq!((&taken["videos"], &taken["others"]), (&json!(1), &json!(0)), "{taken}");
     let has_both = async || {
-        let video = second.own("/api/v1/videos/niconico%3Asm9").await?;
+        let video = second.get_as_admin("/api/v1/videos/niconico%3Asm9").await?;
         Ok(video["captures"].as_array().is_some_and(|all| all.len() == 2) && video["state"] == "done")
     };
     second.until("both copies are there", has_both).await.unwrap();
     assert_eq!(plays(&second).await, (large, 2));
-    let again = second.say(&["import", file]).await.unwrap();
+    let again = second.cli_json(&["import", file]).await.unwrap();
     assert_eq!((&again["videos"], &again["others"]), (&json!(0), &json!(2)), "{again}");
 }
 
@@ -300,17 +301,21 @@ async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
     fs::copy(media.join("vfr.mp4"), dir.path().join(name)).unwrap();
     symlink("nowhere.mp4", dir.path().join("lost.mp4")).unwrap();
     let path = dir.path().to_str().unwrap();
-    let preview = node.say(&["import", "--dry-run", path]).await.unwrap();
+    let preview = node.cli_json(&["import", "--dry-run", path]).await.unwrap();
     assert_eq!(preview["videos"].as_array().unwrap().len(), 2, "{preview}");
     assert_eq!(preview["left_out"][0]["name"], "lost.mp4", "{preview}");
-    assert_eq!(node.own("/api/v1/requests").await.unwrap()["items"], json!([]), "nothing was requested");
-    assert_eq!(node.own("/api/v1/videos").await.unwrap()["items"], json!([]));
+    assert_eq!(
+        node.get_as_admin("/api/v1/requests").await.unwrap()["items"],
+        json!([]),
+        "nothing was requested"
+    );
+    assert_eq!(node.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
 
     let done = node.cli(&["import", path]).await.unwrap();
     let said = String::from_utf8_lossy(&done.stdout).into_owned();
     assert!(!done.status.success() && said.contains("not imported: lost.mp4: "), "{said}\n{}", node.log());
     assert!(said.ends_with("2 videos: 2 in the archive, 0 not imported; 1 file skipped\n"), "{said}");
-    let request = node.own("/api/v1/requests").await.unwrap()["items"][0].clone();
+    let request = node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0].clone();
     assert_eq!(
         (request["state"].as_str(), request["left_out"]["count"].as_u64()),
         (Some("needs-operator"), Some(1)),
@@ -318,7 +323,7 @@ async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
     );
     let page = node.bytes(&format!("/archive/{}", request["id"].as_str().unwrap())).await.unwrap();
     assert!(String::from_utf8_lossy(&page).contains("lost.mp4"));
-    let videos = node.own("/api/v1/videos").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     for video in videos["items"].as_array().unwrap() {
         assert!(node.play_through(&node.lists(video).await.unwrap()).await.unwrap() > 0, "{video}");
     }
@@ -336,20 +341,20 @@ async fn a_file_archived_before_its_site_was_known_stays_one_video() {
     let node = Node::at(&fixture).await.unwrap();
     fs::copy(samples().await.unwrap().join("mini.mp4"), before.path().join("film.mp4")).unwrap();
     import(&node, before.path()).await;
-    let video = node.own("/api/v1/videos").await.unwrap()["items"][0].clone();
+    let video = node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0].clone();
     assert!(video["id"].as_str().unwrap().starts_with("upload:"), "{video}");
 
     copy(after.path(), "again", "mini.mp4").await;
     fs::write(after.path().join("again.ja.srt"), "1\n00:00:00,500 --> 00:00:01,000\nこんにちは\n").unwrap();
     let path = after.path().to_str().unwrap();
     let standing = async || {
-        let preview = node.say(&["import", "--dry-run", path]).await.unwrap();
+        let preview = node.cli_json(&["import", "--dry-run", path]).await.unwrap();
         (preview["videos"][0]["id"].clone(), preview["videos"][0]["archived"].clone())
     };
     assert_eq!(standing().await, (video["id"].clone(), json!("incomplete")));
     import(&node, after.path()).await;
     assert_eq!(standing().await, (video["id"].clone(), json!("same")), "{}", node.log());
-    let all = node.own("/api/v1/videos").await.unwrap();
+    let all = node.get_as_admin("/api/v1/videos").await.unwrap();
     assert_eq!(all["items"].as_array().unwrap().len(), 1, "{all}");
     let link = "https://www.nicovideo.jp/watch/sm9";
     let complete = node.lists(&all["items"][0]).await.unwrap();
@@ -371,16 +376,16 @@ async fn video_imported_by_one_member_is_not_downloaded_by_another() {
     let fixture = fixture().await.unwrap();
     let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
-    let ticket = a.say(&["group", "invite"]).await.unwrap()["ticket"].clone();
-    b.say(&["group", "join", ticket.as_str().unwrap()]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    let ticket = a.cli_json(&["group", "invite"]).await.unwrap()["ticket"].clone();
+    b.cli_json(&["group", "join", ticket.as_str().unwrap()]).await.unwrap();
     fs::copy(samples().await.unwrap().join("mini.mp4"), before.path().join("film.mp4")).unwrap();
     import(&a, before.path()).await;
     // The name of another copy contains the video's ID, so its link is known.
     fs::copy(before.path().join("film.mp4"), after.path().join("film [sm9].mp4")).unwrap();
     import(&a, after.path()).await;
     let link = "https://www.nicovideo.jp/watch/sm9";
-    let all = async || b.own("/api/v1/videos").await;
+    let all = async || b.get_as_admin("/api/v1/videos").await;
     b.until("the link is known", async || Ok(all().await?["items"][0]["url"] == link)).await.unwrap();
     let video = all().await.unwrap()["items"][0]["id"].clone();
     assert!(video.as_str().unwrap().starts_with("upload:"), "{video}");
@@ -416,7 +421,7 @@ async fn consecutive_parts_are_joined() {
     let done = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     let said = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
     assert!(said.contains("2 videos: 2 in the archive, 0 not imported"), "{said}\n{}", node.log());
-    let all = node.own("/api/v1/videos").await.unwrap();
+    let all = node.get_as_admin("/api/v1/videos").await.unwrap();
     let mut found = Vec::new();
     for video in all["items"].as_array().unwrap() {
         let length = node.play_through(&node.lists(video).await.unwrap()).await.unwrap();

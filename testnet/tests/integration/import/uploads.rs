@@ -275,7 +275,7 @@ async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
         send_raw(&ada, Method::POST, UPLOADS, &[("tus-resumable", "0.2.2"), ("upload-length", "1")], b"")
             .await;
     assert_eq!(other.status(), StatusCode::PRECONDITION_FAILED);
-    let foreign = node.ask(Method::POST, UPLOADS).header("origin", "http://evil.example");
+    let foreign = node.http_request(Method::POST, UPLOADS).header("origin", "http://evil.example");
     let foreign = foreign.header("cookie", &ada.cookie).header("upload-length", "1").send().await.unwrap();
     assert_eq!(code_of(foreign).await, (403, "other-origin".to_owned()));
 

@@ -20,12 +20,17 @@ async fn a_video_is_one_file_with_sound_chapters_subtitles_and_cover() {
     ] {
         let video = node.archive(&url).await.unwrap().remove(0);
         let path = format!("/media/{}/download", video["manifest"].as_str().unwrap());
-        let answer = node.ask(reqwest::Method::GET, &path).send().await.unwrap();
+        let answer = node.http_request(reqwest::Method::GET, &path).send().await.unwrap();
         let name = answer.headers()["content-disposition"].to_str().unwrap().to_owned();
         assert!(name.contains("filename*=UTF-8''%") && name.ends_with("%2Emp4"), "{name}");
         let bytes = answer.bytes().await.unwrap();
 
-        let part = node.ask(reqwest::Method::GET, &path).header("range", "bytes=1000-").send().await.unwrap();
+        let part = node
+            .http_request(reqwest::Method::GET, &path)
+            .header("range", "bytes=1000-")
+            .send()
+            .await
+            .unwrap();
         assert_eq!(part.status(), 206, "an interrupted download continues");
         assert_eq!(part.bytes().await.unwrap(), bytes[1000..]);
 
@@ -51,7 +56,8 @@ async fn a_video_is_one_file_with_sound_chapters_subtitles_and_cover() {
     for (accept, start) in
         [("text/html,*/*;q=0.8", "<!doctype html>\n<html lang=\"ja\""), ("*/*", "{\"code\":")]
     {
-        let request = node.ask(reqwest::Method::GET, "/media/nothing/download").header("accept", accept);
+        let request =
+            node.http_request(reqwest::Method::GET, "/media/nothing/download").header("accept", accept);
         let answer = request.header("accept-language", "ja").send().await.unwrap();
         assert_eq!(answer.status(), 400);
         let body = answer.text().await.unwrap();
@@ -108,7 +114,8 @@ async fn unusable_extra_streams_neither_damage_a_video_nor_stop_its_download() {
     for (name, _, _, renditions, codecs) in cases {
         let video = videos.iter().find(|video| video["url"] == format!("file:{name}")).unwrap();
         assert_eq!((&video["state"], &video["reason"]), (&json!("done"), &Value::Null), "{video}");
-        let full = node.own(&format!("/api/v1/videos/{}", video["id"].as_str().unwrap())).await.unwrap();
+        let full =
+            node.get_as_admin(&format!("/api/v1/videos/{}", video["id"].as_str().unwrap())).await.unwrap();
         let mut ids: Vec<_> =
             full["renditions"].as_array().unwrap().iter().map(|r| r["id"].as_str().unwrap()).collect();
         ids.sort_unstable();

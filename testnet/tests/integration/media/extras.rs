@@ -109,13 +109,15 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
     let node = Node::start(&[]).await.unwrap();
     node.cli(&["import", folder.path().to_str().unwrap()]).await.unwrap();
     let first = async || {
-        let videos = node.own("/api/v1/videos").await?;
+        let videos = node.get_as_admin("/api/v1/videos").await?;
         Ok(videos["items"][0]["state"] == "done")
     };
     node.until("the film is archived", first).await.unwrap();
-    let id =
-        node.own("/api/v1/videos").await.unwrap()["items"][0]["id"].as_str().unwrap().replace(':', "%3A");
-    let video = node.own(&format!("/api/v1/videos/{id}")).await.unwrap();
+    let id = node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0]["id"]
+        .as_str()
+        .unwrap()
+        .replace(':', "%3A");
+    let video = node.get_as_admin(&format!("/api/v1/videos/{id}")).await.unwrap();
     let manifest = video["manifest"].as_str().unwrap().to_owned();
     let text = async |name: &str| {
         String::from_utf8(node.bytes(&format!("/media/{manifest}/{name}")).await.unwrap().to_vec()).unwrap()
@@ -152,7 +154,7 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
     assert!(early[0] > 200 && early[2] < 60, "red at 1 s: {early:?}");
     assert!(late[2] > 200 && late[0] < 60, "blue at 7 s: {late:?}");
     assert_eq!(
-        node.ask(reqwest::Method::GET, &format!("/media/{manifest}/storyboard/1.jpg"))
+        node.http_request(reqwest::Method::GET, &format!("/media/{manifest}/storyboard/1.jpg"))
             .send()
             .await
             .unwrap()
@@ -175,8 +177,10 @@ async fn danmaku_of_all_rechecks_are_merged_without_duplicates() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let all = async |id: &str| -> Value {
-        let video = node.own(&format!("/api/v1/videos/{}", id.replace(':', "%3A"))).await.unwrap();
-        node.own(&format!("/media/{}/danmaku.json", video["manifest"].as_str().unwrap())).await.unwrap()
+        let video = node.get_as_admin(&format!("/api/v1/videos/{}", id.replace(':', "%3A"))).await.unwrap();
+        node.get_as_admin(&format!("/media/{}/danmaku.json", video["manifest"].as_str().unwrap()))
+            .await
+            .unwrap()
     };
     let said = |whole: &Value| {
         let comments = whole["comments"].as_array().unwrap();
@@ -191,7 +195,7 @@ async fn danmaku_of_all_rechecks_are_merged_without_duplicates() {
     fixture.remake("sm9");
     node.post("/api/v1/videos/niconico%3Asm9/look", &json!({})).await.unwrap();
     let looked = async || {
-        Ok(!node.own("/api/v1/videos/niconico%3Asm9").await?["looks"].as_array().unwrap().is_empty())
+        Ok(!node.get_as_admin("/api/v1/videos/niconico%3Asm9").await?["looks"].as_array().unwrap().is_empty())
     };
     node.until("it was looked at again", looked).await.unwrap();
     let after = all("niconico:sm9").await;

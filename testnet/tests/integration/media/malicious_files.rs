@@ -138,13 +138,13 @@ async fn malicious_files_are_refused_or_play_without_harm() {
     let node = Node::start(&[]).await.unwrap();
     node.cli(&["import", folder.to_str().unwrap()]).await.unwrap();
     let over = async || {
-        let jobs = node.own("/api/v1/jobs").await?;
-        let videos = node.own("/api/v1/videos?limit=100").await?;
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
+        let videos = node.get_as_admin("/api/v1/videos?limit=100").await?;
         Ok(jobs["items"].as_array().is_some_and(Vec::is_empty)
             && videos["items"].as_array().is_some_and(|v| !v.is_empty()))
     };
     node.until_within(2 * cluster::DEADLINE, "all are looked at", over).await.unwrap();
-    let videos = node.own("/api/v1/videos?limit=100").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos?limit=100").await.unwrap();
     let videos = videos["items"].as_array().unwrap();
     let of = |name: &str| {
         videos.iter().find(|video| names(video, name)).unwrap_or_else(|| panic!("{name:?} of {videos:?}"))
@@ -162,7 +162,7 @@ async fn malicious_files_are_refused_or_play_without_harm() {
         let video = of(name);
         assert_eq!(video["state"], "done", "{name:?}: {video}\n{}", node.log());
         let id = video["id"].as_str().unwrap().replace(':', "%3A");
-        let video = node.own(&format!("/api/v1/videos/{id}")).await.unwrap();
+        let video = node.get_as_admin(&format!("/api/v1/videos/{id}")).await.unwrap();
         assert!(node.play_through(&video).await.unwrap() > 0, "{name:?}");
         let page = node.bytes(&format!("/watch/{id}")).await.unwrap();
         assert!(!String::from_utf8_lossy(&page).contains("<img src=x"), "{name:?}");

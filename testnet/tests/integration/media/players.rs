@@ -46,8 +46,9 @@ async fn ffmpeg_and_yt_dlp_play_a_video_to_the_end() {
     let (played, complaints) = frames(&tools.ffmpeg, &mpd).await;
     assert_eq!((played, complaints.as_str()), (expected, ""));
     // HLS with the same segments: the main playlist, and each rendition alone.
-    let seen =
-        node.own(&format!("/api/v1/videos/{}", videos[0]["id"].as_str().unwrap().replace(':', "%3A"))).await;
+    let seen = node
+        .get_as_admin(&format!("/api/v1/videos/{}", videos[0]["id"].as_str().unwrap().replace(':', "%3A")))
+        .await;
     let seen = seen.unwrap();
     let pictures = seen["renditions"].as_array().unwrap().iter().filter(|r| r["kind"] == "video");
     let own = pictures.map(|r| format!("{}/", r["id"].as_str().unwrap()));
@@ -96,7 +97,8 @@ async fn capture_in_progress_plays_from_its_beginning() {
         anyhow::ensure!(video["manifest"].is_null(), "it was published before anyone could watch it grow");
         let Some(capture) = video["live"].as_str() else { return Ok(false) };
         live = node.url(&format!("/media/live/{capture}/manifest.mpd"));
-        let page = node.ask(reqwest::Method::GET, "/watch/fixtube%3Afxfilm").send().await?.text().await?;
+        let page =
+            node.http_request(reqwest::Method::GET, "/watch/fixtube%3Afxfilm").send().await?.text().await?;
         let mpd = reqwest::get(&live).await?.text().await?;
         Ok(mpd.contains("type=\"dynamic\"")
             && mpd.contains("v240")

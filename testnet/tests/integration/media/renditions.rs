@@ -96,7 +96,7 @@ async fn import(node: &Node, dir: &Path) {
 async fn pictures(node: &Node) -> Vec<Rendition> {
     let mut found = Vec::new();
     let all = async || {
-        let videos = node.own("/api/v1/videos").await?;
+        let videos = node.get_as_admin("/api/v1/videos").await?;
         let Some(cid) = videos["items"][0]["manifest"].as_str() else { return Ok(false) };
         let manifest = Manifest::decode(&node.bytes(&format!("/blobs/{cid}")).await?)?;
         found = manifest.renditions.into_iter().filter(|made| made.id.starts_with('v')).collect();
@@ -122,18 +122,19 @@ async fn other_members_encode_for_a_node_without_encoders() {
     }
     // Nodes that share the work create the same bytes as a single node, because the recipe defines every detail.
     let alone = Node::start(&["--encoders", "1"]).await.unwrap();
-    alone.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    alone.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
     // The helper keeps the copy that the manifest links to, and no jobs are left on either node.
     assert_eq!(pictures(&nodes[1]).await, made);
     for node in &nodes {
-        let idle =
-            async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
+        let idle = async || {
+            Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty))
+        };
         node.until("no job is open", idle).await.unwrap();
         assert_eq!(std::fs::read_dir(node.data().join("jobs")).unwrap().count(), 0);
     }
-    let videos = nodes[0].own("/api/v1/videos").await.unwrap();
+    let videos = nodes[0].get_as_admin("/api/v1/videos").await.unwrap();
     assert_eq!(videos["items"][0]["state"], "done");
     nodes[0].play_through(&videos["items"][0]).await.unwrap();
 }
@@ -152,10 +153,10 @@ async fn rendition_with_other_content_is_rejected_and_encoded_again() {
     let made = pictures(&nodes[0]).await;
     let log = nodes[0].log();
     assert!(log.contains("invalid rendition of another member: segment"), "{log}");
-    let node = nodes[0].own("/api/v1/nodes").await.unwrap();
+    let node = nodes[0].get_as_admin("/api/v1/nodes").await.unwrap();
     assert!(node["refusals"]["wrong-rendition"].as_u64() >= Some(1), "{node}");
     let alone = Node::start(&["--encoders", "1"]).await.unwrap();
-    alone.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    alone.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
 }
@@ -173,7 +174,7 @@ async fn honest_renditions_pass_verification_for_every_kind_of_video() {
     form_group(&nodes).await;
     import(&nodes[0], dir.path()).await;
     let done = async || {
-        let videos = nodes[0].own("/api/v1/videos").await?;
+        let videos = nodes[0].get_as_admin("/api/v1/videos").await?;
         let items = videos["items"].as_array().unwrap();
         Ok(items.len() == ODD.len() && items.iter().all(|video| video["state"] == "done"))
     };
@@ -201,10 +202,11 @@ async fn hardware_encoding_falls_back_to_x264() {
         };
         options.extend(tools.iter().flat_map(AlteredTools::options));
         let node = Node::start(&options).await.unwrap();
-        node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+        node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
         import(&node, dir.path()).await;
         let made = pictures(&node).await;
-        let encoder = node.own("/api/v1/node").await.unwrap()["encoder"].as_str().unwrap().to_owned();
+        let encoder =
+            node.get_as_admin("/api/v1/node").await.unwrap()["encoder"].as_str().unwrap().to_owned();
         (encoder, made)
     };
     // The computers that run these tests have no graphics card. If the chosen card does not exist, the node uses x264.

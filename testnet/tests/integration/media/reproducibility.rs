@@ -55,12 +55,12 @@ async fn folder(dir: &Path) {
 /// The renditions of all videos, by their names.
 async fn made(node: &Node, count: usize) -> Vec<(String, Rendition)> {
     let all = async || {
-        let videos = node.own("/api/v1/videos").await?;
+        let videos = node.get_as_admin("/api/v1/videos").await?;
         let items = videos["items"].as_array().unwrap();
         Ok(items.len() == count && items.iter().all(|video| video["state"] == "done"))
     };
     node.until("all are archived", all).await.unwrap();
-    let videos = node.own("/api/v1/videos").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     let mut made = Vec::new();
     for video in videos["items"].as_array().unwrap() {
         let cid = video["manifest"].as_str().unwrap();
@@ -113,7 +113,7 @@ async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill()
     assert_eq!(asked.status(), 202);
     // The node is killed during an encoding, which then starts again from the beginning.
     let encodes = async || {
-        let jobs = busy.own("/api/v1/jobs").await?;
+        let jobs = busy.get_as_admin("/api/v1/jobs").await?;
         // The file that cannot be copied is encoded during the import. Its audio counts as the first half of the progress.
         let at_work = |job: &serde_json::Value| {
             let doing = job["doing"].as_str().unwrap_or_default();
@@ -154,12 +154,13 @@ async fn reencoding_replaces_only_renditions_with_another_recipe() {
     let mut node = Node::start(&[]).await.unwrap();
     node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     let video = async |node: &Node| {
-        let first = node.own("/api/v1/videos").await.unwrap()["items"][0].clone();
+        let first = node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0].clone();
         let id = first["id"].as_str().unwrap().replace(':', "%3A");
-        node.own(&format!("/api/v1/videos/{id}")).await.unwrap()
+        node.get_as_admin(&format!("/api/v1/videos/{id}")).await.unwrap()
     };
     let quiet = async |node: &Node| {
-        let none = async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().unwrap().is_empty());
+        let none =
+            async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().unwrap().is_empty());
         node.until("nothing is left to do", none).await.unwrap();
     };
     let before = video(&node).await;

@@ -26,13 +26,13 @@ async fn every_unusual_file_plays_or_fails_with_a_reason() {
     let node = Node::start(&[]).await.unwrap();
     node.cli(&["import", folder.to_str().unwrap()]).await.unwrap();
     let nothing_open = async || {
-        let jobs = node.own("/api/v1/jobs").await?;
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
         Ok(jobs["items"].as_array().is_some_and(Vec::is_empty))
     };
     node.until_within(5 * horahora_testnet::cluster::DEADLINE, "everything is made", nothing_open)
         .await
         .unwrap();
-    let videos = node.own("/api/v1/videos?limit=200").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos?limit=200").await.unwrap();
     let mut wrong = Vec::new();
     for animal in zoo::animals() {
         let url = format!("file:{}", animal.file);
@@ -69,7 +69,7 @@ async fn check(
         is("having a poster", video["poster"].is_string(), true)?;
     }
     let id = video["id"].as_str().unwrap().replace(':', "%3A");
-    let seen = node.own(&format!("/api/v1/videos/{id}")).await.unwrap();
+    let seen = node.get_as_admin(&format!("/api/v1/videos/{id}")).await.unwrap();
     let made = seen["renditions"].as_array().unwrap();
     let found: BTreeSet<_> = made.iter().map(|r| r["id"].as_str().unwrap()).collect();
     is("its renditions", found, names.split(' ').collect())?;
@@ -209,9 +209,10 @@ async fn each_part_of_a_recording_keeps_its_aspect_ratio() {
     std::fs::write(dir.path().join("turned.ts"), film).unwrap();
     let node = Node::start(&[]).await.unwrap();
     node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    let archived = async || Ok(node.own("/api/v1/videos").await?["items"][0]["manifest"].is_string());
+    let archived =
+        async || Ok(node.get_as_admin("/api/v1/videos").await?["items"][0]["manifest"].is_string());
     node.until("it is archived", archived).await.unwrap();
-    let videos = node.own("/api/v1/videos").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     let playlist =
         node.url(&format!("/media/{}/playlist.m3u8", videos["items"][0]["manifest"].as_str().unwrap()));
     // Checks 16 x 9 points of a frame. In the first part all of them are white, in the second part only those in the middle.

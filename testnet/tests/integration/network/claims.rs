@@ -28,7 +28,7 @@ async fn group(fixtures: &[&Fixture]) -> Vec<Node> {
 
 /// Videos that a node lists as complete.
 async fn complete(node: &Node) -> Vec<String> {
-    let Ok(page) = node.own("/api/v1/videos?limit=200").await else { return Vec::new() };
+    let Ok(page) = node.get_as_admin("/api/v1/videos?limit=200").await else { return Vec::new() };
     let items = page["items"].as_array().into_iter().flatten();
     let done = items.filter(|video| video["manifest"].is_string());
     done.map(|video| video["id"].as_str().unwrap().to_owned()).collect()
@@ -38,14 +38,17 @@ async fn complete(node: &Node) -> Vec<String> {
 async fn makers(node: &Node) -> Vec<(String, String)> {
     let ids = complete(node).await;
     join_all(ids.iter().map(async |id| {
-        let video = node.own(&format!("/api/v1/videos/{}", id.replace(':', "%3A"))).await.unwrap_or_default();
+        let video = node
+            .get_as_admin(&format!("/api/v1/videos/{}", id.replace(':', "%3A")))
+            .await
+            .unwrap_or_default();
         (id.clone(), video["captures"][0]["node"].as_str().unwrap_or_default().to_owned())
     }))
     .await
 }
 
 async fn job(node: &Node, name: &str) -> Value {
-    let jobs = node.own("/api/v1/jobs").await.unwrap_or_default();
+    let jobs = node.get_as_admin("/api/v1/jobs").await.unwrap_or_default();
     let mut items = jobs["items"].as_array().cloned().unwrap_or_default();
     items.retain(|job| job["job"] == name);
     items.pop().unwrap_or_default()
@@ -72,7 +75,7 @@ async fn a_group_downloads_each_video_once_and_shares_the_work() {
     // No node has open jobs.
     for node in &nodes {
         let idle = async || {
-            let jobs = node.own("/api/v1/jobs").await?;
+            let jobs = node.get_as_admin("/api/v1/jobs").await?;
             let open = jobs["items"].as_array().into_iter().flatten();
             Ok(open.filter(|job| job["kind"] == "capture" || job["kind"] == "list").count() == 0)
         };
@@ -91,12 +94,13 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
     let nodes = [Node::at(&blocked).await.unwrap(), Node::start(&options).await.unwrap()];
     form_group(&nodes).await;
-    nodes[1].say(&["pause"]).await.unwrap();
+    nodes[1].cli_json(&["pause"]).await.unwrap();
     let request = request_in_group(&nodes[0], "https://www.nicovideo.jp/tag/YTPMV_1").await;
-    let video = async |node: &Node| node.own("/api/v1/videos").await.map(|all| all["items"][0].clone());
+    let video =
+        async |node: &Node| node.get_as_admin("/api/v1/videos").await.map(|all| all["items"][0].clone());
     let refused = async || Ok(video(&nodes[0]).await?["code"] == "geo");
     nodes[0].until_within(LONG, "the first one tries it, and says why it cannot", refused).await.unwrap();
-    nodes[1].say(&["resume"]).await.unwrap();
+    nodes[1].cli_json(&["resume"]).await.unwrap();
     for node in &nodes {
         let done = async || Ok(makers(node).await.len() == 1);
         node.until_within(LONG, "the one that can does it", done).await.unwrap();
@@ -105,11 +109,11 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
     assert_eq!(maker, nodes[1].id().await.unwrap());
     assert_eq!(open.served(id.strip_prefix("niconico:").unwrap()), 1);
     for node in &nodes {
-        let idle = async || Ok(node.own("/api/v1/jobs").await?["items"] == json!([]));
+        let idle = async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
         node.until_within(LONG, "nothing is left to do", idle).await.unwrap();
         let video = video(node).await.unwrap();
         assert_eq!((&video["state"], &video["code"]), (&"done".into(), &Value::Null), "{video}");
-        assert_eq!(node.own(&format!("/api/v1/requests/{request}")).await.unwrap()["state"], "done");
+        assert_eq!(node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["state"], "done");
     }
     assert!(nodes[0].log().contains("done job=\"rendition/"), "{}", nodes[0].log());
 }
@@ -169,9 +173,9 @@ fn logs(nodes: &[Node]) -> String {
 async fn long_list_in_one_group_does_not_starve_another_group() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     let id = node.group(GROUP).await.unwrap()["id"].clone();
-    let groups = node.own("/api/v1/groups").await.unwrap();
+    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
     let home = groups.as_array().unwrap().iter().find(|group| group["id"] != id).unwrap()["id"].clone();
     let ask = async |path: &str, group: &Value| {
         let url = format!("{}/fixtube/{path}", fixture.site());
@@ -180,10 +184,10 @@ async fn long_list_in_one_group_does_not_starve_another_group() {
     };
     let list = ask("user/u1", &id).await;
     let path = format!("/api/v1/requests/{list}");
-    let listed = async || Ok(node.own(&path).await?["count"] == 5);
+    let listed = async || Ok(node.get_as_admin(&path).await?["count"] == 5);
     node.until("the list is read", listed).await.unwrap();
     let one = ask("watch/fxvp9", &home).await;
     node.settled(&one, &["done"]).await.unwrap();
-    let counts = node.own(&path).await.unwrap()["counts"].clone();
+    let counts = node.get_as_admin(&path).await.unwrap()["counts"].clone();
     assert!(counts["done"].as_u64() < Some(5), "the list came first: {counts}");
 }

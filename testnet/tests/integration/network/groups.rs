@@ -17,7 +17,7 @@ async fn named(name: &str) -> Node {
 
 /// Roles of a group's members by name, as shown by a node.
 async fn roles(node: &Node, group: &str) -> Vec<(String, String)> {
-    let Ok(members) = node.say(&["group", "members", group]).await else { return Vec::new() };
+    let Ok(members) = node.cli_json(&["group", "members", group]).await else { return Vec::new() };
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let mut all: Vec<_> =
         members.as_array().unwrap().iter().map(|m| (text(&m["name"]), text(&m["role"]))).collect();
@@ -49,18 +49,18 @@ async fn until_alike(nodes: &[&Node], group: &str) {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let answer = node.say(&[&["group", "invite"], more].concat()).await.unwrap();
+    let answer = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
     answer["ticket"].as_str().unwrap().to_owned()
 }
 
 async fn joins(node: &Node, ticket: &str) {
-    node.say(&["group", "join", ticket]).await.unwrap();
+    node.cli_json(&["group", "join", ticket]).await.unwrap();
 }
 
 #[tokio::test]
 async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    let made = a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    let made = a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     assert!(made["id"].as_str().unwrap().starts_with("bafyr4i"), "{made}");
     joins(&b, &ticket(&a, &[]).await).await;
     // Admitted members can invite others. All of them find each other with only the information in the tickets.
@@ -70,28 +70,28 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
         until_roles(node, "Keepers", &all).await;
     }
     until_alike(&[&a, &b, &c], "Keepers").await;
-    let members = a.own(&format!("/api/v1/groups/{}/members", made["id"].as_str().unwrap())).await.unwrap();
+    let members =
+        a.get_as_admin(&format!("/api/v1/groups/{}/members", made["id"].as_str().unwrap())).await.unwrap();
     let here = members.as_array().unwrap().iter().find(|member| member["name"] == "ada").unwrap();
     assert!(here["free"].as_u64().unwrap() > 0 && here["head"].as_u64().unwrap() > 0, "{here}");
 
     // A new admin, a changed policy, and a removed member.
     let (b_id, c_id) = (b.id().await.unwrap(), c.id().await.unwrap());
-    a.say(&["group", "role", &b_id, "admin"]).await.unwrap();
+    a.cli_json(&["group", "role", &b_id, "admin"]).await.unwrap();
     until_roles(&b, "Keepers", &[("ada", "admin"), ("bob", "admin"), ("cyd", "member")]).await;
-    b.say(&["group", "policy", "--members-invite", "no"]).await.unwrap();
-    c.until(
-        "the policy is known",
-        async || Ok(c.say(&["group", "policy"]).await?["members_invite"] == false),
-    )
+    b.cli_json(&["group", "policy", "--members-invite", "no"]).await.unwrap();
+    c.until("the policy is known", async || {
+        Ok(c.cli_json(&["group", "policy"]).await?["members_invite"] == false)
+    })
     .await
     .unwrap();
-    let refused = c.say(&["group", "invite"]).await.unwrap_err().to_string();
+    let refused = c.cli_json(&["group", "invite"]).await.unwrap_err().to_string();
     assert!(refused.contains("may not invite"), "{refused}");
-    let refused = c.say(&["group", "remove", &b_id]).await.unwrap_err().to_string();
+    let refused = c.cli_json(&["group", "remove", &b_id]).await.unwrap_err().to_string();
     assert!(refused.contains("admin"), "{refused}");
-    let refused = b.say(&["group", "remove", &a.id().await.unwrap()]).await.unwrap_err().to_string();
+    let refused = b.cli_json(&["group", "remove", &a.id().await.unwrap()]).await.unwrap_err().to_string();
     assert!(refused.contains("closer"), "{refused}");
-    b.say(&["group", "remove", &c_id]).await.unwrap();
+    b.cli_json(&["group", "remove", &c_id]).await.unwrap();
     for node in [&a, &b] {
         until_roles(node, "Keepers", &[("ada", "admin"), ("bob", "admin")]).await;
     }
@@ -102,7 +102,7 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     assert_eq!(refused.status(), 403);
     assert_eq!(refused.json::<Value>().await.unwrap()["code"], "not-a-member");
     // Every member can leave. To return, it needs another ticket.
-    b.say(&["group", "leave", "Keepers"]).await.unwrap();
+    b.cli_json(&["group", "leave", "Keepers"]).await.unwrap();
     until_roles(&a, "Keepers", &[("ada", "admin")]).await;
     joins(&b, &ticket(&a, &[]).await).await;
     // An admin that left returns as an ordinary member.
@@ -113,7 +113,7 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
 #[tokio::test]
 async fn invalid_tickets_are_refused_with_a_reason() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let once = ticket(&a, &[]).await;
     joins(&b, &once).await;
     let refusal = async |node: &Node, ticket: &str| {
@@ -123,7 +123,7 @@ async fn invalid_tickets_are_refused_with_a_reason() {
         (status.as_u16(), body["code"].as_str().unwrap().to_owned())
     };
     assert_eq!(refusal(&c, &once).await, (409, "ticket-refused".to_owned()), "used up");
-    let soon = a.say(&["group", "invite", "--expires", "1s"]).await.unwrap();
+    let soon = a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
     a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = soon["ticket"].as_str().unwrap();
@@ -140,7 +140,7 @@ async fn invalid_tickets_are_refused_with_a_reason() {
     let group = a.group("Keepers").await.unwrap()["id"].clone();
     let refused = c.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group })).await.unwrap();
     assert_eq!(refused.status(), 403);
-    let refused = c.say(&["group", "invite", "--group", "Keepers"]).await.unwrap_err().to_string();
+    let refused = c.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap_err().to_string();
     assert!(refused.contains("may not invite"), "{refused}");
 }
 
@@ -149,7 +149,7 @@ async fn ticket_is_redeemed_when_its_issuer_is_online_again() {
     let listen = fixed_address().unwrap();
     let mut a = Node::start(&["--name", "ada", "--listen", &listen]).await.unwrap();
     let mut b = named("bob").await;
-    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let ticket = ticket(&a, &[]).await;
     a.stop().await.unwrap();
     let waits = b.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap();
@@ -167,7 +167,8 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let a = Node::at(&fixture).await.unwrap();
     let b = named("bob").await;
     let group =
-        a.say(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"].clone();
+        a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"]
+            .clone();
     let form = Browser::operator(&a).await.get("/archive").await.text().await.unwrap();
     let proposed = format!("<option value=\"{}\" selected>Members of Keepers", group.as_str().unwrap());
     assert!(form.contains(&proposed), "who made a group archives with it: {form}");
@@ -177,16 +178,16 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let request: Value = request.json().await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm9";
     b.until("the member sees it", async || {
-        let seen = b.own(path).await;
+        let seen = b.get_as_admin(path).await;
         Ok(seen.is_ok_and(|video| video["manifest"].is_string() && video["state"] == "done"))
     })
     .await
     .unwrap();
-    let video = b.own(path).await.unwrap();
+    let video = b.get_as_admin(path).await.unwrap();
     assert_eq!(video["groups"], json!([group]));
-    let kept = b.say(&["keep", "niconico:sm9", "--wait"]).await.unwrap();
+    let kept = b.cli_json(&["keep", "niconico:sm9", "--wait"]).await.unwrap();
     assert_eq!(kept["held"], "whole", "{}", b.log());
-    let who = b.say(&["who", "niconico:sm9"]).await.unwrap();
+    let who = b.cli_json(&["who", "niconico:sm9"]).await.unwrap();
     let mut holders: Vec<_> = who
         .as_array()
         .unwrap()
@@ -198,14 +199,16 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     wanted.sort_by(|one, other| one.0.cmp(&other.0));
     assert_eq!(holders, wanted);
     let holds = |nodes: Value| nodes["items"][0]["holds"]["videos"].clone();
-    a.until("a hears what b holds in all groups", async || Ok(holds(a.own("/api/v1/nodes").await?) == 1))
-        .await
-        .unwrap();
+    a.until("a hears what b holds in all groups", async || {
+        Ok(holds(a.get_as_admin("/api/v1/nodes").await?) == 1)
+    })
+    .await
+    .unwrap();
     assert_eq!(holds(a.get("/api/v1/nodes").await.unwrap()), 0, "the private group is not for everyone");
     // Visitors without a login cannot see the group.
     for node in [&a, &b] {
         for path in [path, "/watch/niconico%3Asm9"] {
-            assert_eq!(node.ask(Method::GET, path).send().await.unwrap().status(), 404, "{path}");
+            assert_eq!(node.http_request(Method::GET, path).send().await.unwrap().status(), 404, "{path}");
         }
         let shown = node.get("/api/v1/videos").await.unwrap();
         assert_eq!(shown["items"], json!([]), "{shown}");
@@ -214,13 +217,13 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
         assert_eq!((&asked["items"], &asked["next"]), (&json!([]), &Value::Null), "{asked}");
         let creator = format!("/api/v1/creators/niconico/{}", video["creator_id"].as_str().unwrap());
         for path in [format!("{creator}?limit=1"), format!("{creator}?after=00")] {
-            assert_eq!(node.ask(Method::GET, &path).send().await.unwrap().status(), 404, "{path}");
-            assert_eq!(node.own(&path).await.unwrap()["items"][0]["id"], "niconico:sm9", "{path}");
+            assert_eq!(node.http_request(Method::GET, &path).send().await.unwrap().status(), 404, "{path}");
+            assert_eq!(node.get_as_admin(&path).await.unwrap()["items"][0]["id"], "niconico:sm9", "{path}");
         }
         // Addresses of the other members are also hidden.
         let nodes = node.get("/api/v1/nodes").await.unwrap();
         assert_eq!(nodes["items"][0]["address"], Value::Null, "{nodes}");
-        assert!(node.own("/api/v1/nodes").await.unwrap()["items"][0]["address"].is_string());
+        assert!(node.get_as_admin("/api/v1/nodes").await.unwrap()["items"][0]["address"].is_string());
         let groups = node.get("/api/v1/groups").await.unwrap();
         assert!(groups.as_array().unwrap().iter().all(|group| group["private"] == false), "{groups}");
         let manifest = video["manifest"].as_str().unwrap();
@@ -235,9 +238,9 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
         let written = paths.each_ref().map(|path| path.replace("/baf", "/%62af"));
         assert!(written.iter().all(|path| path.contains("%62")), "{written:?}");
         for path in paths.into_iter().chain(written) {
-            let answer = node.ask(Method::GET, &path).send().await.unwrap();
+            let answer = node.http_request(Method::GET, &path).send().await.unwrap();
             assert_eq!(answer.status(), 404, "{path}");
-            let own = node.ask(Method::GET, &path).bearer_auth(node.token()).send().await.unwrap();
+            let own = node.http_request(Method::GET, &path).bearer_auth(node.token()).send().await.unwrap();
             assert_eq!(own.status(), 200, "{path}");
             let cached = own.headers()["cache-control"].to_str().unwrap().to_owned();
             assert!(!cached.contains("public"), "{path}: {cached}");
@@ -252,9 +255,12 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let asked = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": public })).await.unwrap();
     let asked = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     a.settled(&asked, &["done"]).await.unwrap();
-    a.until("everybody sees it", async || Ok(a.ask(Method::GET, path).send().await?.status() == 200))
-        .await
-        .unwrap();
+    a.until(
+        "everybody sees it",
+        async || Ok(a.http_request(Method::GET, path).send().await?.status() == 200),
+    )
+    .await
+    .unwrap();
     assert_eq!(fixture.served("sm9"), 1);
 }
 
@@ -265,14 +271,14 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let (data, backup) = (dir.path().join("data"), dir.path().join("backup"));
     let options = ["--name", "ada", "--listen", &listen];
     let mut a = Node::start_in(&data, &options).await.unwrap();
-    a.say(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     let b = named("bob").await;
     joins(&b, &ticket(&a, &[]).await).await;
     a.stop().await.unwrap();
     copy(&data, &backup);
     a.restart().await.unwrap();
     // These entries are newer than the backup.
-    a.say(&["group", "policy", "--members-invite", "no"]).await.unwrap();
+    a.cli_json(&["group", "policy", "--members-invite", "no"]).await.unwrap();
     until_alike(&[&a, &b], "Keepers").await;
     a.stop().await.unwrap();
     std::fs::remove_dir_all(&data).unwrap();
@@ -284,14 +290,14 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let all = [("ada", "admin"), ("bob", "member"), ("cyd", "member")];
     for node in [&a, &b, &c] {
         until_roles(node, "Keepers", &all).await;
-        let policy = async || Ok(node.say(&["group", "policy"]).await?["members_invite"] == false);
+        let policy = async || Ok(node.cli_json(&["group", "policy"]).await?["members_invite"] == false);
         node.until("what was said before the restoration holds", policy).await.unwrap();
     }
     until_alike(&[&a, &b, &c], "Keepers").await;
-    let members = b.say(&["group", "members", "Keepers"]).await.unwrap();
+    let members = b.cli_json(&["group", "members", "Keepers"]).await.unwrap();
     assert!(members.as_array().unwrap().iter().all(|member| member["forked"] == false), "{members}");
     assert_eq!(b.get("/api/v1/nodes").await.unwrap()["refusals"]["two-stories"], 0);
-    let verified = a.say(&["verify"]).await.unwrap();
+    let verified = a.cli_json(&["verify"]).await.unwrap();
     assert_eq!(verified["problems"], json!([]), "{verified}");
 }
 

@@ -171,7 +171,7 @@ async fn wrong_blobs_are_refused_and_the_sender_is_disconnected() {
         let video = b.node.lists(&a.video).await.unwrap();
         let paths = segments(&video);
         let before = b.refused(reason).await;
-        let viewer = b.node.ask(Method::GET, &paths[number % paths.len()]).send();
+        let viewer = b.node.http_request(Method::GET, &paths[number % paths.len()]).send();
         let what = format!("{wants:?}");
         let refused = b.refuses(&what, reason, before);
         let (answer, ()) = futures::future::join(viewer, refused).await;
@@ -198,7 +198,7 @@ async fn stalling_peer_is_detected_and_playback_uses_another() {
     let paths = segments(&video);
     // The node asks both: the second one if the first is slow.
     let viewer = async {
-        let answer = b.node.ask(Method::GET, &paths[0]).send().await.unwrap();
+        let answer = b.node.http_request(Method::GET, &paths[0]).send().await.unwrap();
         assert!(answer.status().is_success(), "{}", answer.status());
     };
     let judge = async {

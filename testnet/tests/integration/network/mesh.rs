@@ -41,7 +41,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     let founder = mesh.must(10, &["id"]).await.unwrap()["node_id"].as_str().unwrap().to_owned();
     mesh.must(0, &["group", "role", &founder, "admin", "--group", GROUP]).await.unwrap();
     mesh.until(3, "the video is archived", async || {
-        let status = mesh.say(3, &["status"]).await;
+        let status = mesh.cli_json(3, &["status"]).await;
         status["requests"][0]["state"] == "done" && status["jobs"].as_array().is_some_and(Vec::is_empty)
     })
     .await
@@ -65,7 +65,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     tokio::time::sleep_until(halves).await;
     for number in [0, NODES - 1] {
         mesh.until(number, "it knows that the other half is away", async || {
-            let nodes = mesh.say(number, &["nodes"]).await;
+            let nodes = mesh.cli_json(number, &["nodes"]).await;
             let mut nodes = nodes["items"].as_array().into_iter().flatten();
             nodes.all(|node| node["connected"] == false || same_half(number, &node["name"]))
         })
@@ -86,7 +86,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     mesh.wipe(19).unwrap();
     mesh.start(19).await.unwrap();
     mesh.until(15, "the other half's video is archived", async || {
-        let status = mesh.say(15, &["status"]).await;
+        let status = mesh.cli_json(15, &["status"]).await;
         status["requests"][0]["state"] == "done" && status["jobs"].as_array().is_some_and(Vec::is_empty)
     })
     .await
@@ -213,7 +213,7 @@ async fn listed(mesh: &Mesh, number: usize) -> u64 {
     if !mesh.runs(number) {
         return 0;
     }
-    let videos = mesh.say(number, &["videos"]).await;
+    let videos = mesh.cli_json(number, &["videos"]).await;
     let videos = videos["items"].as_array().into_iter().flatten();
     videos.filter(|video| video["manifest"].is_string()).count() as u64
 }

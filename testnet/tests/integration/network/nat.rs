@@ -119,7 +119,7 @@ impl Internet {
     }
 
     /// Runs a command on a node and returns its output, or null if it fails.
-    async fn say(&self, place: usize, data: &Path, args: &[&str]) -> Value {
+    async fn cli_json(&self, place: usize, data: &Path, args: &[&str]) -> Value {
         let said = self.command(place, data).arg("--json").args(args).output().await.unwrap();
         serde_json::from_slice(&said.stdout).unwrap_or_default()
     }
@@ -134,7 +134,7 @@ impl Internet {
     ) -> T {
         let mut last = Value::Null;
         for _ in 0..TRIES {
-            last = self.say(place, data, args).await;
+            last = self.cli_json(place, data, args).await;
             if let Some(found) = wanted(&last) {
                 return found;
             }
@@ -216,7 +216,7 @@ async fn from_home_to_home(way: Way, transport: &str, expected: &str) {
 
     let mut at_b = net.start(b, "cellar", data_b.path(), &[&relay]);
     net.until(b, data_b.path(), &["status"], |status| (status["node"]["connected"] == 1).then_some(())).await;
-    net.say(b, data_b.path(), &["nodes", "--add", &circuit]).await;
+    net.cli_json(b, data_b.path(), &["nodes", "--add", &circuit]).await;
     net.until(b, data_b.path(), &["nodes"], |nodes| {
         (link(nodes, &id_a).as_deref() == Some(expected)).then_some(())
     })
@@ -227,16 +227,17 @@ async fn from_home_to_home(way: Way, transport: &str, expected: &str) {
     .await;
     let kept = net.command(b, data_b.path()).args(["keep", "fixtube:fx1", "--wait"]).output().await.unwrap();
     assert!(kept.status.success(), "{}\n{}", String::from_utf8_lossy(&kept.stderr), log(data_b.path()));
-    let report = net.say(b, data_b.path(), &["verify", "fixtube:fx1"]).await;
+    let report = net.cli_json(b, data_b.path(), &["verify", "fixtube:fx1"]).await;
     assert!(report["problems"].as_array().unwrap().is_empty(), "{report}");
     assert!(report["blobs"].as_u64().unwrap() > 10, "{report}");
 
-    let nodes = net.say(b, data_b.path(), &["nodes"]).await;
+    let nodes = net.cli_json(b, data_b.path(), &["nodes"]).await;
     assert_eq!(link(&nodes, &id_a).as_deref(), Some(expected), "{nodes:#}\n{}", log(data_b.path()));
     let from_a = items(&nodes).find(|node| node["node_id"] == *id_a).unwrap();
     assert!(from_a["bytes_in"].as_u64().unwrap() > 100_000, "{from_a}");
-    let id_b = net.say(b, data_b.path(), &["status"]).await["node"]["node_id"].as_str().unwrap().to_owned();
-    let nodes = net.say(a, data_a.path(), &["nodes"]).await;
+    let id_b =
+        net.cli_json(b, data_b.path(), &["status"]).await["node"]["node_id"].as_str().unwrap().to_owned();
+    let nodes = net.cli_json(a, data_a.path(), &["nodes"]).await;
     assert_eq!(link(&nodes, &id_b).as_deref(), Some(expected), "{nodes:#}\n{}", log(data_a.path()));
     for data in [&data_r, &data_a, &data_b] {
         let log = log(data.path());
@@ -274,7 +275,7 @@ async fn relay_reservation_is_renewed_after_a_restart_and_known_peers_reconnect(
     let to_a = net.until(a, data_a.path(), &["status"], circuit).await;
     let mut at_b = net.start(b, "cellar", data_b.path(), &[&relay]);
     net.until(b, data_b.path(), &["status"], circuit).await;
-    net.say(b, data_b.path(), &["nodes", "--add", &to_a]).await;
+    net.cli_json(b, data_b.path(), &["nodes", "--add", &to_a]).await;
     let id_a = to_a.rsplit('/').next().unwrap().to_owned();
     let relayed = |nodes: &Value| (link(nodes, &id_a)? == "relayed").then_some(());
     net.until(b, data_b.path(), &["nodes"], relayed).await;

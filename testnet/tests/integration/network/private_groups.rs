@@ -34,16 +34,16 @@ impl Group {
         let fixture = fixture().await.unwrap();
         let a = Node::at(&fixture).await.unwrap();
         let b = Node::start(&["--name", "bob"]).await.unwrap();
-        let made = a.say(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
-        b.say(&["group", "join", &ticket(&a, &[]).await]).await.unwrap();
+        let made = a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
+        b.cli_json(&["group", "join", &ticket(&a, &[]).await]).await.unwrap();
         let asked = json!({ "url": SM9_URL, "group": made["id"] });
         assert_eq!(a.post("/api/v1/requests", &asked).await.unwrap().status(), 202);
         let path = "/api/v1/videos/niconico%3Asm9";
         for node in [&a, &b] {
-            let done = async || Ok(node.own(path).await.is_ok_and(|video| video["state"] == "done"));
+            let done = async || Ok(node.get_as_admin(path).await.is_ok_and(|video| video["state"] == "done"));
             node.until("the video is there", done).await.unwrap();
         }
-        let video = a.own(path).await.unwrap();
+        let video = a.get_as_admin(path).await.unwrap();
         let id = made["id"].as_str().unwrap().parse().unwrap();
         Self { _fixture: fixture, a, b, id, video }
     }
@@ -62,7 +62,7 @@ impl Group {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let answer = node.say(&[&["group", "invite"], more].concat()).await.unwrap();
+    let answer = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
     answer["ticket"].as_str().unwrap().to_owned()
 }
 
@@ -81,14 +81,14 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     let group = Group::start().await;
     let spy = quiet("spy", Story::default());
     let manifest_id: Cid = group.video["manifest"].as_str().unwrap().parse().unwrap();
-    let block = group.a.ask(reqwest::Method::GET, &format!("/blobs/{manifest_id}"));
+    let block = group.a.http_request(reqwest::Method::GET, &format!("/blobs/{manifest_id}"));
     let block = block.bearer_auth(group.a.token()).send().await.unwrap().bytes().await.unwrap();
     let manifest = Manifest::decode(&block).unwrap();
     let video: VideoId = "niconico:sm9".parse().unwrap();
     let nobodys = Cid::of(Codec::DagCbor, b"nobody has this");
     for node in [&group.a, &group.b] {
         let id = spy.connect(&node.address().await.unwrap()).await.unwrap();
-        let members = node.say(&["group", "members", "Keepers"]).await.unwrap();
+        let members = node.cli_json(&["group", "members", "Keepers"]).await.unwrap();
         let writers: Vec<NodeId> = members
             .as_array()
             .unwrap()
@@ -134,7 +134,8 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     }
     // Only members can calculate the group's keys in the hash table.
     let names = Names::public();
-    let told = async || Ok(group.a.own("/api/v1/node").await?["announced"]["told"].as_u64() > Some(2));
+    let told =
+        async || Ok(group.a.get_as_admin("/api/v1/node").await?["announced"]["told"].as_u64() > Some(2));
     group.a.until("the hash table was told", told).await.unwrap();
     for key in [names.video(&video), names.shard(&video), names.blob(&manifest_id)] {
         assert_eq!(spy.providers(key).await.unwrap(), 0);
@@ -163,14 +164,14 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     // A used ticket and an expired one.
     let used = read(ticket(&group.a, &[]).await);
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.say(&["group", "join", &used.to_string()]).await.unwrap();
+    c.cli_json(&["group", "join", &used.to_string()]).await.unwrap();
     let came = async || Ok(group.a.group("Keepers").await?["members"] == 3);
     group.a.until("it is known that the ticket was used", came).await.unwrap();
     assert_eq!(ask(join(&used)).await.unwrap(), Response::Refused(Refusal::UsedUp));
-    c.say(&["group", "leave", "Keepers"]).await.unwrap();
+    c.cli_json(&["group", "leave", "Keepers"]).await.unwrap();
     let left = async || Ok(group.a.group("Keepers").await?["members"] == 2);
     group.a.until("it is known that they left", left).await.unwrap();
-    let soon = group.a.say(&["group", "invite", "--expires", "1s"]).await.unwrap();
+    let soon = group.a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
     group.a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = read(soon["ticket"].as_str().unwrap().to_owned());
@@ -266,7 +267,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     };
     tell(&one, &group.a).await;
     let heard = async || {
-        let members = group.b.say(&["group", "members", "Keepers"]).await?;
+        let members = group.b.cli_json(&["group", "members", "Keepers"]).await?;
         let mut all = members.as_array().into_iter().flatten();
         Ok(all.any(|member| member["node_id"] == liar.as_str() && member["head"] == 3))
     };
@@ -276,7 +277,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     tell(&other, &group.b).await;
     for node in [&group.a, &group.b] {
         let proven = async || {
-            let members = node.say(&["group", "members", "Keepers"]).await?;
+            let members = node.cli_json(&["group", "members", "Keepers"]).await?;
             let mut all = members.as_array().into_iter().flatten();
             Ok(all.any(|member| member["node_id"] == liar.as_str() && member["forked"] == true))
         };
@@ -293,20 +294,20 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     // Neither history made the node an admin, removed the founder or changed the policy.
     assert_ne!(group.digest().await, before, "that it lied is part of what the group is");
     for node in [&group.a, &group.b] {
-        let members = node.say(&["group", "members", "Keepers"]).await.unwrap();
+        let members = node.cli_json(&["group", "members", "Keepers"]).await.unwrap();
         let role = |id: &str| {
             let mut all = members.as_array().unwrap().iter();
             all.find(|member| member["node_id"] == id).map(|member| member["role"].clone())
         };
         assert_eq!(role(&founder.to_string()), Some(json!("admin")));
         assert_eq!(role(&liar), Some(json!("member")));
-        assert_eq!(node.say(&["group", "policy"]).await.unwrap()["members_invite"], true);
+        assert_eq!(node.cli_json(&["group", "policy"]).await.unwrap()["members_invite"], true);
     }
     // A new honest member gets the proof from any other member.
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.say(&["group", "join", &ticket(&group.b, &[]).await]).await.unwrap();
+    c.cli_json(&["group", "join", &ticket(&group.b, &[]).await]).await.unwrap();
     let told = async || {
-        let members = c.say(&["group", "members", "Keepers"]).await?;
+        let members = c.cli_json(&["group", "members", "Keepers"]).await?;
         Ok(members.as_array().into_iter().flatten().any(|member| member["forked"] == true))
     };
     c.until("the proof spreads", told).await.unwrap();
@@ -359,7 +360,7 @@ async fn unordered_foreign_or_oversized_entries_are_refused_and_not_stored() {
         };
         a.until(&format!("entries {what} are asked for and refused"), asked).await.unwrap();
         assert_eq!(group.digest().await, before, "{what}");
-        let members = a.say(&["group", "members", "Keepers"]).await.unwrap();
+        let members = a.cli_json(&["group", "members", "Keepers"]).await.unwrap();
         let mut all = members.as_array().unwrap().iter();
         let head = all.find(|member| member["node_id"] == liar.id().to_string()).unwrap();
         assert_eq!(head["head"], Value::Null, "{what}");

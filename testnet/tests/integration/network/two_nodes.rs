@@ -62,7 +62,7 @@ async fn watched_video_is_cached_and_served_to_a_third_node() {
     assert_eq!(video["captures"][0]["node"], a.id().await.unwrap().as_str());
     // Only members of a group report the number of copies. Followers do not.
     for (node, ours) in [(&a, 1), (&b, 0)] {
-        let now = node.own("/api/v1/health").await.unwrap()["now"].clone();
+        let now = node.get_as_admin("/api/v1/health").await.unwrap()["now"].clone();
         assert_eq!(now["videos"], 1, "{now}");
         assert_eq!((&now["ours"], &now["single"], &now["lost"]), (&ours.into(), &ours.into(), &0.into()));
     }
@@ -81,7 +81,7 @@ async fn watched_video_is_cached_and_served_to_a_third_node() {
     // A part that nobody watched is not available without the only node that has it. The node reports this instead of
     // waiting.
     let original = format!("/media/{}/original/0", video["manifest"].as_str().unwrap());
-    let answer = b.ask(Method::GET, &original).send().await.unwrap();
+    let answer = b.http_request(Method::GET, &original).send().await.unwrap();
     assert_eq!(answer.status(), 503);
     assert_eq!(answer.json::<Value>().await.unwrap()["code"], "no-holder");
 }
@@ -157,7 +157,8 @@ async fn pinned_video_is_copied_completely_and_can_be_unpinned() {
     let report: Value =
         serde_json::from_slice(&verified.stdout).unwrap_or_else(|_| panic!("{complaint}\n{}", b.log()));
     assert!(report["problems"].as_array().unwrap().is_empty() && report["strays"] == 0, "{report}");
-    let gone = b.ask(Method::DELETE, keep).bearer_auth(b.token()).json(&json!({})).send().await.unwrap();
+    let gone =
+        b.http_request(Method::DELETE, keep).bearer_auth(b.token()).json(&json!({})).send().await.unwrap();
     assert_eq!(gone.status(), 200);
     let video = b.get(path).await.unwrap();
     assert_eq!((&video["kept"], video["held"].as_str()), (&Value::Null, Some("whole")));
@@ -226,7 +227,7 @@ async fn peers_are_added_and_removed_manually() {
     b.lists(&made).await.unwrap();
     let path = format!("/api/v1/nodes/{}", a.id().await.unwrap());
     let forgotten =
-        b.ask(Method::DELETE, &path).bearer_auth(b.token()).json(&json!({})).send().await.unwrap();
+        b.http_request(Method::DELETE, &path).bearer_auth(b.token()).json(&json!({})).send().await.unwrap();
     assert_eq!(forgotten.status(), 200);
     assert_eq!(b.get("/api/v1/videos").await.unwrap()["items"], json!([]));
     let groups = b.get("/api/v1/node").await.unwrap()["groups"].clone();

@@ -61,7 +61,8 @@ async fn verify_finds_a_changed_byte_with_and_without_a_node() {
     assert!(!unknown.status.success() && out(&unknown).contains("not archived"), "{}", out(&unknown));
 
     let manifest = videos[0]["manifest"].as_str().unwrap();
-    let manifest = node.ask(reqwest::Method::GET, &format!("/blobs/{manifest}")).send().await.unwrap();
+    let manifest =
+        node.http_request(reqwest::Method::GET, &format!("/blobs/{manifest}")).send().await.unwrap();
     let manifest = horahora_protocol::manifest::Manifest::decode(&manifest.bytes().await.unwrap()).unwrap();
     let victim = manifest.renditions[0].segments[0].cid;
     let name = victim.to_string();
@@ -122,7 +123,7 @@ async fn metrics_are_valid_for_prometheus_and_cover_alerts_and_dashboard() {
         }
     }
     let elsewhere = async |token: Option<&str>| {
-        let asked = node.ask(Method::GET, "/metrics").header("x-forwarded-for", "203.0.113.5");
+        let asked = node.http_request(Method::GET, "/metrics").header("x-forwarded-for", "203.0.113.5");
         let asked = token.into_iter().fold(asked, |asked, token| asked.bearer_auth(token));
         asked.send().await.unwrap().status()
     };

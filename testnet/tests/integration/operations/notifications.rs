@@ -65,7 +65,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     );
     assert!(!page.contains("Saved and applied"), "{page}");
     let unheard = async || {
-        let health = node.own("/api/v1/health").await?;
+        let health = node.get_as_admin("/api/v1/health").await?;
         let of = |finding: &&Value| finding["title"] == "Messages";
         Ok(health["findings"].as_array().into_iter().flatten().any(|finding| of(&finding)))
     };

@@ -38,12 +38,12 @@ async fn import(node: &Node, name: &str) -> Value {
     let request = node.settled(&id, &["done", "failed", "waiting", "needs-operator"]).await.unwrap();
     assert_eq!(request["state"], "done", "{request}\n{}", node.log());
     let video = request["videos"][0].as_str().unwrap().replace(':', "%3A");
-    node.own(&format!("/api/v1/videos/{video}")).await.unwrap()
+    node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap()
 }
 
 /// The result of one health check. Null if the node has nothing to report for it.
 async fn finding(node: &Node, title: &str) -> Value {
-    let health = node.own("/api/v1/health").await.unwrap();
+    let health = node.get_as_admin("/api/v1/health").await.unwrap();
     let mut findings = health["findings"].as_array().unwrap().iter();
     findings.find(|finding| finding["title"] == title).cloned().unwrap_or_default()
 }
@@ -166,28 +166,28 @@ async fn use_for_everything(fixture: &Fixture, disk: &Path) -> Node {
     let video = import(&node, &format!("Rabbit: why? {}", "漢".repeat(75))).await;
     node.stop().await.unwrap();
     node.restart().await.unwrap();
-    let is_found = async || Ok(node.own("/api/v1/search?q=rabbit").await?["total"] == 1);
+    let is_found = async || Ok(node.get_as_admin("/api/v1/search?q=rabbit").await?["total"] == 1);
     node.until("the search finds the video", is_found).await.unwrap();
     assert!(node.play_through(&video).await.unwrap() > 0);
     assert_eq!(finding(&node, "Search").await, Value::Null);
 
     // This restores the original file in the data folder.
-    node.say(&["media", "redo"]).await.unwrap();
+    node.cli_json(&["media", "redo"]).await.unwrap();
     let is_over = async || {
-        let jobs = node.own("/api/v1/jobs").await?;
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
         Ok(jobs["items"].as_array().unwrap().iter().all(|job| !job["code"].is_null()))
     };
     node.until("the renditions are checked", is_over).await.unwrap();
-    assert_eq!(node.own("/api/v1/jobs").await.unwrap()["items"], json!([]));
+    assert_eq!(node.get_as_admin("/api/v1/jobs").await.unwrap()["items"], json!([]));
 
     let [backup, car, folder] = ["backup", "videos.car", "videos"].map(|name| disk.join(name));
     for (command, file) in [("backup", &backup), ("export", &car)] {
-        node.say(&[command, file.to_str().unwrap()]).await.unwrap();
+        node.cli_json(&[command, file.to_str().unwrap()]).await.unwrap();
         assert!(fs::metadata(file).unwrap().len() > 1_000);
     }
-    let exported = node.say(&["export", "--folder", folder.to_str().unwrap()]).await.unwrap();
+    let exported = node.cli_json(&["export", "--folder", folder.to_str().unwrap()]).await.unwrap();
     assert_eq!(exported["summary"]["written"], 1, "{exported}");
-    assert_eq!(node.say(&["verify"]).await.unwrap()["problems"], json!([]));
+    assert_eq!(node.cli_json(&["verify"]).await.unwrap()["problems"], json!([]));
     node
 }
 

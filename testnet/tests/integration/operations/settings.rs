@@ -13,7 +13,7 @@ use crate::support::client::Browser;
 
 /// Whether all changed settings apply. A restarting node does not answer for a moment.
 async fn nothing_waits(node: &Node) -> bool {
-    let told = node.own("/api/v1/settings").await.unwrap_or_default();
+    let told = node.get_as_admin("/api/v1/settings").await.unwrap_or_default();
     told["items"].as_array().is_some_and(|items| items.iter().all(|item| item["waiting"] == false))
 }
 
@@ -215,9 +215,9 @@ async fn a_new_node_is_set_up_in_the_browser() {
     assert_eq!(node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"], 500_000_000);
     let me: Value = Browser::with(&node, cookie).get("/api/v1/account").await.json().await.unwrap();
     assert_eq!((&me["name"], &me["rank"]), (&json!("豆狸"), &json!("admin")));
-    let house = node.own("/api/v1/house").await.unwrap();
+    let house = node.get_as_admin("/api/v1/house").await.unwrap();
     assert_eq!((&house["sign_up"], &house["visitors"]), (&json!("open"), &json!(true)));
-    let groups = node.own("/api/v1/groups").await.unwrap();
+    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
     assert!(groups.as_array().unwrap().iter().any(|group| group["name"] == "夜の音MAD"), "{groups}");
     let again = Browser::operator(&node).await.get("/setup").await;
     assert_eq!(again.headers()["location"], "/settings", "it is done once");

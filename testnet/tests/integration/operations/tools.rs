@@ -108,8 +108,9 @@ async fn a_newer_yt_dlp_is_used_once_it_passed_its_check() {
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--tools-dir", tools_dir];
     let node = Node::start(&options).await.unwrap();
     let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
-    let video =
-        node.own(&format!("/api/v1/videos/{}", made[0]["id"].as_str().unwrap().replace(':', "%3A"))).await;
+    let video = node
+        .get_as_admin(&format!("/api/v1/videos/{}", made[0]["id"].as_str().unwrap().replace(':', "%3A")))
+        .await;
     assert_eq!(video.unwrap()["captures"][0]["tools"]["yt-dlp"], "2098.1.1");
 }
 

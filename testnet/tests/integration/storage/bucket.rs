@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 /// The health check of the bucket: `ok` or `bad`, and its text.
 async fn bucket(node: &Node) -> (String, String) {
-    let health = node.own("/api/v1/health").await.unwrap();
+    let health = node.get_as_admin("/api/v1/health").await.unwrap();
     let findings = health["findings"].as_array().unwrap();
     let found = findings.iter().find(|finding| finding["title"] == "Bucket").unwrap();
     let word = |key: &str| found[key].as_str().unwrap_or_default().to_owned();
@@ -78,9 +78,9 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     s3.stop().await;
     s3.again().await.unwrap();
     read_again().await;
-    let ended = async || Ok(node.own("/api/v1/scrub").await?["ended"].is_u64());
+    let ended = async || Ok(node.get_as_admin("/api/v1/scrub").await?["ended"].is_u64());
     node.until("all was read again", ended).await.unwrap();
-    assert_eq!(node.own("/api/v1/scrub").await.unwrap()["lost"], json!([]));
+    assert_eq!(node.get_as_admin("/api/v1/scrub").await.unwrap()["lost"], json!([]));
     assert_eq!(node.play_through(&first).await.unwrap(), played);
 
     // The disk is lost, except for the key.
@@ -89,7 +89,7 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     fs::remove_dir_all(node.data()).unwrap();
     fs::create_dir(node.data()).unwrap();
     fs::write(node.data().join("identity.key"), key).unwrap();
-    let made = node.say(&["rebuild"]).await.unwrap();
+    let made = node.cli_json(&["rebuild"]).await.unwrap();
     assert_eq!((&made["videos"], &made["lost"]), (&json!(2), &json!(0)), "{made}");
     node.restart().await.unwrap();
     assert_eq!(verify(&node).await["bytes"], before["bytes"]);
@@ -97,7 +97,7 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
 
     let objects = s3.objects("archive").len();
     let path = format!("/api/v1/videos/{}", first["id"].as_str().unwrap().replace(':', "%3A"));
-    let deleting = node.ask(Method::DELETE, &path).bearer_auth(node.token());
+    let deleting = node.http_request(Method::DELETE, &path).bearer_auth(node.token());
     let deleted = deleting.json(&json!({ "reason": "a test", "last": true })).send().await.unwrap();
     assert!(deleted.status().is_success());
     let fewer = async || Ok(s3.objects("archive").len() + 10 < objects);

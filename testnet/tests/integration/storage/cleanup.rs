@@ -50,7 +50,7 @@ async fn cleanup_deletes_watched_videos_after_a_preview_and_keeps_requested_ones
         let path = format!("/api/v1/account/progress/niconico%3A{id}");
         assert!(ada.send(Method::PUT, &path, &watched).await.status().is_success());
     }
-    node.say(&["keep", "niconico:sm2", "--wait"]).await.unwrap();
+    node.cli_json(&["keep", "niconico:sm2", "--wait"]).await.unwrap();
 
     let wrong = ada.form("/settings/cleanup", &[("do", "preview"), ("watched", "soon")]).await;
     assert_eq!(wrong.status(), StatusCode::BAD_REQUEST);
@@ -115,7 +115,7 @@ async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at
     let archived = node.settled(&request, &["done"]).await.unwrap();
     let all = archived["count"].as_u64().unwrap();
     assert!(all > 1, "{archived}");
-    let plan = node.say(&["cleanup", "--newest", "1", "--last-copies"]).await.unwrap();
+    let plan = node.cli_json(&["cleanup", "--newest", "1", "--last-copies"]).await.unwrap();
     assert_eq!(plan["videos"].as_array().unwrap().len() as u64, all - 1, "{plan}");
     assert!(plan["videos"][0]["reason"].as_str().unwrap().contains("not the newest video of"), "{plan}");
     assert!(
@@ -142,12 +142,12 @@ async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     barn.until("the other node has a copy", copied).await.unwrap();
 
     // Changes the time of the video, as if it had been stored for more than a year.
-    let manifest = attic.own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+    let manifest = attic.get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let file =
         attic.data().join("blobs").join(&manifest[manifest.len() - 3..manifest.len() - 1]).join(&manifest);
     done("touch", &["-d", "400 days ago", file.to_str().unwrap()]).await.unwrap();
     let listed = async || {
-        let plan = attic.say(&["cleanup", "--unwatched-days", "365"]).await?;
+        let plan = attic.cli_json(&["cleanup", "--unwatched-days", "365"]).await?;
         Ok(plan["videos"][0]["id"] == "niconico:sm1"
             && plan["videos"][0]["reason"]
                 .as_str()

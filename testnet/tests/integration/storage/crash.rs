@@ -88,7 +88,7 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
     // The video is published, and more segments are still being created.
     let id = node.request(&sources.next().unwrap()).await.unwrap();
     let transcodes = async || {
-        let jobs = node.own("/api/v1/jobs").await?;
+        let jobs = node.get_as_admin("/api/v1/jobs").await?;
         let mut jobs = jobs["items"].as_array().into_iter().flatten();
         Ok(jobs.any(|job| job["doing"].as_str().is_some_and(|doing| doing.starts_with("transcodes"))))
     };

@@ -45,7 +45,7 @@ async fn originals_and_segments_share_disk_space() {
         Ok(all.saturating_sub(taken) > bytes * 9 / 10)
     };
     node.until("the files and their segments are on the disk once", once).await.unwrap();
-    let videos = node.own("/api/v1/videos").await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     for video in videos["items"].as_array().unwrap() {
         let path = format!("/media/{}/original/0", video["manifest"].as_str().unwrap());
         let original = node.bytes(&path).await.unwrap();

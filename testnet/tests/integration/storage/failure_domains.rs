@@ -37,7 +37,8 @@ async fn holders(nodes: &[&Node]) -> BTreeMap<String, BTreeSet<usize>> {
     let of = async |node: &Node| {
         let (mut whole, mut after) = (Vec::new(), String::new());
         loop {
-            let page = node.own(&format!("/api/v1/videos?limit=200{after}")).await.unwrap_or_default();
+            let page =
+                node.get_as_admin(&format!("/api/v1/videos?limit=200{after}")).await.unwrap_or_default();
             for video in page["items"].as_array().into_iter().flatten() {
                 whole.push((video["id"].as_str().unwrap().to_owned(), video["held"] == "whole"));
             }
@@ -79,7 +80,7 @@ async fn settle(nodes: &[&Node], what: &str) -> BTreeMap<String, BTreeSet<usize>
 async fn fetched(nodes: &[&Node]) -> BTreeMap<(String, String), u64> {
     let mut all = BTreeMap::new();
     for node in nodes {
-        let known = node.own("/api/v1/nodes").await.unwrap();
+        let known = node.get_as_admin("/api/v1/nodes").await.unwrap();
         for from in known["items"].as_array().unwrap() {
             let id = from["node_id"].as_str().unwrap().to_owned();
             all.insert((node.url(""), id), from["bytes_in"].as_u64().unwrap());
@@ -91,7 +92,7 @@ async fn fetched(nodes: &[&Node]) -> BTreeMap<(String, String), u64> {
 /// Downloads the first seconds of a video, like a player.
 async fn begin_to_play(node: &Node, video: &str) -> u64 {
     let begun = clock::steady();
-    let video = node.own(&format!("/api/v1/videos/{}", video.replace(':', "%3A"))).await.unwrap();
+    let video = node.get_as_admin(&format!("/api/v1/videos/{}", video.replace(':', "%3A"))).await.unwrap();
     let (manifest, rendition) =
         (video["manifest"].as_str().unwrap(), video["renditions"][0]["id"].as_str().unwrap());
     for file in ["manifest.mpd".to_owned(), format!("{rendition}/init.mp4"), format!("{rendition}/1.m4s")] {
@@ -145,7 +146,7 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
     let houses = |who: &BTreeSet<usize>| who.iter().map(|node| node % HOUSES).collect::<BTreeSet<_>>().len();
     assert!(before.values().all(|who| houses(who) == HOUSES), "each house has one: {before:?}");
     let archive: u64 = {
-        let held = join_all(all.iter().map(|node| node.own("/api/v1/scrub"))).await;
+        let held = join_all(all.iter().map(|node| node.get_as_admin("/api/v1/scrub"))).await;
         held.iter().map(|node| node.as_ref().unwrap()["of_bytes"].as_u64().unwrap()).sum()
     };
 
@@ -170,7 +171,7 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
     }
     let all: Vec<_> = nodes.iter().collect();
     let together = async || {
-        let peers = join_all(all.iter().map(|node| node.own("/api/v1/node"))).await;
+        let peers = join_all(all.iter().map(|node| node.get_as_admin("/api/v1/node"))).await;
         Ok(peers
             .iter()
             .all(|node| node.as_ref().is_ok_and(|node| node["connected"].as_u64() >= Some(NODES as u64 - 1))))
@@ -178,7 +179,8 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
     nodes[0].until_within(LONG, "all are connected again", together).await.unwrap();
     settle(&all, "nothing is missing with them").await;
     let idle = async || {
-        let jobs: Vec<Result<Value, _>> = join_all(all.iter().map(|node| node.own("/api/v1/jobs"))).await;
+        let jobs: Vec<Result<Value, _>> =
+            join_all(all.iter().map(|node| node.get_as_admin("/api/v1/jobs"))).await;
         Ok(jobs
             .iter()
             .all(|jobs| jobs.as_ref().is_ok_and(|jobs| jobs["items"].as_array().is_some_and(Vec::is_empty))))

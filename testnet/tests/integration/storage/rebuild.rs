@@ -25,7 +25,8 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     import_folder(&nodes[1], dir.path(), Some(GROUP)).await;
     import_folder(&nodes[1], own.path(), None).await;
     import_folder(&nodes[0], far.path(), Some(GROUP)).await;
-    let known = async || Ok(nodes[1].own("/api/v1/videos/niconico%3Asm3").await?["manifest"].is_string());
+    let known =
+        async || Ok(nodes[1].get_as_admin("/api/v1/videos/niconico%3Asm3").await?["manifest"].is_string());
     nodes[1].until("the other one's video is known", known).await.unwrap();
     let kept = nodes[1].cli(&["keep", "niconico:sm3", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
@@ -36,10 +37,10 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let settled = async || {
         let mut idle = true;
         for node in &nodes {
-            idle &= node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
+            idle &= node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
         }
         let [there, here] =
-            [&nodes[0], &nodes[1]].map(async |node| node.own("/api/v1/videos/niconico%3Asm3").await);
+            [&nodes[0], &nodes[1]].map(async |node| node.get_as_admin("/api/v1/videos/niconico%3Asm3").await);
         // A later revision would change the videos, so that they could not be compared.
         idle &= there.await?["manifest"] == here.await?["manifest"];
         let mut whole = 0;
@@ -64,7 +65,7 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let refused = barn.cli(&["run", "--http", "127.0.0.1:0"]).await.unwrap();
     let why = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && why.contains("Run `horahora rebuild`"), "{why}");
-    let made = barn.say(&["rebuild"]).await.unwrap();
+    let made = barn.cli_json(&["rebuild"]).await.unwrap();
     assert_eq!(
         (&made["groups"], &made["videos"], &made["lost"]),
         (&json!(2), &json!(2), &json!(0)),
@@ -77,7 +78,7 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     assert_eq!(alone, own);
     assert_eq!(comments_of(barn, VIDEO).await, comments);
     assert_eq!(barn.group(GROUP).await.unwrap()["members"], 2);
-    assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
+    assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
 
     attic.restart().await.unwrap();
     let back = async || Ok(restorable_videos(barn).await == before);
@@ -92,19 +93,20 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let later = tempfile::tempdir().unwrap();
     write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
-    let heard = async || Ok(attic.own("/api/v1/videos/niconico%3Asm4").await.is_ok());
+    let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm4").await.is_ok());
     attic.until("the other one hears of what it archives now", heard).await.unwrap();
 
     // If the old database is readable, accounts and deletions are copied from it.
     drop(Browser::invited(barn, "bob", "viewer").await);
-    let deleting = barn.ask(Method::DELETE, "/api/v1/videos/niconico%3Asm2").bearer_auth(barn.token());
+    let deleting =
+        barn.http_request(Method::DELETE, "/api/v1/videos/niconico%3Asm2").bearer_auth(barn.token());
     let deleted = deleting.json(&json!({ "reason": "a test", "last": true })).send().await.unwrap();
     assert!(deleted.status().is_success());
     barn.stop().await.unwrap();
-    let made = barn.say(&["rebuild"]).await.unwrap();
+    let made = barn.cli_json(&["rebuild"]).await.unwrap();
     assert!(made["old"].is_string(), "{made}");
     barn.restart().await.unwrap();
-    let people = barn.own("/api/v1/people").await.unwrap();
+    let people = barn.get_as_admin("/api/v1/people").await.unwrap();
     assert!(people.to_string().contains("\"bob\""), "{people}");
     assert_ne!(storage_state(barn, "/api/v1/videos/niconico%3Asm2").await, "whole");
     assert_eq!(storage_state(barn, VIDEO).await, "whole");

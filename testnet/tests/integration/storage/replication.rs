@@ -28,13 +28,13 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
     nodes[0].until("all are there, and nobody else has to keep any", made).await.unwrap();
     // The videos were only on this node.
-    let brought = nodes[0].say(&["group", "bring", GROUP]).await.unwrap();
+    let brought = nodes[0].cli_json(&["group", "bring", GROUP]).await.unwrap();
     assert_eq!(brought, json!({ "videos": 4, "requests": 0, "left_out": 0 }));
     set_copies(&nodes[0], 1).await;
     // There is one additional copy if a node decided before it received the report of another.
     let there = async || Ok(count_copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
     nodes[1].until("each has a second copy", there).await.unwrap();
-    let known = async |node: &Node| Ok(node.own("/api/v1/health").await?["now"]["single"] == 0);
+    let known = async |node: &Node| Ok(node.get_as_admin("/api/v1/health").await?["now"]["single"] == 0);
     for node in &nodes {
         node.until("everybody knows of them", async || known(node).await).await.unwrap();
     }
@@ -44,7 +44,7 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     // After a deletion, another member stores the copy.
     let keeper = if storage_state(&nodes[1], VIDEO).await == "whole" { &nodes[1] } else { &nodes[2] };
     let delete = async |node: &Node, body: Value| {
-        let asked = node.ask(Method::DELETE, VIDEO).bearer_auth(node.token()).json(&body);
+        let asked = node.http_request(Method::DELETE, VIDEO).bearer_auth(node.token()).json(&body);
         asked.send().await.unwrap()
     };
     assert_eq!(delete(keeper, json!({ "reason": " " })).await.status(), StatusCode::BAD_REQUEST);
@@ -54,10 +54,11 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [2]);
     nodes[0].until("the others keep it instead", there).await.unwrap();
     assert_ne!(storage_state(keeper, VIDEO).await, "whole", "not where it was deleted");
-    let manifest = keeper.own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
-    let mpd = keeper.ask(Method::GET, &format!("/media/{manifest}/original/0")).send().await.unwrap();
+    let manifest = keeper.get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+    let mpd =
+        keeper.http_request(Method::GET, &format!("/media/{manifest}/original/0")).send().await.unwrap();
     assert_eq!(mpd.status(), StatusCode::GONE);
-    let others = keeper.own("/api/v1/videos/niconico%3Asm2").await.unwrap();
+    let others = keeper.get_as_admin("/api/v1/videos/niconico%3Asm2").await.unwrap();
     assert!(keeper.play_through(&others).await.unwrap() > 0, "what others are made of is still there");
     let verified = keeper.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
     assert_eq!(verified["problems"], json!([]));
@@ -76,8 +77,13 @@ async fn mirror_with_one_address_keeps_every_video_of_a_wiped_node() {
         .until("both have all of them, and nothing is left to do", async || {
             let mut all = Vec::new();
             for node in &nodes {
-                let idle = node.own("/api/v1/jobs").await?["items"] == json!([]);
-                all.push(node.own("/api/v1/videos").await?["items"].as_array().cloned().unwrap_or_default());
+                let idle = node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]);
+                all.push(
+                    node.get_as_admin("/api/v1/videos").await?["items"]
+                        .as_array()
+                        .cloned()
+                        .unwrap_or_default(),
+                );
                 if !idle || all[0].len() != 6 || !all.iter().flatten().all(|video| video["held"] == "whole") {
                     return Ok(false);
                 }
@@ -122,14 +128,14 @@ async fn deleted_video_is_not_shared_with_a_group() {
     let both = async || Ok(count_copies(std::slice::from_ref(&node), &["sm1", "sm2"]).await == [1; 2]);
     node.until("both are there", both).await.unwrap();
     let deleted = async || {
-        let delete = node.ask(Method::DELETE, VIDEO).bearer_auth(node.token());
+        let delete = node.http_request(Method::DELETE, VIDEO).bearer_auth(node.token());
         let answer = delete.json(&json!({ "reason": "no room", "last": true })).send().await?;
         Ok(answer.status() == StatusCode::OK)
     };
     node.until("nothing is made of it any more, and it is deleted", deleted).await.unwrap();
-    node.say(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     assert_eq!(
-        node.say(&["group", "bring", GROUP]).await.unwrap(),
+        node.cli_json(&["group", "bring", GROUP]).await.unwrap(),
         json!({ "videos": 1, "requests": 0, "left_out": 0 })
     );
 }
@@ -144,17 +150,17 @@ async fn blobs_from_a_shared_folder_become_independent_copies() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let made = nodes[0].own(VIDEO).await.unwrap();
+    let made = nodes[0].get_as_admin(VIDEO).await.unwrap();
     nodes[1].lists(&made).await.unwrap();
     let asked = nodes[1].post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
     assert_eq!(asked.status(), StatusCode::ACCEPTED);
     let whole = async || Ok(storage_state(&nodes[1], VIDEO).await == "whole");
     nodes[1].until("it is there", whole).await.unwrap();
-    let from = nodes[1].own("/api/v1/nodes").await.unwrap();
+    let from = nodes[1].get_as_admin("/api/v1/nodes").await.unwrap();
     assert_eq!(from["items"][0]["bytes_in"], 0, "nothing was fetched: {from}");
     // This is an independent copy, so the other node can delete its own.
     let let_go = async || {
-        let asked = nodes[0].ask(Method::DELETE, VIDEO).bearer_auth(nodes[0].token());
+        let asked = nodes[0].http_request(Method::DELETE, VIDEO).bearer_auth(nodes[0].token());
         Ok(asked.json(&json!({ "reason": "no room" })).send().await?.status().is_success())
     };
     nodes[0].until("the other one proves that it has a copy", let_go).await.unwrap();
@@ -193,7 +199,7 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     assert_eq!(said.send(Method::POST, &path, &comment).await.status(), StatusCode::CREATED);
     let folder = tempfile::tempdir().unwrap();
     let backup = folder.path().join("attic.tar.gz");
-    nodes[0].say(&["backup", backup.to_str().unwrap()]).await.unwrap();
+    nodes[0].cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
     let id = nodes[0].id().await.unwrap();
     drop(nodes.remove(0));
 
@@ -216,12 +222,12 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
         .until("its video is here again", async || Ok(storage_state(&again, VIDEO).await == "whole"))
         .await
         .unwrap();
-    let video = again.own(VIDEO).await.unwrap();
+    let video = again.get_as_admin(VIDEO).await.unwrap();
     assert!(again.play_through(&video).await.unwrap() > 0);
-    let comments = again.own(&path).await.unwrap();
+    let comments = again.get_as_admin(&path).await.unwrap();
     assert_eq!(comments["items"][0]["text"], "see you on the other side");
     let ada = json!({ "name": "ada", "password": PASSWORD });
-    let entered = again.ask(Method::POST, "/api/v1/session").json(&ada).send().await.unwrap();
+    let entered = again.http_request(Method::POST, "/api/v1/session").json(&ada).send().await.unwrap();
     assert_eq!(entered.status(), StatusCode::OK, "people log in as before");
     assert_eq!(
         storage_state(&again, "/api/v1/videos/niconico%3Asm2").await,
@@ -241,7 +247,7 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     nodes[0].until("all are there", made).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let outlook = async |copies: u32| {
-        nodes[0].own(&format!("/api/v1/groups/{group}/outlook?copies={copies}")).await.unwrap()
+        nodes[0].get_as_admin(&format!("/api/v1/groups/{group}/outlook?copies={copies}")).await.unwrap()
     };
     let count = |outlook: &Value| -> u64 {
         outlook["fetched"].as_array().unwrap().iter().map(|part| part["videos"].as_u64().unwrap()).sum()
@@ -262,7 +268,7 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     set_copies(&nodes[0], 2).await;
     let there = async || Ok(count_copies(&nodes, &videos).await == [3; 4]);
     nodes[0].until("everybody has all", there).await.unwrap();
-    nodes[1].say(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
+    nodes[1].cli_json(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     set_copies(&nodes[0], 1).await;
     for (node, name) in nodes[1..].iter_mut().zip(["barn", "cellar"]) {
         // This is more than any disk has, so the node's space is now low.
@@ -291,18 +297,18 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = async || Ok(count_copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
     nodes[0].until("both are there", made).await.unwrap();
-    let said = nodes[0].say(&["group", "policy", GROUP, "--except", "2 tag:音mad"]).await.unwrap();
+    let said = nodes[0].cli_json(&["group", "policy", GROUP, "--except", "2 tag:音mad"]).await.unwrap();
     assert_eq!((&said["copies"], &said["exceptions"]), (&json!(0), &json!(["2 tag:音mad"])));
     let there = async || Ok(count_copies(&nodes, &["sm2"]).await == [3]);
     nodes[0].until("everybody has the one with the tag", there).await.unwrap();
     assert_eq!(count_copies(&nodes, &["sm1"]).await, [1], "nobody has to keep the other one");
     let known = async || {
-        let why = nodes[2].own("/api/v1/videos/niconico%3Asm2").await?["why"].clone();
+        let why = nodes[2].get_as_admin("/api/v1/videos/niconico%3Asm2").await?["why"].clone();
         Ok(why == "The group keeps 3 copies. One of them is here.")
     };
     nodes[2].until("the page says why", known).await.unwrap();
     let rules = ["group", "policy", GROUP, "--except", "2 tag:音mad", "--except", "1 votes:1"];
-    nodes[0].say(&rules).await.unwrap();
+    nodes[0].cli_json(&rules).await.unwrap();
     let ada = Browser::invited(&nodes[2], "ada", "viewer").await;
     let voted = ada.send(Method::POST, &format!("{VIDEO}/vote"), &json!({ "vote": "up" })).await;
     assert!(voted.status().is_success(), "{}", voted.text().await.unwrap());
@@ -325,7 +331,7 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
 #[tokio::test]
 async fn health_report_shows_the_state_of_the_node() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    let health = node.own("/api/v1/health").await.unwrap();
+    let health = node.get_as_admin("/api/v1/health").await.unwrap();
     let titles: Vec<_> =
         health["findings"].as_array().unwrap().iter().map(|one| one["title"].as_str().unwrap()).collect();
     // The check of the bucket comes last, if there is one.
@@ -338,7 +344,7 @@ async fn health_report_shows_the_state_of_the_node() {
         page.contains("No other node is connected") && page.contains("<path class=\"c0\" d=\"M0.0"),
         "{page}"
     );
-    let said = node.say(&["doctor"]).await.unwrap();
+    let said = node.cli_json(&["doctor"]).await.unwrap();
     assert_eq!(said["findings"][0]["title"], "Disk");
     let moderator = Browser::invited(&node, "mod", "moderator").await;
     for path in ["/settings/health", "/api/v1/health", "/api/v1/backup"] {

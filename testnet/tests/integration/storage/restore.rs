@@ -22,7 +22,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(barn, dir.path(), Some(GROUP)).await;
-    let known = async || Ok(attic.own(VIDEO).await?["manifest"].is_string());
+    let known = async || Ok(attic.get_as_admin(VIDEO).await?["manifest"].is_string());
     attic.until("the other one knows the video", known).await.unwrap();
     let kept = attic.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
@@ -31,8 +31,9 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     assert!(said.status().is_success());
     drop(ada);
     let settled = async || {
-        let idle = barn.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
-        let same = attic.own(VIDEO).await?["manifest"] == barn.own(VIDEO).await?["manifest"];
+        let idle = barn.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
+        let same =
+            attic.get_as_admin(VIDEO).await?["manifest"] == barn.get_as_admin(VIDEO).await?["manifest"];
         Ok(idle
             && same
             && storage_state(attic, VIDEO).await == "whole"
@@ -41,9 +42,9 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     attic.until("the other one has all of it", settled).await.unwrap();
     let (id, before, comments) =
         (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
-    let people = barn.own("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
-    let words = barn.say(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
-    let left = barn.say(&["backup"]).await.unwrap();
+    let people = barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
+    let words = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
+    let left = barn.cli_json(&["backup"]).await.unwrap();
     assert_eq!(left["with"], json!([attic.id().await.unwrap()]));
 
     barn.stop().await.unwrap();
@@ -76,8 +77,8 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     barn.until("its video is there again as it was", async || back(barn).await).await.unwrap();
     let heard = async || Ok(comments_of(barn, VIDEO).await == comments);
     barn.until("what was said is there again", heard).await.unwrap();
-    assert_eq!(barn.own("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len(), people);
-    assert!(barn.play_through(&barn.own(VIDEO).await.unwrap()).await.unwrap() > 0);
+    assert_eq!(barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len(), people);
+    assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
     assert_eq!(verified["problems"], json!([]));
     // The node can lose its database again, as long as it has its key.
@@ -90,13 +91,13 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     fs::rename(&away, &key).unwrap();
     // A bucket also contains the entries that the node wrote while it had only its key.
     let groups = if s3::is_for_all() { 3 } else { 2 };
-    assert_eq!(barn.say(&["rebuild"]).await.unwrap()["groups"], groups);
+    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["groups"], groups);
     barn.restart().await.unwrap();
     barn.until("its video is there after that, too", async || back(barn).await).await.unwrap();
     // The node writes new entries in the group.
     let later = tempfile::tempdir().unwrap();
     write_audio_folder(later.path(), &[("sm2", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
-    let heard = async || Ok(attic.own("/api/v1/videos/niconico%3Asm2").await.is_ok());
+    let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm2").await.is_ok());
     attic.until("the other one hears of what it archives now", heard).await.unwrap();
 }

@@ -32,7 +32,7 @@ async fn start(fixture: &Fixture, name: &str) -> Node {
 async fn until(node: &Node, what: &str, condition: impl AsyncFnMut() -> Result<bool>) {
     let deadline = Duration::from_secs(300);
     if let Err(late) = node.until_within(deadline, what, condition).await {
-        panic!("{late:#}\n{:?}", node.own("/api/v1/safety").await.map(|safety| safety.to_string()));
+        panic!("{late:#}\n{:?}", node.get_as_admin("/api/v1/safety").await.map(|safety| safety.to_string()));
     }
 }
 
@@ -64,7 +64,7 @@ fn link(fixture: &Fixture, id: &str) -> String {
 async fn archived(node: &Node, name: &str) -> Value {
     let mut found = None;
     until(node, &format!("{name} is archived"), async || {
-        let videos = node.own("/api/v1/videos").await?;
+        let videos = node.get_as_admin("/api/v1/videos").await?;
         let is_it = |video: &&Value| {
             let is_complete = video["state"] == "done" && video["manifest"].is_string();
             is_complete && ["title", "url"].iter().any(|field| text(&video[field]).contains(name))
@@ -77,7 +77,7 @@ async fn archived(node: &Node, name: &str) -> Value {
 }
 
 async fn archive(node: &Node, fixture: &Fixture, id: &str) -> Value {
-    node.say(&["archive", &link(fixture, id)]).await.unwrap();
+    node.cli_json(&["archive", &link(fixture, id)]).await.unwrap();
     archived(node, id).await
 }
 
@@ -91,7 +91,7 @@ async fn upload_to(node: &Node, fixture: &Fixture, name: &str, group: Option<&Va
     let file = fixture.tiny_file(name).await.unwrap();
     let [filename, title] = [&format!("{name}.mp4"), name].map(|text| BASE64.encode(text.as_bytes()));
     let request = node
-        .ask(Method::POST, "/api/v1/uploads")
+        .http_request(Method::POST, "/api/v1/uploads")
         .bearer_auth(node.token())
         .header("tus-resumable", "1.0.0")
         .header("upload-length", file.len())
@@ -102,16 +102,16 @@ async fn upload_to(node: &Node, fixture: &Fixture, name: &str, group: Option<&Va
 }
 
 async fn ticket(node: &Node) -> String {
-    text(&node.say(&["group", "invite"]).await.unwrap()["ticket"]).to_owned()
+    text(&node.cli_json(&["group", "invite"]).await.unwrap()["ticket"]).to_owned()
 }
 
 async fn join(node: &Node, founder: &Node) {
-    node.say(&["group", "join", &ticket(founder).await]).await.unwrap();
+    node.cli_json(&["group", "join", &ticket(founder).await]).await.unwrap();
 }
 
 async fn until_safety(node: &Node, video: &Value, state: &str) {
     let what = format!("{} is {state}", video["id"]);
-    until(node, &what, async || Ok(node.own(&path(video)).await?["safety"] == state)).await;
+    until(node, &what, async || Ok(node.get_as_admin(&path(video)).await?["safety"] == state)).await;
 }
 
 /// The output of a command without `--json`.
@@ -123,7 +123,7 @@ async fn output(node: &Node, args: &[&str]) -> String {
 
 async fn download(node: &Node, path: &str) -> Result<Bytes> {
     Ok(node
-        .ask(Method::GET, path)
+        .http_request(Method::GET, path)
         .bearer_auth(node.token())
         .send()
         .await?
@@ -138,7 +138,7 @@ fn original(video: &Value) -> String {
 
 /// Loads all segments of a video, as the player of the node's admin does.
 async fn plays(node: &Node, video: &Value) -> Result<bool> {
-    let video = node.own(&path(video)).await?;
+    let video = node.get_as_admin(&path(video)).await?;
     let (media, mut bytes) = (format!("/media/{}", text(&video["manifest"])), 0);
     download(node, &format!("{media}/manifest.mpd")).await?;
     for rendition in items(&video["renditions"]) {
@@ -152,7 +152,7 @@ async fn plays(node: &Node, video: &Value) -> Result<bool> {
 }
 
 async fn send(node: &Node, method: Method, path: &str, body: &Value) -> (StatusCode, Value) {
-    let response = node.ask(method, path).bearer_auth(node.token()).json(body).send().await.unwrap();
+    let response = node.http_request(method, path).bearer_auth(node.token()).json(body).send().await.unwrap();
     (response.status(), response.json().await.unwrap_or_default())
 }
 
@@ -198,19 +198,19 @@ async fn the_steps_of_the_readme_put_every_video_on_two_nodes() {
         }
     }
     // The copies of a member that is switched off for a while still count.
-    assert_eq!(ids(&bob.say(&["safety", "safe"]).await.unwrap()), ids(&json!(videos)));
+    assert_eq!(ids(&bob.cli_json(&["safety", "safe"]).await.unwrap()), ids(&json!(videos)));
 }
 
 #[tokio::test]
 async fn a_member_that_leaves_hands_over_its_only_copy() {
     let fixture = fixture().await.unwrap();
     let (ada, mut bob) = tokio::join!(start(&fixture, "ada"), start(&fixture, "bob"));
-    let group = ada.say(&["group", "create", GROUP, "--private", "--copies", "0"]).await.unwrap();
+    let group = ada.cli_json(&["group", "create", GROUP, "--private", "--copies", "0"]).await.unwrap();
     join(&bob, &ada).await;
     let video = upload_to(&bob, &fixture, "birthday", Some(&group)).await;
     until_safety(&ada, &video, "last-copy").await;
     assert_ne!(storage_state(&ada, &path(&video)).await, "whole");
-    let preview = bob.say(&["group", "leave", "--dry-run"]).await.unwrap();
+    let preview = bob.cli_json(&["group", "leave", "--dry-run"]).await.unwrap();
     assert_eq!(ids(&preview["examples"]), [text(&video["id"])], "{preview}");
 
     let progress = output(&bob, &["group", "leave"]).await;
@@ -220,7 +220,7 @@ async fn a_member_that_leaves_hands_over_its_only_copy() {
         "whole",
         "the copy is complete before the member is out"
     );
-    let is_alone = async || Ok(items(&ada.say(&["group", "members"]).await?).count() == 1);
+    let is_alone = async || Ok(items(&ada.cli_json(&["group", "members"]).await?).count() == 1);
     until(&ada, "the member has left", is_alone).await;
     bob.stop().await.unwrap();
     until_safety(&ada, &video, "last-copy").await;
@@ -234,11 +234,11 @@ async fn a_member_that_leaves_hands_over_its_only_copy() {
 async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_downloaded_again() {
     let fixture = fixture().await.unwrap();
     let (mut ada, bob) = tokio::join!(start(&fixture, "ada"), start(&fixture, "bob"));
-    let group = ada.say(&["group", "create", GROUP, "--private", "--copies", "0"]).await.unwrap();
+    let group = ada.cli_json(&["group", "create", GROUP, "--private", "--copies", "0"]).await.unwrap();
     // It is archived before joining, so that no other member gets the job.
     let on_site = archive(&bob, &fixture, "fxt1").await;
     join(&bob, &ada).await;
-    bob.say(&["group", "bring"]).await.unwrap();
+    bob.cli_json(&["group", "bring"]).await.unwrap();
     let home = upload_to(&bob, &fixture, "birthday", Some(&group)).await;
     until_safety(&ada, &on_site, "too-few").await;
     until_safety(&ada, &home, "last-copy").await;
@@ -248,7 +248,7 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
     let (status, refusal) = send(&bob, Method::POST, &leave, &json!({})).await;
     assert_eq!((status, text(&refusal["code"])), (StatusCode::CONFLICT, "handover-failed"), "{refusal}");
     assert_eq!(bob.group(GROUP).await.unwrap()["role"], "member");
-    bob.say(&["group", "leave", "--force"]).await.unwrap();
+    bob.cli_json(&["group", "leave", "--force"]).await.unwrap();
     assert_ne!(bob.group(GROUP).await.unwrap()["role"], "member");
 
     ada.restart().await.unwrap();
@@ -261,7 +261,10 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
     .await;
     until_safety(&ada, &on_site, "too-few").await;
     assert_eq!(fixture.served("fxt1"), 2);
-    assert_eq!(ids(&ada.own("/api/v1/videos?safety=lost").await.unwrap()["items"]), [text(&home["id"])]);
+    assert_eq!(
+        ids(&ada.get_as_admin("/api/v1/videos?safety=lost").await.unwrap()["items"]),
+        [text(&home["id"])]
+    );
     until(&ada, "the metrics count one lost video", async || {
         let metrics = download(&ada, "/metrics").await?;
         Ok(String::from_utf8_lossy(&metrics).contains("videos_by_safety{state=\"lost\"} 1\n"))
@@ -275,7 +278,7 @@ async fn deleting_a_last_copy_needs_a_confirmation_that_names_the_version() {
     let node = start(&fixture, "ada").await;
     let video = upload(&node, &fixture, "birthday").await;
     let path = path(&video);
-    let version = node.own(&path).await.unwrap()["captures"][0]["id"].clone();
+    let version = node.get_as_admin(&path).await.unwrap()["captures"][0]["id"].clone();
     // A manifest does not name a version.
     for versions in [json!([]), json!([video["manifest"]])] {
         let body = json!({ "reason": "No longer wanted", "versions": versions });
@@ -301,9 +304,9 @@ async fn clean_up_deletes_only_last_copies_that_the_site_still_offers() {
         videos.push(archived(&node, &format!("fxt{number}")).await);
     }
     let [shortened, hidden, pinned, offered, second, newest] = &videos[..] else { unreachable!() };
-    node.say(&["keep", text(&pinned["id"]), "--wait"]).await.unwrap();
+    node.cli_json(&["keep", text(&pinned["id"]), "--wait"]).await.unwrap();
     let matches_three = async || {
-        let plan = node.say(&["cleanup", "--newest", "2", "--last-copies"]).await?;
+        let plan = node.cli_json(&["cleanup", "--newest", "2", "--last-copies"]).await?;
         Ok(ids(&plan["videos"]) == ["fixtube:fxt1", "fixtube:fxt2", "fixtube:fxt4"])
     };
     until(&node, "the preview lists the old videos without a pin", matches_three).await;
@@ -313,14 +316,14 @@ async fn clean_up_deletes_only_last_copies_that_the_site_still_offers() {
     fixture.set_error("fxt2", Some("private"));
     let questions = || ["fxt1", "fxt2"].map(|id| fixture.hits(&format!("/fixtube/api/video/{id}")));
     let before = questions();
-    node.say(&["cleanup", "--newest", "2", "--last-copies", "--on"]).await.unwrap();
+    node.cli_json(&["cleanup", "--newest", "2", "--last-copies", "--on"]).await.unwrap();
     until(&node, "the site is asked, and the unchanged video is deleted", async || {
         let has_asked = questions().iter().zip(before).all(|(now, before)| *now > before);
         Ok(has_asked && storage_state(&node, &path(offered)).await != "whole")
     })
     .await;
     // A deletion by the next pass shows that the first one has ended.
-    node.say(&["cleanup", "--newest", "1", "--last-copies", "--on"]).await.unwrap();
+    node.cli_json(&["cleanup", "--newest", "1", "--last-copies", "--on"]).await.unwrap();
     until(&node, "the next pass deletes", async || Ok(storage_state(&node, &path(second)).await != "whole"))
         .await;
     for (video, id) in [(shortened, "fxt1"), (hidden, "fxt2"), (pinned, "fxt3"), (newest, "fxt6")] {
@@ -346,7 +349,7 @@ async fn a_node_does_not_start_without_its_disk_until_a_new_one_is_accepted() {
     }
     assert_eq!(fs::read_dir(&blobs).unwrap().count(), 0, "nothing is written below the mount point");
 
-    assert_eq!(node.say(&["new-disk"]).await.unwrap()["videos"], 2);
+    assert_eq!(node.cli_json(&["new-disk"]).await.unwrap()["videos"], 2);
     node.restart().await.unwrap();
     until_safety(&node, &home, "lost").await;
     // The node waits two minutes for other members before it starts the download.
@@ -373,13 +376,13 @@ async fn site_for_members(fixture: &Fixture, tasks: &mut JoinSet<()>) -> String 
 async fn until_public(node: &Node, follower: &Node, videos: &[&Value]) {
     let wanted = json!(videos);
     assert_eq!(ids(&node.get("/api/v1/videos").await.unwrap()["items"]), ids(&wanted));
-    let agrees = async || Ok(ids(&follower.own("/api/v1/videos").await?["items"]) == ids(&wanted));
+    let agrees = async || Ok(ids(&follower.get_as_admin("/api/v1/videos").await?["items"]) == ids(&wanted));
     until(follower, &format!("the follower lists {:?}", ids(&wanted)), agrees).await;
 }
 
 async fn assert_hidden(node: &Node, video: &Value) {
     for path in [path(video), path(video).replace("/api/v1/videos", "/watch"), original(video)] {
-        let status = node.ask(Method::GET, &path).send().await.unwrap().status();
+        let status = node.http_request(Method::GET, &path).send().await.unwrap().status();
         assert_eq!(status, StatusCode::NOT_FOUND, "{path}");
     }
 }
@@ -387,7 +390,7 @@ async fn assert_hidden(node: &Node, video: &Value) {
 /// Checks that a text is not in the lists for visitors, nor in the lists or on the disk of the follower.
 async fn assert_unknown(node: &Node, follower: &Node, secret: &str) {
     for path in ["/", "/archive", "/api/v1/videos", "/api/v1/requests", "/api/v1/jobs"] {
-        let for_visitor = node.ask(Method::GET, path).send().await.unwrap().bytes().await.unwrap();
+        let for_visitor = node.http_request(Method::GET, path).send().await.unwrap().bytes().await.unwrap();
         for body in [for_visitor, download(follower, path).await.unwrap()] {
             let body = String::from_utf8_lossy(&body);
             assert!(!body.contains(secret), "{secret} is in {path}: {body:.3000}");
@@ -409,15 +412,17 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     node.restart().await.unwrap();
     let follower = Node::start(&["--with-privacy", "--peer", &node.address().await.unwrap()]).await.unwrap();
 
-    node.say(&["archive", &format!("{}/paid/patrons/feed.xml?auth={KEY}", fixture.site())]).await.unwrap();
-    node.say(&["archive", &site_for_members(&fixture, &mut tasks).await]).await.unwrap();
+    node.cli_json(&["archive", &format!("{}/paid/patrons/feed.xml?auth={KEY}", fixture.site())])
+        .await
+        .unwrap();
+    node.cli_json(&["archive", &site_for_members(&fixture, &mut tasks).await]).await.unwrap();
     let home = upload(&node, &fixture, "birthday").await;
     let (episode, club) = (archived(&node, "patrons").await, archived(&node, "clubnight").await);
     // This video works without the cookie. A follower that lists it has read all earlier entries.
     let open = archive(&node, &fixture, "fxt1").await;
     until_public(&node, &follower, &[&open]).await;
     for video in [&home, &episode, &club] {
-        assert_eq!(node.say(&["sharing", text(&video["id"])]).await.unwrap()["visibility"], "private");
+        assert_eq!(node.cli_json(&["sharing", text(&video["id"])]).await.unwrap()["visibility"], "private");
         assert_hidden(&node, video).await;
     }
     for secret in [KEY, "birthday", "patrons"] {
@@ -425,23 +430,23 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     }
 
     for video in [&home, &episode] {
-        let changed = node.say(&["sharing", text(&video["id"]), "--public"]).await.unwrap();
+        let changed = node.cli_json(&["sharing", text(&video["id"]), "--public"]).await.unwrap();
         assert_eq!(changed["visibility"], "public");
     }
     until_public(&node, &follower, &[&open, &home, &episode]).await;
     assert_eq!(node.bytes(&original(&home)).await.unwrap(), fixture.tiny_file("birthday").await.unwrap());
-    follower.say(&["keep", text(&episode["id"]), "--wait"]).await.unwrap();
+    follower.cli_json(&["keep", text(&episode["id"]), "--wait"]).await.unwrap();
     assert_unknown(&node, &follower, KEY).await;
 
-    node.say(&["sharing", text(&home["id"]), "--private"]).await.unwrap();
+    node.cli_json(&["sharing", text(&home["id"]), "--private"]).await.unwrap();
     until_public(&node, &follower, &[&open, &episode]).await;
     assert_hidden(&node, &home).await;
-    node.say(&["sharing", "--withdraw", "all"]).await.unwrap();
+    node.cli_json(&["sharing", "--withdraw", "all"]).await.unwrap();
     assert_eq!(node.get("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_hidden(&node, &open).await;
     let closes = async || {
         let blob = format!("/blobs/{}", text(&episode["manifest"]));
-        Ok(follower.ask(Method::GET, &blob).send().await?.status() == StatusCode::NOT_FOUND)
+        Ok(follower.http_request(Method::GET, &blob).send().await?.status() == StatusCode::NOT_FOUND)
     };
     until(&follower, "the follower hides the blobs of the copy that it keeps", closes).await;
     assert_eq!(storage_state(&node, &path(&home)).await, "whole", "the admin still has it");
@@ -451,11 +456,11 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
 async fn a_friend_sees_the_name_and_size_of_a_group_without_joining() {
     let fixture = fixture().await.unwrap();
     let (ada, bob) = tokio::join!(start(&fixture, "ada"), start(&fixture, "bob"));
-    let group = ada.say(&["group", "create", GROUP, "--private"]).await.unwrap();
+    let group = ada.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     upload_to(&ada, &fixture, "birthday", Some(&group)).await;
     let (ticket, mut preview) = (ticket(&ada).await, Value::Null);
     until(&bob, "the preview counts the video", async || {
-        preview = bob.say(&["group", "join", &ticket, "--dry-run"]).await?;
+        preview = bob.cli_json(&["group", "join", &ticket, "--dry-run"]).await?;
         Ok(preview["group"]["videos"] == 1)
     })
     .await;
@@ -468,10 +473,10 @@ async fn a_friend_sees_the_name_and_size_of_a_group_without_joining() {
     assert!(printed.contains("YTPMV Keepers (private): 1 video"), "{printed}");
 
     assert!(bob.group(GROUP).await.is_err());
-    assert_eq!(bob.own("/api/v1/videos").await.unwrap()["items"], json!([]));
-    assert_eq!(items(&ada.say(&["group", "members"]).await.unwrap()).count(), 1);
+    assert_eq!(bob.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
+    assert_eq!(items(&ada.cli_json(&["group", "members"]).await.unwrap()).count(), 1);
     // The ticket for one node is still valid.
-    bob.say(&["group", "join", &ticket]).await.unwrap();
+    bob.cli_json(&["group", "join", &ticket]).await.unwrap();
     assert_eq!(bob.group(GROUP).await.unwrap()["role"], "member");
 }
 
@@ -482,7 +487,7 @@ async fn an_upload_stays_private_after_a_rebuild() {
     let video = upload(&node, &fixture, "birthday").await;
     let own_group = node.get("/api/v1/groups").await.unwrap()[0]["id"].clone();
     node.stop().await.unwrap();
-    node.say(&["rebuild"]).await.unwrap();
+    node.cli_json(&["rebuild"]).await.unwrap();
     node.restart().await.unwrap();
     assert_eq!(archived(&node, "birthday").await["visibility"], "private");
     assert_hidden(&node, &video).await;

@@ -44,12 +44,13 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let known = async || Ok(nodes[1].own(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
+    let known =
+        async || Ok(nodes[1].get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
     nodes[1].until("the other one knows of it", known).await.unwrap();
     let kept = nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success());
     let settled = async || {
-        let (one, other) = (nodes[0].own(VIDEO).await?, nodes[1].own(VIDEO).await?);
+        let (one, other) = (nodes[0].get_as_admin(VIDEO).await?, nodes[1].get_as_admin(VIDEO).await?);
         let idle = nodes[0].get("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
         Ok(idle && one["manifest"] == other["manifest"] && other["held"] == "whole")
     };
@@ -57,7 +58,8 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
 
     let (well, round) = scrub(&nodes[0]).await;
     assert!(well && round["healed"] == 0 && round["bytes"].as_u64() >= round["of_bytes"].as_u64(), "{round}");
-    let manifest: Cid = nodes[0].own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
+    let manifest: Cid =
+        nodes[0].get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
     let made = Manifest::decode(&fs::read(blob_path(&nodes[0], &manifest)).unwrap()).unwrap();
     let (chunk, segment) = (made.info.unwrap().chunks[0].cid, made.renditions[0].segments[0].cid);
     for cid in [&manifest, &chunk] {
@@ -80,12 +82,12 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
     );
     let aside = blob_path(node, &chunk).with_extension("damaged");
     assert!(aside.exists() && !blob_path(node, &chunk).exists());
-    assert_ne!(node.own(VIDEO).await.unwrap()["held"], "whole", "nobody is told otherwise");
+    assert_ne!(node.get_as_admin(VIDEO).await.unwrap()["held"], "whole", "nobody is told otherwise");
     let doctor = node.cli(&["doctor"]).await.unwrap();
     let said = String::from_utf8(doctor.stdout).unwrap();
     assert!(!doctor.status.success() && said.contains("Kettle Symphony"), "{said}");
     other.restart().await.unwrap();
-    let back = async || Ok(node.own(VIDEO).await?["held"] == "whole");
+    let back = async || Ok(node.get_as_admin(VIDEO).await?["held"] == "whole");
     node.until("it came back by itself", back).await.unwrap();
     assert!(!aside.exists());
     verified(node).await;
@@ -115,11 +117,13 @@ async fn unreadable_blobs_are_repaired_from_a_peer() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let known = async || Ok(nodes[1].own(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
+    let known =
+        async || Ok(nodes[1].get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
     nodes[1].until("the other one knows of it", known).await.unwrap();
     assert!(nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap().status.success());
 
-    let manifest: Cid = nodes[0].own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
+    let manifest: Cid =
+        nodes[0].get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
     let made = Manifest::decode(&fs::read(blob_path(&nodes[0], &manifest)).unwrap()).unwrap();
     let segments = made.renditions.iter().flat_map(|rendition| &rendition.segments);
     let segment = segments.max_by_key(|segment| segment.bytes).unwrap().cid;
@@ -138,7 +142,8 @@ async fn unreadable_blobs_are_repaired_from_a_peer() {
     disk.mount(&options).await.unwrap();
     assert!(fs::read(&path).is_err());
     nodes[0].restart().await.unwrap();
-    let together = async || Ok(!nodes[0].own("/api/v1/nodes").await?["items"].as_array().unwrap().is_empty());
+    let together =
+        async || Ok(!nodes[0].get_as_admin("/api/v1/nodes").await?["items"].as_array().unwrap().is_empty());
     nodes[0].until("they met again", together).await.unwrap();
     let (well, round) = scrub(&nodes[0]).await;
     assert!(well && round["healed"].as_u64() > Some(0), "{round}");
@@ -173,7 +178,7 @@ async fn blobs_of_a_video_stay_while_its_manifest_is_missing() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let video = nodes[0].own(VIDEO).await.unwrap();
+    let video = nodes[0].get_as_admin(VIDEO).await.unwrap();
     nodes[1].lists(&video).await.unwrap();
     let (manifest, rendition) =
         (video["manifest"].as_str().unwrap(), video["renditions"][0]["id"].as_str().unwrap());

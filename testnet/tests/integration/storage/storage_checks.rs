@@ -29,7 +29,7 @@ fn path(video: &str) -> String {
 
 /// A node's information about another node with a copy of a video.
 async fn holder(node: &Node, video: &str, holder: &str) -> Value {
-    let all = node.own(&format!("{}/holders", path(video))).await.unwrap_or_default();
+    let all = node.get_as_admin(&format!("{}/holders", path(video))).await.unwrap_or_default();
     let mut all = all.as_array().into_iter().flatten();
     all.find(|one| one["node"] == holder).cloned().unwrap_or_default()
 }
@@ -41,7 +41,8 @@ async fn audit(node: &Node, other: &str) -> Value {
 
 /// Paths of a video's blobs, without the original, which is stored as a patch of the others.
 async fn files(node: &Node, video: &str) -> Vec<PathBuf> {
-    let manifest: Cid = node.own(&path(video)).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
+    let manifest: Cid =
+        node.get_as_admin(&path(video)).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
     let read = Manifest::decode(&fs::read(blob_path(node, &manifest)).unwrap()).unwrap();
     read.renditions.iter().flat_map(Rendition::blobs).map(|blob| blob_path(node, &blob.cid)).collect()
 }
@@ -51,7 +52,7 @@ async fn archive(node: &Node) {
     write_audio_folder(dir.path(), &VIDEOS.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     import_folder(node, dir.path(), Some(GROUP)).await;
     let settled = async || {
-        let idle = node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
+        let idle = node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
         Ok(idle
             && storage_state(node, &path("sm1")).await == "whole"
             && storage_state(node, &path("sm2")).await == "whole")
@@ -104,7 +105,7 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
 /// Adds a peer to the group and returns its ID.
 async fn let_in(peer: &Hostile, node: &Node) -> Cid {
     let id = peer.connect(&node.address().await.unwrap()).await.unwrap();
-    let made = node.say(&["group", "invite", "--group", GROUP]).await.unwrap();
+    let made = node.cli_json(&["group", "invite", "--group", GROUP]).await.unwrap();
     let ticket: Ticket = made["ticket"].as_str().unwrap().parse().unwrap();
     let redemption = ByteBuf::from(ticket.redeem(peer.key(), 1).unwrap().block().1);
     let join = Request::Join { invite: ticket.invite.clone(), redemption };
@@ -128,7 +129,11 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let mut captures = Vec::new();
     for video in VIDEOS {
         captures.push(
-            attic.own(&path(video)).await.unwrap()["captures"][0]["id"].as_str().unwrap().parse().unwrap(),
+            attic.get_as_admin(&path(video)).await.unwrap()["captures"][0]["id"]
+                .as_str()
+                .unwrap()
+                .parse()
+                .unwrap(),
         );
     }
     liar.behave(|manner| manner.liar = Some(Liar { group, captures, from }));
@@ -139,14 +144,15 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     }
     set_copies(attic, 1).await;
     let enough = async || {
-        let why = cellar.own(&path("sm2")).await?["why"].as_str().unwrap_or_default().to_owned();
+        let why = cellar.get_as_admin(&path("sm2")).await?["why"].as_str().unwrap_or_default().to_owned();
         Ok(why.contains("enough copies (2)"))
     };
     cellar.until("its word is enough for the others", enough).await.unwrap();
     assert_eq!(storage_state(cellar, &path("sm2")).await, "none");
 
     // The peer gets data like other members, except for the blobs that it has to prove.
-    let manifest: Cid = barn.own(&path("sm1")).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
+    let manifest: Cid =
+        barn.get_as_admin(&path("sm1")).await.unwrap()["manifest"].as_str().unwrap().parse().unwrap();
     let read = Manifest::decode(&fs::read(blob_path(barn, &manifest)).unwrap()).unwrap();
     let blob = read.original[0].chunks[0].cid;
     liar.fetch(&from, blob, manifest).await.unwrap();

@@ -15,9 +15,9 @@ pub(crate) struct Browser<'a> {
 impl<'a> Browser<'a> {
     /// Opens the node's login link.
     pub(crate) async fn operator(node: &'a Node) -> Self {
-        let link = node.say(&["login"]).await.unwrap()["login"].as_str().unwrap().to_owned();
+        let link = node.cli_json(&["login"]).await.unwrap()["login"].as_str().unwrap().to_owned();
         let link = link.strip_prefix(&node.url("")).unwrap();
-        let answer = node.ask(Method::GET, link).send().await.unwrap();
+        let answer = node.http_request(Method::GET, link).send().await.unwrap();
         Self { node, cookie: cookie(&answer) }
     }
 
@@ -44,27 +44,28 @@ impl<'a> Browser<'a> {
     /// A request like those of the page scripts.
     pub(crate) fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
         self.node
-            .ask(method, path)
+            .http_request(method, path)
             .header(header::ORIGIN, self.node.url(""))
             .header(header::COOKIE, &self.cookie)
     }
 
     /// Sends JSON like a page script.
     pub(crate) async fn send(&self, method: Method, path: &str, body: &Value) -> reqwest::Response {
-        let request = self.node.ask(method, path).header(header::ORIGIN, self.node.url(""));
+        let request = self.node.http_request(method, path).header(header::ORIGIN, self.node.url(""));
         request.header(header::COOKIE, &self.cookie).json(body).send().await.unwrap()
     }
 
     /// Sends a form.
     pub(crate) async fn form(&self, path: &str, form: &[(&str, &str)]) -> reqwest::Response {
         let body = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-        let request = self.node.ask(Method::POST, path).header(header::ORIGIN, self.node.url("")).body(body);
+        let request =
+            self.node.http_request(Method::POST, path).header(header::ORIGIN, self.node.url("")).body(body);
         let typed = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
         typed.header(header::COOKIE, &self.cookie).send().await.unwrap()
     }
 
     pub(crate) async fn get(&self, path: &str) -> reqwest::Response {
-        self.node.ask(Method::GET, path).header(header::COOKIE, &self.cookie).send().await.unwrap()
+        self.node.http_request(Method::GET, path).header(header::COOKIE, &self.cookie).send().await.unwrap()
     }
 }
 

@@ -34,8 +34,9 @@ pub(crate) async fn import_folder(node: &Node, dir: &Path, group: Option<&str>) 
 
 /// Imports a folder, and returns its videos once no job is left.
 pub(crate) async fn import_and_wait(node: &Node, dir: &Path) -> Vec<Value> {
-    node.say(&["import", dir.to_str().unwrap()]).await.unwrap();
-    let is_idle = async || Ok(node.own("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
+    node.cli_json(&["import", dir.to_str().unwrap()]).await.unwrap();
+    let is_idle =
+        async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
     node.until("all jobs are done", is_idle).await.unwrap();
-    node.own("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().clone()
+    node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().clone()
 }

@@ -52,5 +52,5 @@ pub(crate) fn tag_url(name: &str) -> String {
 }
 
 pub(crate) async fn request_status(node: &Node, id: &str) -> Value {
-    node.own(&format!("/api/v1/requests/{id}")).await.unwrap()
+    node.get_as_admin(&format!("/api/v1/requests/{id}")).await.unwrap()
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tokio::{io::AsyncWriteExt, process::Command};
 
 pub(crate) async fn storage_state(node: &Node, path: &str) -> Value {
-    node.own(path).await.unwrap_or_default()["held"].clone()
+    node.get_as_admin(path).await.unwrap_or_default()["held"].clone()
 }
 
 /// Number of nodes with a complete copy of each of these videos.
@@ -50,7 +50,8 @@ pub(crate) fn leftover_files(dir: &Path) -> Vec<String> {
 
 /// The videos in a node's API, without the times and notes that a rebuild does not restore.
 pub(crate) async fn restorable_videos(node: &Node) -> Vec<Value> {
-    let mut all = node.own("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
+    let mut all =
+        node.get_as_admin("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
     for video in &mut all {
         // The safety state follows the reports of other nodes, which come later.
         video
@@ -63,7 +64,7 @@ pub(crate) async fn restorable_videos(node: &Node) -> Vec<Value> {
 }
 
 pub(crate) async fn comments_of(node: &Node, video: &str) -> Value {
-    node.own(&format!("{video}/comments")).await.unwrap()["items"].clone()
+    node.get_as_admin(&format!("{video}/comments")).await.unwrap()["items"].clone()
 }
 
 /// Restores the node with these words into a folder. Returns whether this succeeded, and the output.

@@ -58,9 +58,10 @@ impl Setup {
         let request: Value = response.unwrap().json().await.unwrap();
         let id = request["id"].as_str().unwrap_or_else(|| panic!("{url} is rejected: {request}"));
         let path = format!("/api/v1/requests/{id}");
-        let settled = async || Ok(SETTLED.contains(&self.node.own(&path).await?["state"].as_str().unwrap()));
+        let settled =
+            async || Ok(SETTLED.contains(&self.node.get_as_admin(&path).await?["state"].as_str().unwrap()));
         self.until(&format!("the request for {url} settles"), settled).await;
-        self.node.own(&path).await.unwrap()
+        self.node.get_as_admin(&path).await.unwrap()
     }
 
     /// Archives a video. Returns it after the first attempt at each of its parts.
@@ -88,7 +89,8 @@ impl Setup {
             job["video"] == format!("youtube:{id}")
                 && (job["state"] == "running" || job["state"] == "queued" && is_due)
         };
-        let idle = async || Ok(!items(&self.node.own("/api/v1/jobs").await?["items"]).iter().any(is_busy));
+        let idle =
+            async || Ok(!items(&self.node.get_as_admin("/api/v1/jobs").await?["items"]).iter().any(is_busy));
         self.until(&format!("the jobs for {id} end"), idle).await;
         self.video(id).await
     }
@@ -97,12 +99,12 @@ impl Setup {
     pub(crate) async fn until(&self, what: &str, condition: impl AsyncFnMut() -> anyhow::Result<bool>) {
         let deadline = Duration::from_secs(env_or("HORAHORA_YOUTUBE_DEADLINE_S", DEADLINE.as_secs()));
         if let Err(error) = self.node.until_within(deadline, what, condition).await {
-            panic!("{error:#}\njobs: {}", self.node.own("/api/v1/jobs").await.unwrap());
+            panic!("{error:#}\njobs: {}", self.node.get_as_admin("/api/v1/jobs").await.unwrap());
         }
     }
 
     pub(crate) async fn video(&self, id: &str) -> Value {
-        self.node.own(&path(id)).await.unwrap()
+        self.node.get_as_admin(&path(id)).await.unwrap()
     }
 
     /// The site's names for the stored original files, in alphabetical order.
@@ -132,7 +134,7 @@ impl Setup {
 
     /// The texts of the archived comments and replies.
     pub(crate) async fn comments(&self, id: &str) -> Vec<String> {
-        let comments = self.node.own(&format!("{}/replies", path(id))).await.unwrap();
+        let comments = self.node.get_as_admin(&format!("{}/replies", path(id))).await.unwrap();
         items(&comments["items"]).iter().map(|comment| comment["text"].as_str().unwrap().to_owned()).collect()
     }
 
@@ -145,12 +147,13 @@ impl Setup {
 
     /// youtube.com as the Sites page shows it.
     pub(crate) async fn site(&self) -> Value {
-        let sites = self.node.own("/api/v1/sites").await.unwrap();
+        let sites = self.node.get_as_admin("/api/v1/sites").await.unwrap();
         items(&sites["items"]).iter().find(|site| site["site"] == "youtube.com").unwrap().clone()
     }
 
     async fn download(&self, path: &str) -> Vec<u8> {
-        let response = self.node.ask(reqwest::Method::GET, path).bearer_auth(self.node.token()).send().await;
+        let response =
+            self.node.http_request(reqwest::Method::GET, path).bearer_auth(self.node.token()).send().await;
         response.unwrap().error_for_status().unwrap().bytes().await.unwrap().to_vec()
     }
 }

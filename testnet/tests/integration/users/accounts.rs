@@ -89,7 +89,7 @@ async fn users_sign_up_change_their_password_and_delete_their_account() {
     let all: Value = tanuki.get("/api/v1/people").await.json().await.unwrap();
     assert_eq!(all["items"].as_array().unwrap().len(), 1);
     // A form on another site has no effect, even if the browser sends a cookie.
-    let forged = node.ask(Method::POST, "/logout").header(header::ORIGIN, "https://evil.example");
+    let forged = node.http_request(Method::POST, "/logout").header(header::ORIGIN, "https://evil.example");
     let forged = forged.header(header::COOKIE, &tanuki.cookie).send().await.unwrap();
     assert_eq!(code(forged).await, (403, "other-origin".to_owned()));
     let gone = tanuki.form("/logout", &[]).await;
@@ -101,7 +101,8 @@ async fn users_sign_up_change_their_password_and_delete_their_account() {
 async fn remote_visitors_watch_only_if_the_access_policy_allows_it() {
     let node = Node::start(&[]).await.unwrap();
     // The headers of a proxy on the same computer.
-    let elsewhere = |path: &str| node.ask(Method::GET, path).header("x-forwarded-for", "203.0.113.5").send();
+    let elsewhere =
+        |path: &str| node.http_request(Method::GET, path).header("x-forwarded-for", "203.0.113.5").send();
     let answer = elsewhere("/search?q=a").await.unwrap();
     assert_eq!(answer.headers()[header::LOCATION], "/login?next=%2Fsearch%3Fq%3Da");
     assert_eq!(elsewhere("/api/v1/videos").await.unwrap().status(), StatusCode::UNAUTHORIZED);
@@ -110,7 +111,7 @@ async fn remote_visitors_watch_only_if_the_access_policy_allows_it() {
     assert_eq!((&app["display"], &app["start_url"]), (&json!("standalone"), &json!("/")));
     assert_eq!(elsewhere(app["icons"][0]["src"].as_str().unwrap()).await.unwrap().status(), StatusCode::OK);
     let viewer = Browser::invited(&node, "kitsune", "viewer").await;
-    let known = node.ask(Method::GET, "/").header("x-forwarded-for", "203.0.113.5");
+    let known = node.http_request(Method::GET, "/").header("x-forwarded-for", "203.0.113.5");
     assert_eq!(known.header(header::COOKIE, &viewer.cookie).send().await.unwrap().status(), StatusCode::OK);
     node.post("/api/v1/house", &json!({ "visitors": true })).await.unwrap();
     assert_eq!(elsewhere("/search?q=a").await.unwrap().status(), StatusCode::OK);

@@ -35,7 +35,8 @@ async fn decide(node: &Node, kind: &str, id: &str, action: &str, reason: &str) {
 
 async fn weigh(node: &Node, whose: &Node, weight: u32) {
     let path = format!("/api/v1/measures/lists/{}", whose.id().await.unwrap());
-    let asked = node.ask(Method::PUT, &path).bearer_auth(node.token()).json(&json!({ "weight": weight }));
+    let asked =
+        node.http_request(Method::PUT, &path).bearer_auth(node.token()).json(&json!({ "weight": weight }));
     assert_eq!(asked.send().await.unwrap().status(), StatusCode::NO_CONTENT);
 }
 
@@ -83,8 +84,8 @@ async fn three() -> [Node; 3] {
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     for node in &nodes[1..] {
         let heard = async || {
-            Ok(node.own(VIDEO).await?["manifest"].is_string()
-                && node.own(OTHER).await?["manifest"].is_string())
+            Ok(node.get_as_admin(VIDEO).await?["manifest"].is_string()
+                && node.get_as_admin(OTHER).await?["manifest"].is_string())
         };
         node.until("both videos are heard of", heard).await.unwrap();
     }
@@ -97,15 +98,17 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     let [attic, barn, cellar] = &nodes;
     for node in [barn, cellar] {
         let rules = json!({ "threshold": 2 });
-        let asked =
-            node.ask(Method::PUT, "/api/v1/measures/threshold").bearer_auth(node.token()).json(&rules);
+        let asked = node
+            .http_request(Method::PUT, "/api/v1/measures/threshold")
+            .bearer_auth(node.token())
+            .json(&rules);
         assert_eq!(asked.send().await.unwrap().status(), StatusCode::NO_CONTENT);
     }
     weigh(barn, attic, 2).await;
     weigh(cellar, attic, 1).await;
 
     // A video is hidden, then taken down, then shown again.
-    let manifest = barn.own(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+    let manifest = barn.get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let mpd = format!("/media/{manifest}/manifest.mpd");
     decide(attic, "video", "niconico:sm1", "hide", "its author asked").await;
     assert_eq!(status(attic, VIDEO).await, StatusCode::FORBIDDEN, "at once where it was decided");
@@ -160,11 +163,11 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     for node in [attic, barn] {
         shows(node, &["buy this"]).await;
     }
-    let who = attic.own(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["who"].clone();
+    let who = attic.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["who"].clone();
     decide(attic, "person", who.as_str().unwrap(), "hide", "spam").await;
     shows(barn, &[]).await;
     assert_eq!(shown(cellar).await, ["buy this"]);
-    let gone = barn.own(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["gone"].clone();
+    let gone = barn.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["gone"].clone();
     assert_eq!(gone, "Hidden by the moderators of attic, whose blocklist this node trusts: spam");
     decide(attic, "person", who.as_str().unwrap(), "lift", "").await;
     shows(barn, &["buy this"]).await;
@@ -176,7 +179,8 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     // Everyone can read the entries of a list.
     let page = moderator.get("/moderate/measures").await.text().await.unwrap();
     assert!(page.contains("everything from node cellar") && page.contains("lets everybody in"), "{page}");
-    let list = barn.own(&format!("/api/v1/measures/lists/{}", attic.id().await.unwrap())).await.unwrap();
+    let list =
+        barn.get_as_admin(&format!("/api/v1/measures/lists/{}", attic.id().await.unwrap())).await.unwrap();
     let words: Vec<_> =
         list["items"].as_array().unwrap().iter().map(|row| row["reason"].as_str().unwrap()).collect();
     assert_eq!(words, ["lets everybody in", "a court says so"]);
@@ -204,7 +208,7 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
     let nodes = three().await;
     let [attic, barn, _] = &nodes;
     weigh(barn, attic, 2).await;
-    let video = attic.own(VIDEO).await.unwrap();
+    let video = attic.get_as_admin(VIDEO).await.unwrap();
     let creator = format!("niconico/{}", video["creator_id"].as_str().unwrap());
     decide(attic, "creator", &creator, "hide", "re-uploads").await;
     for node in [attic, barn] {
@@ -241,18 +245,18 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
 
 /// All decisions of moderators on a node: what they see of them, what visitors get, and the settings for access.
 async fn decided(node: &Node) -> Value {
-    let measures = node.own("/api/v1/measures").await.unwrap();
+    let measures = node.get_as_admin("/api/v1/measures").await.unwrap();
     let weights = measures["lists"].as_array().unwrap().iter().filter(|list| list["weight"] != 0);
     let weights: Vec<_> = weights.map(|list| json!([list["node"], list["weight"]])).collect();
-    let tagged = node.own("/api/v1/search?q=tag:pots").await.unwrap();
+    let tagged = node.get_as_admin("/api/v1/search?q=tag:pots").await.unwrap();
     let tagged = tagged["items"].as_array().unwrap().iter().map(|video| video["id"].clone());
     json!({
         "standing": measures["standing"], "threshold": measures["threshold"], "weights": weights,
         "tagged": tagged.collect::<Vec<_>>(),
         "strangers": [status(node, VIDEO).await.as_u16(), status(node, OTHER).await.as_u16()],
-        "page": node.own("/api/v1/pages/about").await.unwrap()["text"],
-        "house": node.own("/api/v1/house").await.unwrap(),
-        "rests": node.own("/api/v1/rest").await.unwrap()["rests"],
+        "page": node.get_as_admin("/api/v1/pages/about").await.unwrap()["text"],
+        "house": node.get_as_admin("/api/v1/house").await.unwrap(),
+        "rests": node.get_as_admin("/api/v1/rest").await.unwrap()["rests"],
     })
 }
 
@@ -292,7 +296,8 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     let followed = barn.post("/api/v1/nodes", &json!({ "address": attic.address().await.unwrap() })).await;
     assert!(followed.unwrap().status().is_success());
     for (node, video) in [(&*barn, FOLLOWED), (attic, VIDEO), (attic, OTHER)] {
-        let known = async || Ok(node.own(video).await.is_ok_and(|video| video["manifest"].is_string()));
+        let known =
+            async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["manifest"].is_string()));
         node.until("it is heard of", known).await.unwrap();
     }
     for video in ["niconico:sm1", "niconico:sm2"] {
@@ -310,10 +315,11 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     assert!(moderator.send(Method::POST, "/api/v1/tags", &tags).await.status().is_success());
     drop(moderator);
     weigh(barn, attic, 2).await;
-    let mut house = barn.own("/api/v1/house").await.unwrap();
+    let mut house = barn.get_as_admin("/api/v1/house").await.unwrap();
     house["uploads"] = json!("nobody");
     let put = async |path: &str, body: Value| {
-        let asked = barn.ask(Method::PUT, path).bearer_auth(barn.token()).json(&body).send().await.unwrap();
+        let asked =
+            barn.http_request(Method::PUT, path).bearer_auth(barn.token()).json(&body).send().await.unwrap();
         assert!(asked.status().is_success(), "{path}");
     };
     put("/api/v1/measures/threshold", json!({ "threshold": 3 })).await;
@@ -332,24 +338,24 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     assert_eq!((&before["threshold"], &before["rests"]), (&json!(3), &json!(true)), "{before}");
 
     barn.stop().await.unwrap();
-    barn.say(&["rebuild"]).await.unwrap();
+    barn.cli_json(&["rebuild"]).await.unwrap();
     barn.restart().await.unwrap();
     holds(barn, &before, "a rebuild keeps what was decided").await;
-    assert!(barn.say(&["resume"]).await.is_ok());
+    assert!(barn.cli_json(&["resume"]).await.is_ok());
     let imported = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm4").await == "whole");
     barn.until("what waited to be imported goes on", imported).await.unwrap();
     let before = decided(barn).await;
 
     let elsewhere = tempfile::tempdir().unwrap();
     let file = elsewhere.path().join("backup");
-    barn.say(&["backup", file.to_str().unwrap()]).await.unwrap();
+    barn.cli_json(&["backup", file.to_str().unwrap()]).await.unwrap();
     lose_everything(barn).await;
-    barn.say(&["restore", file.to_str().unwrap()]).await.unwrap();
+    barn.cli_json(&["restore", file.to_str().unwrap()]).await.unwrap();
     barn.restart().await.unwrap();
     holds(barn, &before, "so does a backup").await;
 
-    let words = barn.say(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
-    let kept = async || Ok(barn.say(&["backup"]).await.is_ok());
+    let words = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
+    let kept = async || Ok(barn.cli_json(&["backup"]).await.is_ok());
     barn.until("a member keeps a backup", kept).await.unwrap();
     lose_everything(barn).await;
     let (done, said) = restore_from_peer(barn, &attic.address().await.unwrap(), &words).await;

@@ -14,7 +14,7 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 async fn comments(node: &Node) -> Value {
-    node.own(&format!("{VIDEO}/comments")).await.unwrap_or_default()
+    node.get_as_admin(&format!("{VIDEO}/comments")).await.unwrap_or_default()
 }
 
 /// Visible comments, newest first, each as `name: text`.
@@ -47,7 +47,7 @@ async fn comments_and_votes_reach_the_other_members() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
-    barn.until("the video is heard of", async || Ok(barn.own(VIDEO).await.is_ok())).await.unwrap();
+    barn.until("the video is heard of", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
 
     let ada = Browser::invited(attic, "ada", "viewer").await;
     let bob = Browser::invited(barn, "bob", "moderator").await;
@@ -69,7 +69,7 @@ async fn comments_and_votes_reach_the_other_members() {
     sent(&bob, "/danmaku", json!({ "at_ms": 1_500, "text": "8888", "colour": 0xff_0000, "place": "top" }))
         .await;
     let drawn = async || {
-        let all = attic.own(&format!("{VIDEO}/danmaku")).await?;
+        let all = attic.get_as_admin(&format!("{VIDEO}/danmaku")).await?;
         let one = &all["comments"][0];
         Ok((&one["t_ms"], &one["colour"], &one["text"]) == (&json!(1_500), &json!("#ff0000"), &json!("8888")))
     };
@@ -91,8 +91,10 @@ async fn comments_and_votes_reach_the_other_members() {
     let spam = sent(&eve, "/comments", json!({ "text": "spam" })).await["id"].clone();
     says(barn, &["eve: spam", "bob: yes"]).await;
     let path = format!("/api/v1/comments/{}", spam.as_str().unwrap());
-    let hidden =
-        attic.ask(Method::DELETE, &path).bearer_auth(attic.token()).json(&json!({ "reason": "ads" }));
+    let hidden = attic
+        .http_request(Method::DELETE, &path)
+        .bearer_auth(attic.token())
+        .json(&json!({ "reason": "ads" }));
     assert_eq!(hidden.send().await.unwrap().status(), 204);
     says(barn, &["bob: yes"]).await;
     assert_eq!(comments(barn).await["count"], 1);
@@ -110,7 +112,7 @@ async fn comments_and_votes_reach_the_other_members() {
         );
     }
     // A node without a common group receives nothing.
-    assert!(cellar.own(VIDEO).await.is_err());
+    assert!(cellar.get_as_admin(VIDEO).await.is_err());
 }
 
 #[tokio::test]
@@ -125,7 +127,7 @@ async fn comments_written_while_disconnected_arrive_after_reconnecting() {
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let barn = &nodes[1];
-    barn.until("the video is heard of", async || Ok(barn.own(VIDEO).await.is_ok())).await.unwrap();
+    barn.until("the video is heard of", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
     nodes[1].stop().await.unwrap();
     let ada = Browser::invited(&nodes[0], "ada", "viewer").await;
     let kept = sent(&ada, "/comments", json!({ "text": "kept" })).await["id"].clone();

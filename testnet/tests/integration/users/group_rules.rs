@@ -82,9 +82,9 @@ async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
     say(attic, json!({ "ruling": "approved", "videos": ["niconico:sm1"] })).await;
     assert_eq!(nobody.get(VIDEO).await.status(), StatusCode::FORBIDDEN, "one of two");
     let command = ["approve", "--fetched", "--group", GROUP];
-    let waits = async || Ok(barn.say(&command).await?["items"][0]["id"] == "niconico:sm1");
+    let waits = async || Ok(barn.cli_json(&command).await?["items"][0]["id"] == "niconico:sm1");
     barn.until("it waits on the other node, too", waits).await.unwrap();
-    barn.say(&[command.as_slice(), &["niconico:sm1"]].concat()).await.unwrap();
+    barn.cli_json(&[command.as_slice(), &["niconico:sm1"]].concat()).await.unwrap();
     for node in &nodes {
         answers(node, VIDEO, StatusCode::OK).await;
     }
@@ -118,7 +118,7 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     let comment = async || ada.send(Method::POST, &comments, &json!({ "text": "ここ伝説" })).await.status();
     assert_eq!(comment().await, StatusCode::CREATED);
     rules(attic, json!({ "off": ["comments", "votes"] })).await;
-    let off = async || Ok(barn.own(&comments).await?["off"] == json!(["comments", "votes"]));
+    let off = async || Ok(barn.get_as_admin(&comments).await?["off"] == json!(["comments", "votes"]));
     barn.until("the other member hears of it", off).await.unwrap();
     assert_eq!(comment().await, StatusCode::FORBIDDEN);
     let vote = ada.send(Method::POST, &format!("{VIDEO}/vote"), &json!({ "vote": "up" })).await;
@@ -129,15 +129,15 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
         "{page}"
     );
     rules(attic, json!({ "off": [] })).await;
-    let back = async || Ok(barn.own(&comments).await?["items"][0]["text"] == "ここ伝説");
+    let back = async || Ok(barn.get_as_admin(&comments).await?["items"][0]["text"] == "ここ伝説");
     barn.until("what was said is there again", back).await.unwrap();
 
     let tags = json!({ "videos": ["niconico:sm1", "niconico:sm2"], "add": ["音MAD"], "remove": ["spam"] });
     assert_eq!(attic.post("/api/v1/tags", &tags).await.unwrap().status(), StatusCode::NO_CONTENT);
     for node in &nodes {
         let found = async || {
-            let found = node.own("/api/v1/search?q=tag%3A%E9%9F%B3mad").await?;
-            let spam = node.own("/api/v1/search?q=tag%3Aspam").await?;
+            let found = node.get_as_admin("/api/v1/search?q=tag%3A%E9%9F%B3mad").await?;
+            let spam = node.get_as_admin("/api/v1/search?q=tag%3Aspam").await?;
             Ok(found["total"] == 2 && spam["total"] == 0)
         };
         node.until("both have the tag, and none the other one", found).await.unwrap();
@@ -153,6 +153,6 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     assert_eq!(moderator.form("/moderate/several", &form).await.status(), StatusCode::SEE_OTHER);
     assert_eq!(Browser::nobody(barn).get(VIDEO).await.status(), StatusCode::FORBIDDEN);
     assert_eq!(Browser::nobody(attic).get(VIDEO).await.status(), StatusCode::OK, "hidden here alone");
-    let log = barn.own("/api/v1/audit").await.unwrap()["items"][0]["what"].clone();
+    let log = barn.get_as_admin("/api/v1/audit").await.unwrap()["items"][0]["what"].clone();
     assert_eq!(log, "hid 2 videos: both");
 }

@@ -21,7 +21,7 @@ fn ids(found: &Value) -> Vec<String> {
 
 async fn finds(node: &Node, query: &str, wanted: &[&str]) {
     let path = path(query);
-    let there = async || Ok(ids(&node.own(&path).await?) == wanted);
+    let there = async || Ok(ids(&node.get_as_admin(&path).await?) == wanted);
     node.until(&format!("“{query}” finds {wanted:?}"), there).await.unwrap();
 }
 
@@ -40,7 +40,7 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     .await;
     write_audio_folder(dirs[1].path(), &[("sm3", "秘密のピアノ", &["音MAD"])]).await;
     import_folder(&node, dirs[0].path(), None).await;
-    node.say(&["group", "create", "夜", "--private"]).await.unwrap();
+    node.cli_json(&["group", "create", "夜", "--private"]).await.unwrap();
     import_folder(&node, dirs[1].path(), Some("夜")).await;
 
     let (one, two, three) = ("niconico:sm1", "niconico:sm2", "niconico:sm3");
@@ -76,7 +76,7 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     assert!(embedded.headers()["content-security-policy"].to_str().unwrap().contains("frame-ancestors *"));
     assert!(embedded.text().await.unwrap().contains("id=\"player\""));
     assert_eq!(reqwest::get(node.url("/embed/niconico%3Asm3")).await.unwrap().status(), 404);
-    let said = node.say(&["search", "--", "tag:音MAD", "-販売"]).await.unwrap();
+    let said = node.cli_json(&["search", "--", "tag:音MAD", "-販売"]).await.unwrap();
     assert_eq!(ids(&said), [three]);
 
     // The index contains no original data, so it can be deleted.
