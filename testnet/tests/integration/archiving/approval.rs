@@ -37,8 +37,8 @@ fn served(fixture: &Fixture, numbers: impl Iterator<Item = u64>) -> u64 {
 
 /// Runs a command on a node. If it fails, returns its error message.
 async fn approve(node: &Node, args: &[&str]) {
-    let said = node.cli(&[&["approve"], args].concat()).await.unwrap();
-    assert!(said.status.success(), "{args:?}: {}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&[&["approve"], args].concat()).await.unwrap();
+    assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
 }
 
 async fn becomes(node: &Node, number: u64, state: &str, code: &str) {
@@ -57,14 +57,14 @@ async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
     node.cli_json(&["group", "policy", "--approve", "always"]).await.unwrap();
     let home = node.get_as_admin("/api/v1/groups").await.unwrap()[0]["id"].as_str().unwrap().to_owned();
     let rules = json!({ "categories": [{ "name": "Music", "words": ["音mad"] }] });
-    let answer = node.post(&format!("/api/v1/groups/{home}/rules"), &rules).await.unwrap();
-    assert_eq!(answer.json::<Value>().await.unwrap()["approve"], "always");
+    let response = node.post(&format!("/api/v1/groups/{home}/rules"), &rules).await.unwrap();
+    assert_eq!(response.json::<Value>().await.unwrap()["approve"], "always");
     // Seven videos, sm30001 to sm30007. Even numbers have the tag 音MAD, and every third one has another creator.
     let all = || FIRST..FIRST + 7;
-    let answer = node.post("/api/v1/requests", &json!({ "url": tag_url("APPROVE_7") })).await.unwrap();
-    let id = answer.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let response = node.post("/api/v1/requests", &json!({ "url": tag_url("APPROVE_7") })).await.unwrap();
+    let id = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let queue = async || node.get_as_admin("/api/v1/approvals").await;
-    node.until("all wait", async || Ok(queue().await?["waiting"] == 7)).await.unwrap();
+    node.until("all videos are waiting", async || Ok(queue().await?["waiting"] == 7)).await.unwrap();
     let seen = queue().await.unwrap();
     let categories = json!([{ "name": null, "count": 4 }, { "name": "Music", "count": 3 }]);
     assert_eq!(seen["categories"], categories);
@@ -121,14 +121,16 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     let [a, b] = &nodes;
     a.cli_json(&["group", "policy", GROUP, "--approve", "new-creators"]).await.unwrap();
     let heard = async || Ok(b.cli_json(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
-    b.until("the rules are heard of", heard).await.unwrap();
+    b.until("the new rules have arrived", heard).await.unwrap();
     // The node is a member, but not an admin.
-    let said = b.cli(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
-    assert!(String::from_utf8_lossy(&said.stderr).contains("nly an admin"), "{said:?}");
+    let output = b.cli(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("nly an admin"), "{output:?}");
     request_in_group(a, &tag_url("NEWCOMERS_6")).await;
     let group = b.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/approvals?group={group}");
-    b.until("all wait", async || Ok(b.get_as_admin(&path).await?["waiting"] == 6)).await.unwrap();
+    b.until("all videos are waiting", async || Ok(b.get_as_admin(&path).await?["waiting"] == 6))
+        .await
+        .unwrap();
     assert_eq!(b.get_as_admin(&path).await.unwrap()["creators"].as_array().unwrap().len(), 2);
     // sm30001, 2, 4 and 5 are by one creator, 3 and 6 by another.
     approve(b, &["niconico:sm30001", "--group", GROUP]).await;
@@ -162,5 +164,5 @@ async fn missing_creators_and_tags_are_fetched_before_approval() {
     assert_eq!((1..=3).map(|n| fixture.served(&format!("fxm{n}"))).sum::<u64>(), 0);
     approve(&node, &["--creator", "fixtube/u1"]).await;
     let done = async || Ok((1..=3).all(|n| fixture.served(&format!("fxm{n}")) == 1));
-    node.until("all are fetched", done).await.unwrap();
+    node.until("all videos are downloaded", done).await.unwrap();
 }

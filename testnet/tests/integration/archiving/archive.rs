@@ -128,6 +128,6 @@ async fn download_is_retried_after_a_temporary_site_failure() {
     let id = node.request(&url).await.unwrap();
     node.settled(&id, &["gone"]).await.unwrap();
     fixture.set_error("fx8", None);
-    assert_eq!(node.request(&url).await.unwrap(), id, "what is gone can be asked for again");
+    assert_eq!(node.request(&url).await.unwrap(), id, "a deleted video can be requested again");
     node.settled(&id, &["done"]).await.unwrap();
 }

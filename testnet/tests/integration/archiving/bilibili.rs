@@ -125,8 +125,8 @@ async fn space_is_archived_except_for_deleted_videos() {
     assert_eq!(stands(&node, &id).await, expected);
     // If the check of the site fails, the node still shows the archived details.
     let retry = async || {
-        let said = node.cli(&["requests", "retry", &id]).await.unwrap();
-        assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+        let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     };
     fixture.set_error("7004", Some("412"));
     retry().await;
@@ -142,7 +142,7 @@ async fn space_is_archived_except_for_deleted_videos() {
         Ok(all.contains(&stand("BV1Hora00005", "done", ""))
             && all.contains(&stand("BV1Hora00001", "done", "")))
     };
-    node.until("the new one is there, and the old one still", there).await.unwrap();
+    node.until("the new video is archived and the old one stays", there).await.unwrap();
     assert_eq!(fixture.served("BV1Hora00001"), 1);
 }
 
@@ -156,16 +156,16 @@ async fn all_parts_are_archived_although_the_space_does_not_list_them() {
     let mut expected = vec![stand("BV1Hora00001", "done", ""), stand("BV1Part00013", "refused", "parts")];
     expected.extend((1..=3).map(|n| stand(&format!("BV1Part00013_p{n}"), "done", "")));
     let all = async || Ok(stands(&node, &id).await == expected);
-    node.until("all parts are there", all).await.unwrap();
+    node.until("all parts are archived", all).await.unwrap();
     let seen = node.settled(&id, &["done"]).await.unwrap();
     assert_eq!((&seen["counts"]["done"], &seen["counts"]["failed"]), (&json!(4), &json!(0)), "{seen}");
     // Only the four downloads use the player's API. Listing the videos does not.
     assert_eq!(fixture.hits("api.bilibili.com/x/player/wbi/playurl"), 4);
     // A later check finds the same video.
-    let said = node.cli(&["requests", "retry", &id]).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     node.settled(&id, &["done"]).await.unwrap();
-    node.until("all parts are there", all).await.unwrap();
+    node.until("all parts are archived", all).await.unwrap();
     (1..=3).for_each(|n| assert_eq!(fixture.served(&format!("BV1Part00013_p{n}")), 1));
 }
 
@@ -213,12 +213,12 @@ async fn channel_is_archived_with_its_tabs_and_their_playlists() {
         stand("fxterminated", "gone", "gone"),
     ]);
     assert_eq!(stands(&node, &id).await, expected);
-    assert_eq!(fixture.served("fxm4"), 1, "what several lists name is downloaded once");
+    assert_eq!(fixture.served("fxm4"), 1, "a video in several lists is downloaded once");
     fixture.grow("rabbit_4", 1);
     fixture.vanish("fxm2");
-    let said = node.cli(&["requests", "retry", &id]).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let there = async || Ok(stands(&node, &id).await.contains(&stand("fxm5", "done", "")));
-    node.until("the new one is there", there).await.unwrap();
+    node.until("the new video is archived", there).await.unwrap();
     assert!(stands(&node, &id).await.contains(&stand("fxm2", "done", "")));
 }

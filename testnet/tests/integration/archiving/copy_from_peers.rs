@@ -30,7 +30,7 @@ async fn video_of_a_followed_node_is_copied_into_the_group() {
         let captures = whole(&a, &made).await["captures"].clone();
         Ok(captures.as_array().into_iter().flatten().any(|capture| capture["node"] == me.as_str()))
     };
-    a.until("it is captured in the group", ours).await.unwrap();
+    a.until("the group has a capture of the video", ours).await.unwrap();
     assert_eq!(fixture.served("sm9"), 1, "the site was asked once\n{}", a.log());
     // The video plays without the other node.
     x.kill().await.unwrap();
@@ -62,7 +62,7 @@ async fn deleted_video_is_copied_from_unknown_peers_if_allowed() {
     let keep = "/api/v1/videos/fixtube%3Afxm1/keep";
     assert_eq!(stranger.post(keep, &json!({})).await.unwrap().status(), 202);
     let kept = async || Ok(whole(&stranger, &made).await["held"] == "whole");
-    stranger.until("it is kept whole", kept).await.unwrap();
+    stranger.until("the video is stored completely", kept).await.unwrap();
     for (node, adopt, state) in &wanting {
         let request = node.request(&url).await.unwrap();
         let ended = node.settled(&request, &["done", "gone"]).await.unwrap();
@@ -118,7 +118,7 @@ async fn worse_capture_plays_while_the_better_one_is_unavailable() {
 
     good.kill().await.unwrap();
     let own = async || Ok(whole(&poor, &first).await["manifest"] == first["manifest"]);
-    poor.until("what this node has itself is shown", own).await.unwrap();
+    poor.until("the local capture is shown", own).await.unwrap();
     let video = whole(&poor, &first).await;
     assert_eq!(video["held"], "whole", "{video}");
     assert!(poor.play_through(&video).await.unwrap() > 0);

@@ -14,8 +14,8 @@ use crate::support::{
 /// Requests a channel without video and audio, which this test does not need.
 async fn follow(node: &Node, url: &str, group: Value) -> String {
     let body = json!({ "url": url, "group": group, "options": { "media": false } });
-    let answer = node.post("/api/v1/requests", &body).await.unwrap();
-    let said: Value = answer.json().await.unwrap();
+    let response = node.post("/api/v1/requests", &body).await.unwrap();
+    let said: Value = response.json().await.unwrap();
     let id = said["id"].as_str().unwrap_or_else(|| panic!("{said}")).to_owned();
     let listed = async || Ok(request_status(node, &id).await["checked_at"].is_u64());
     node.until("the channel is listed", listed).await.unwrap();
@@ -129,7 +129,7 @@ async fn the_follow_button_also_archives_new_uploads() {
     let form = |archive: &'static str| {
         [("do", "follow"), ("search", "by=fixtube/u1"), ("at", "creator"), ("archive", archive)]
     };
-    let page = Browser::nobody(&node).get("/watch/fixtube%3Afx1").await.text().await.unwrap();
+    let page = Browser::visitor(&node).get("/watch/fixtube%3Afx1").await.text().await.unwrap();
     assert!(page.contains("You need an account to follow"), "{page}");
     // Viewers can follow, but not archive.
     assert_eq!(bob.form("/following", &form("new")).await.status(), StatusCode::FORBIDDEN);

@@ -94,7 +94,7 @@ impl Pool {
 
     async fn until_some(&self, request: &str, videos: u64) {
         let some = async || Ok(self.seen(request).await?["counts"]["done"].as_u64() >= Some(videos));
-        self.nodes[0].until_within(self.limit, "some of it is there", some).await.unwrap();
+        self.nodes[0].until_within(self.limit, "the first videos are archived", some).await.unwrap();
     }
 
     async fn until_nothing_is_left(&self, request: &str) {
@@ -104,7 +104,7 @@ impl Pool {
             let (counts, state) = (&seen["counts"], &seen["state"]);
             Ok(counts["running"] == 0 && counts["waiting"] == 0 && state == "done")
         };
-        self.nodes[0].until_within(self.limit, "everything that can be had is there", ended).await.unwrap();
+        self.nodes[0].until_within(self.limit, "all available videos are archived", ended).await.unwrap();
     }
 
     /// State of each video of a request, by the site's ID.
@@ -134,7 +134,7 @@ impl Pool {
             last = self.stands(request).await?;
             Ok(last == *expected)
         };
-        let waited = self.nodes[0].until_within(self.limit, "each video stands as it should", all).await;
+        let waited = self.nodes[0].until_within(self.limit, "each video has the expected state", all).await;
         let wrong: Vec<_> = expected.iter().filter(|(id, stand)| last.get(*id) != Some(stand)).collect();
         let more: Vec<_> = last.iter().filter(|(id, _)| !expected.contains_key(*id)).collect();
         waited.unwrap_or_else(|error| panic!("{error}; expected {wrong:?}; too many {more:?}"));
@@ -151,7 +151,7 @@ impl Pool {
         let wrong: BTreeSet<_> = expected.iter().filter(|(id, (state, _))| is_wrong(id, state)).collect();
         assert!(wrong.is_empty(), "each is downloaded once: {wrong:?}");
         let guests = self.fixture.guests();
-        assert!(guests.len() > 1, "several took part: {guests:?}");
+        assert!(guests.len() > 1, "several nodes took part: {guests:?}");
         assert!(guests.values().all(|(most, bans)| *most <= MOST && *bans == 0), "{guests:?}");
         record_measurement(&format!(
             "{what} by {} nodes in {took} s; each one's busiest minute had {guests:?} requests and bans",

@@ -27,7 +27,7 @@ async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     assert!(said["reason"].as_str().unwrap().contains("paused until"), "{said}");
     node.kill().await.unwrap();
     node.restart().await.unwrap();
-    let page = Browser::operator(&node).await.get("/archive").await.text().await.unwrap();
+    let page = Browser::admin(&node).await.get("/archive").await.text().await.unwrap();
     assert!(page.contains("Paused until") && page.contains("Resume now"), "{page}");
     assert_eq!(fixture.served("sm9"), 0);
     assert_eq!(node.cli_json(&["resume"]).await.unwrap()["rests"], false);
@@ -54,12 +54,12 @@ async fn paused_node_delays_copies_but_fetches_watched_videos() {
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
     let known = async || Ok(barn.get_as_admin(VIDEO).await?["manifest"].is_string());
-    barn.until("the other one knows the video", known).await.unwrap();
+    barn.until("the other node lists the video", known).await.unwrap();
     barn.cli_json(&["pause"]).await.unwrap();
     assert!(barn.cli(&["keep", "niconico:sm1"]).await.unwrap().status.success());
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     assert_ne!(storage_state(barn, VIDEO).await, "whole", "the original is not part of what is played");
     barn.cli_json(&["resume"]).await.unwrap();
     let kept = async || Ok(storage_state(barn, VIDEO).await == "whole");
-    barn.until("it is kept", kept).await.unwrap();
+    barn.until("the copy is stored", kept).await.unwrap();
 }

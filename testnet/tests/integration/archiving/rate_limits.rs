@@ -55,8 +55,8 @@ async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     let page = page.text().await.unwrap();
     assert!(page.contains("nicovideo.jp is limiting requests"), "{page}");
     fixture.set_error("sm9", None);
-    let answer = node.post("/api/v1/sites/nicovideo.jp/resume", &json!({})).await.unwrap();
-    assert!(answer.status().is_success());
+    let response = node.post("/api/v1/sites/nicovideo.jp/resume", &json!({})).await.unwrap();
+    assert!(response.status().is_success());
     assert_eq!(site(&node).await["code"], Value::Null);
     node.settled(&id, &["done"]).await.unwrap();
 }
@@ -75,11 +75,11 @@ async fn interrupted_listing_resumes_at_its_position() {
         seen["count"].as_u64().unwrap()
     };
     let some = async || Ok(count(&node).await >= 500);
-    node.until("some of it is listed", some).await.unwrap();
+    node.until("the listing has begun", some).await.unwrap();
     node.kill().await.unwrap();
     node.restart().await.unwrap();
     let all = async || Ok(count(&node).await == 2_000);
-    node.until("all of it is listed", all).await.unwrap();
+    node.until("the listing is complete", all).await.unwrap();
     let pages = fixture.hits(SEARCH);
     // The first page, which has the total, and a video that may have been deleted in the meantime.
     assert!(pages <= 21 + 5, "{pages} pages were asked for");
@@ -92,8 +92,8 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     let give = async |site: &str, text: String| {
         let path = format!("/api/v1/sites/{site}/cookies");
         let ask = node.http_request(Method::PUT, &path).bearer_auth(node.token());
-        let answer = ask.json(&json!({ "cookies": text })).send().await.unwrap();
-        (answer.status().as_u16(), answer.text().await.unwrap())
+        let response = ask.json(&json!({ "cookies": text })).send().await.unwrap();
+        (response.status().as_u16(), response.text().await.unwrap())
     };
     let cookie = |end: u64| format!(".nicovideo.jp\tTRUE\t/\tTRUE\t{end}\tuser_session\tsecret\n");
     for (site, text, code) in [

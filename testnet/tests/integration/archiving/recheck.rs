@@ -18,8 +18,8 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     let before = node.get_as_admin(path).await.unwrap();
     assert_eq!((before["looks"].as_array().unwrap().len(), made.len()), (0, 1));
     let ask = async || {
-        let answer = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
-        assert_eq!(answer.status(), 202);
+        let response = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
+        assert_eq!(response.status(), 202);
     };
     let look = async || {
         ask().await;
@@ -34,7 +34,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
             }
             Ok(job.is_none())
         };
-        node.until("nothing looks at it any more", over).await.unwrap();
+        node.until("no recheck is running", over).await.unwrap();
     };
     // Nothing has changed on the site, so there is no new revision.
     look().await;
@@ -42,7 +42,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     fixture.remake("sm9");
     look().await;
     let told = async || Ok(node.get_as_admin(path).await?["title"].as_str().unwrap().ends_with('改'));
-    node.until("the title is another one", told).await.unwrap();
+    node.until("the title has changed", told).await.unwrap();
     let after = node.get_as_admin(path).await.unwrap();
     assert_eq!(after["looks"].as_array().unwrap().len(), 1, "{after}");
     assert_eq!(after["captures"][0]["revisions"].as_array().unwrap().last(), Some(&after["manifest"]));
@@ -58,7 +58,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     fixture.set_error("sm9", Some("removed"));
     look().await;
     let gone = async || Ok(node.get_as_admin(path).await?["gone_at"].is_u64());
-    node.until("it is gone there", gone).await.unwrap();
+    node.until("the video is marked as deleted on its site", gone).await.unwrap();
     let home = async || Ok(String::from_utf8_lossy(&node.bytes("/").await?).contains("Saved from deletion"));
     node.until("the home page shows it as saved from deletion", home).await.unwrap();
     assert_eq!(node.get_as_admin(path).await.unwrap()["state"], "done");
@@ -100,16 +100,16 @@ async fn video_without_any_copy_is_downloaded_again() {
     node.archive(&url).await.unwrap();
     assert_eq!(fixture.served("fxm8"), 2);
     let again = async || Ok(node.get_as_admin("/api/v1/videos/fixtube%3Afxm8").await?["held"] == "whole");
-    node.until("all of it is here again", again).await.unwrap();
+    node.until("the video is stored completely again", again).await.unwrap();
     assert!(
         node.play_through(&node.get_as_admin("/api/v1/videos/fixtube%3Afxm8").await.unwrap()).await.unwrap()
             > 0
     );
     // After the copy was deleted on this node, a new request downloads the video again.
-    let answer =
+    let response =
         node.http_request(reqwest::Method::DELETE, "/api/v1/videos/fixtube%3Afxm8").bearer_auth(node.token());
-    let answer = answer.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
-    assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
+    let response = response.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
+    assert!(response.status().is_success(), "{}", response.text().await.unwrap());
     node.archive(&url).await.unwrap();
     assert_eq!(fixture.served("fxm8"), 3);
 }
@@ -122,15 +122,15 @@ async fn deleted_video_is_restored_by_an_import() {
     import_folder(&node, dir.path(), None).await;
     let idle =
         async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
-    node.until("nothing is made of it any more", idle).await.unwrap();
+    node.until("the video has no more jobs", idle).await.unwrap();
     // The video can be deleted even if the list of its parts is damaged on the disk.
     let manifest = node.get_as_admin(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let folders = std::fs::read_dir(node.data().join("blobs")).unwrap().flatten();
     let file = folders.map(|folder| folder.path().join(&manifest)).find(|file| file.is_file()).unwrap();
     std::fs::write(file, "").unwrap();
-    let answer = node.http_request(reqwest::Method::DELETE, path).bearer_auth(node.token());
-    let answer = answer.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
-    assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
+    let response = node.http_request(reqwest::Method::DELETE, path).bearer_auth(node.token());
+    let response = response.json(&json!({ "reason": "a try", "last": true })).send().await.unwrap();
+    assert!(response.status().is_success(), "{}", response.text().await.unwrap());
     assert_ne!(node.get_as_admin(path).await.unwrap()["held"], "whole");
     // Another folder with the same video, like that of another program.
     let other = tempfile::tempdir().unwrap();
@@ -151,14 +151,14 @@ async fn better_quality_is_archived_as_a_second_capture() {
     let path = "/api/v1/videos/fixtube%3Afxm7";
     let before = node.get_as_admin(path).await.unwrap();
     fixture.remake("fxm7");
-    let answer = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
-    assert_eq!(answer.status(), 202);
+    let response = node.post(&format!("{path}/look"), &json!({})).await.unwrap();
+    assert_eq!(response.status(), 202);
     let better = async || {
         let now = node.get_as_admin(path).await?;
         let tallest = now["renditions"].as_array().unwrap().iter().filter_map(|r| r["height"].as_u64()).max();
         Ok(tallest == Some(360) && now["state"] == "done")
     };
-    node.until("the better one is shown", better).await.unwrap();
+    node.until("the better capture is shown", better).await.unwrap();
     let after = node.get_as_admin(path).await.unwrap();
     assert_eq!(after["captures"].as_array().unwrap().len(), 2, "{after}");
     assert_eq!(after["captures"][1]["id"], before["captures"][0]["id"]);
@@ -180,9 +180,9 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let url = "https://www.nicovideo.jp/watch/sm21";
     let asked = json!({ "url": url, "options": { "media": false } });
-    let answer: serde_json::Value =
+    let response: serde_json::Value =
         node.post("/api/v1/requests", &asked).await.unwrap().json().await.unwrap();
-    let id = answer["id"].as_str().unwrap();
+    let id = response["id"].as_str().unwrap();
     node.settled(id, &["done"]).await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm21";
     let video = node.get_as_admin(path).await.unwrap();
@@ -194,7 +194,7 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     node.post(&format!("/api/v1/requests/{id}"), &json!({ "options": { "media": true } })).await.unwrap();
     node.post(&format!("{path}/look"), &json!({})).await.unwrap();
     let whole = async || Ok(!node.get_as_admin(path).await?["renditions"].as_array().unwrap().is_empty());
-    node.until("its picture is there", whole).await.unwrap();
+    node.until("the video has its media", whole).await.unwrap();
     let video = node.get_as_admin(path).await.unwrap();
     assert!(node.play_through(&video).await.unwrap() > 0);
     assert_eq!(fixture.served("sm21"), 1);

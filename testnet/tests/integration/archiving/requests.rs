@@ -6,15 +6,15 @@ use serde_json::{Value, json};
 use crate::support::groups::{form_group, request_in_group};
 
 async fn ask(node: &Node, url: &str, options: &Value) -> String {
-    let answer = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
-    let body: Value = answer.json().await.unwrap();
+    let response = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
+    let body: Value = response.json().await.unwrap();
     body["id"].as_str().unwrap_or_else(|| panic!("{body}")).to_owned()
 }
 
 async fn change(node: &Node, id: &str, body: &Value) -> Value {
-    let answer = node.post(&format!("/api/v1/requests/{id}"), body).await.unwrap();
-    assert!(answer.status().is_success(), "{:?}", answer.text().await);
-    answer.json().await.unwrap()
+    let response = node.post(&format!("/api/v1/requests/{id}"), body).await.unwrap();
+    assert!(response.status().is_success(), "{:?}", response.text().await);
+    response.json().await.unwrap()
 }
 
 async fn one(node: &Node, id: &str) -> Value {
@@ -34,7 +34,7 @@ async fn paused_request_starts_no_jobs_until_it_is_resumed() {
     fixture.set_rate(None);
     // Running jobs finish. No others start, even if the same link is requested again.
     let still = async || Ok(one(&node, &id).await["counts"]["running"] == 0);
-    node.until("nothing is at work", still).await.unwrap();
+    node.until("no job is running", still).await.unwrap();
     let videos = node.get_as_admin(&format!("/api/v1/requests/{id}/videos?limit=4")).await.unwrap();
     assert_eq!(videos["items"].as_array().unwrap().len(), 4);
     let path = format!("/api/v1/requests/{id}/videos?after={}", videos["next"].as_str().unwrap());
@@ -48,8 +48,8 @@ async fn paused_request_starts_no_jobs_until_it_is_resumed() {
         let name = video["id"].as_str().unwrap().trim_start_matches("fixtube:");
         assert_eq!(fixture.served(name), 0, "{name}");
     }
-    let said = node.cli(&["requests", "resume", &id]).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&["requests", "resume", &id]).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let ended = node.settled(&id, &["done"]).await.unwrap();
     assert_eq!(ended["counts"]["done"], 6, "{ended}");
 }
@@ -97,7 +97,7 @@ async fn removed_request_stops_keeps_its_videos_and_can_be_repeated() {
     (2..=5).for_each(|n| fixture.set_error(&format!("fxm{n}"), Some("503")));
     let id = ask(&node, &url, &json!({})).await;
     let first = async || Ok(one(&node, &id).await["counts"]["done"] == 1);
-    node.until("the first one is there", first).await.unwrap();
+    node.until("the first video is archived", first).await.unwrap();
     let waits = async || Ok(one(&node, &id).await["counts"]["waiting"] == 4);
     node.until("the others wait", waits).await.unwrap();
     change(&node, &id, &json!({ "stand": "removed" })).await;
@@ -123,10 +123,10 @@ async fn recheck_of_a_list_downloads_its_new_videos() {
     let pause = ended["next_check_at"].as_u64().unwrap() - ended["checked_at"].as_u64().unwrap();
     assert!((1..=900_000).contains(&pause), "{ended}");
     fixture.grow("YTPMV_1", 1);
-    let said = node.cli(&["requests", "retry", &id[id.len() - 8..]]).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&["requests", "retry", &id[id.len() - 8..]]).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let both = async || Ok(one(&node, &id).await["counts"]["done"] == 2);
-    node.until("the new one is there, too", both).await.unwrap();
+    node.until("the new video is archived", both).await.unwrap();
     assert_eq!(fixture.served("sm30001"), 1);
 }
 
@@ -152,12 +152,12 @@ async fn pausing_and_resuming_a_request_applies_to_all_members() {
         let row = one(&a, &id).await;
         Ok(row["stand"] == "paused" && row["options"]["title"] == "fxm" && row["code"] == "paused")
     };
-    a.until("the first one hears that it is paused", paused).await.unwrap();
+    a.until("the first node learns that the request is paused", paused).await.unwrap();
     (1..=3).for_each(|n| fixture.set_error(&format!("fxm{n}"), None));
     change(&a, &id, &json!({ "stand": "active" })).await;
     for node in [&a, &b] {
         let done = async || Ok(one(node, &id).await["counts"]["done"] == 3);
-        node.until("all is fetched", done).await.unwrap();
+        node.until("all videos are downloaded", done).await.unwrap();
     }
     for n in 1..=3 {
         assert_eq!(fixture.served(&format!("fxm{n}")), 1);
@@ -178,12 +178,12 @@ async fn duplicate_request_adds_a_subscriber_and_shares_its_priority() {
     assert_eq!((seen["subscribers"].as_u64(), seen["subscribed"].as_bool()), (Some(1), Some(false)));
     assert_eq!(request_in_group(two, &url).await, id, "it is the same request");
     let both = async || Ok(self::one(one, &id).await["subscribers"] == 2);
-    one.until("the other one hears of it", both).await.unwrap();
+    one.until("the other node receives the change", both).await.unwrap();
     assert_eq!(self::one(two, &id).await["subscribed"], true);
     for (priority, said) in [("high", 200), ("urgent", 400)] {
         let body = json!({ "options": { "priority": priority } });
-        let answer = one.post(&format!("/api/v1/requests/{id}"), &body).await.unwrap();
-        assert_eq!(answer.status(), said, "{priority}");
+        let response = one.post(&format!("/api/v1/requests/{id}"), &body).await.unwrap();
+        assert_eq!(response.status(), said, "{priority}");
     }
     let high = async || Ok(self::one(two, &id).await["options"]["priority"] == "high");
     two.until("the priority counts for all", high).await.unwrap();
@@ -201,7 +201,7 @@ async fn video_deleted_on_the_original_site_is_marked_and_kept() {
     assert_eq!(node.request(url).await.unwrap(), id);
     let video = async || node.get_as_admin("/api/v1/videos/niconico%3Asm30002").await;
     let gone = async || Ok(video().await?["gone_at"].is_number());
-    node.until("it is known that it is gone", gone).await.unwrap();
+    node.until("the video is marked as deleted on its site", gone).await.unwrap();
     let kept = video().await.unwrap();
     assert_eq!(kept["state"], "done");
     assert!(node.play_through(&kept).await.unwrap() > 0);

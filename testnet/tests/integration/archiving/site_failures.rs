@@ -22,9 +22,9 @@ async fn invalid_links_are_refused_immediately() {
         (json!({ "url": 7 }), "missing-url"),
         (json!(["https://site.example/"]), "missing-url"),
     ] {
-        let answer = node.post("/api/v1/requests", &body).await.unwrap();
-        assert_eq!(answer.status(), StatusCode::BAD_REQUEST, "{body}");
-        let said: Value = answer.json().await.unwrap();
+        let response = node.post("/api/v1/requests", &body).await.unwrap();
+        assert_eq!(response.status(), StatusCode::BAD_REQUEST, "{body}");
+        let said: Value = response.json().await.unwrap();
         assert_eq!(said["code"], code, "{body}");
         assert!(said["message"].as_str().unwrap().len() > 20, "{said}");
     }
@@ -111,9 +111,9 @@ async fn unknown_ids_and_paths_return_not_found() {
         ("/api/v1/videos?after=xyz".to_owned(), 400, "bad-cursor"),
         ("/api/v2/anything".to_owned(), 404, "unknown-path"),
     ] {
-        let answer = node.http_request(Method::GET, &path).send().await.unwrap();
-        assert_eq!(answer.status().as_u16(), status, "{path}");
-        let said: Value = answer.json().await.unwrap();
+        let response = node.http_request(Method::GET, &path).send().await.unwrap();
+        assert_eq!(response.status().as_u16(), status, "{path}");
+        let said: Value = response.json().await.unwrap();
         assert_eq!(said["code"], code, "{path}");
     }
     let page = node.http_request(Method::GET, "/watch/niconico%3Asm1").send().await.unwrap();

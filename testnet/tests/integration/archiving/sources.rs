@@ -63,7 +63,7 @@ async fn link_is_previewed_before_it_is_archived() {
     let node = Node::at(&fixture).await.unwrap();
     let short = inspected(&node, "https://nico.ms/sm9", true).await;
     assert_eq!((short["kind"].as_str(), short["id"].as_str()), (Some("video"), Some("niconico:sm9")));
-    assert_eq!(fixture.hits("www.nicovideo.jp/api/watch/v3_guest/sm9"), 0, "nobody was asked");
+    assert_eq!(fixture.hits("www.nicovideo.jp/api/watch/v3_guest/sm9"), 0, "the site received no request");
     let tag = inspected(&node, "https://www.nicovideo.jp/tag/YTPMV_2400", false).await;
     assert_eq!((tag["kind"].as_str(), tag["count"].as_u64()), (Some("playlist"), Some(2_401)), "{tag}");
     let says = "A list of about 2,401 videos (niconico tag). \u{201c}YTPMV_2400\u{201d} Needs about 7 GB, and 8 h if one node does all the work.";
@@ -73,8 +73,11 @@ async fn link_is_previewed_before_it_is_archived() {
     assert_eq!((wrong["kind"].as_str(), &wrong["id"]), (Some("unsupported"), &Value::Null));
     node.archive("https://nico.ms/sm9").await.unwrap();
     assert_eq!(inspected(&node, "https://www.nicovideo.jp/watch/sm9", true).await["archived"], true);
-    let said = node.cli(&["inspect", "https://nico.ms/sm9", "--offline"]).await.unwrap();
-    assert_eq!(String::from_utf8_lossy(&said.stdout).trim(), "One video (niconico). It is already archived.");
+    let output = node.cli(&["inspect", "https://nico.ms/sm9", "--offline"]).await.unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout).trim(),
+        "One video (niconico). It is already archived."
+    );
 }
 
 #[tokio::test]
@@ -178,7 +181,7 @@ async fn lists_of_every_kind_are_archived_completely() {
         assert_eq!(ended["counts"]["done"], 2, "{ended}");
     }
     for video in ["sm2001", "BV1Hora00001"] {
-        assert_eq!(fixture.served(video), 1, "what several lists name is fetched once");
+        assert_eq!(fixture.served(video), 1, "a video in several lists is downloaded once");
     }
 }
 

@@ -19,8 +19,8 @@ const PLAYLIST: &str = "https://www.youtube.com/playlist?list=PLfixture_own";
 async fn request(node: &Node, url: &str, mut options: Value) -> String {
     options["media"] = json!(options["media"] == true);
     options["comments"] = json!(false);
-    let answer = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
-    let body: Value = answer.json().await.unwrap();
+    let response = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
+    let body: Value = response.json().await.unwrap();
     body["id"].as_str().unwrap_or_else(|| panic!("{body}")).to_owned()
 }
 

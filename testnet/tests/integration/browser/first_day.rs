@@ -30,11 +30,11 @@ async fn incomplete_request_lists_its_failures_and_hides_paths_from_visitors() {
     assert_eq!((&list["counts"]["done"], &list["counts"]["failed"]), (&json!(1), &json!(4)), "{list}");
     // A folder on this computer with a file that is not a video.
     let dir = tempfile::tempdir().unwrap();
-    let films = dir.path().join("My films");
-    fs::create_dir(&films).unwrap();
-    fs::copy(samples().await.unwrap().join("audio.m4a"), films.join("song.m4a")).unwrap();
-    fs::write(films.join("broken.mp4"), "no film").unwrap();
-    let import = node.post("/api/v1/imports", &json!({ "dir": films })).await.unwrap();
+    let videos = dir.path().join("My films");
+    fs::create_dir(&videos).unwrap();
+    fs::copy(samples().await.unwrap().join("audio.m4a"), videos.join("song.m4a")).unwrap();
+    fs::write(videos.join("broken.mp4"), "no film").unwrap();
+    let import = node.post("/api/v1/imports", &json!({ "dir": videos })).await.unwrap();
     let import: Value = import.error_for_status().unwrap().json().await.unwrap();
     let folder = import["id"].as_str().unwrap();
     node.settled(folder, &["needs-operator"]).await.unwrap();
@@ -44,7 +44,7 @@ async fn incomplete_request_lists_its_failures_and_hides_paths_from_visitors() {
     let seen =
         run_browser_script("results.mjs", &["--login", &node.login, "--path", &paths], "results", &[&node])
             .await;
-    let text = |who: &str, path: &str| seen[who][path].as_str().unwrap().to_owned();
+    let text = |user: &str, path: &str| seen[user][path].as_str().unwrap().to_owned();
     for page in ["/archive", &list] {
         let said = text("own", page);
         assert!(said.contains("Incomplete 1 done 4 failed"), "{said}");
@@ -60,8 +60,8 @@ async fn incomplete_request_lists_its_failures_and_hides_paths_from_visitors() {
     for path in
         ["requests", "jobs", "videos", "node", &format!("requests/{}", import["id"].as_str().unwrap())]
     {
-        let answer = node.get(&format!("/api/v1/{path}")).await.unwrap().to_string();
-        assert!(!answer.contains(place) && !answer.contains("file:///"), "{path}: {answer}");
+        let response = node.get(&format!("/api/v1/{path}")).await.unwrap().to_string();
+        assert!(!response.contains(place) && !response.contains("file:///"), "{path}: {response}");
     }
     assert_usable(&seen);
 }

@@ -104,7 +104,7 @@ async fn new_user_signs_up_searches_and_comments() {
     assert_eq!(seen["tagged"]["titles"].as_array().unwrap().len(), 2, "{seen}");
     assert_eq!((&seen["tagged"]["chips"][0], &seen["everything"]), (&"tag: 音MAD".into(), &3.into()));
     assert_eq!(seen["said"], serde_json::json!(["0:02 ここ伝説\n<b>二行目</b>", "yes"]));
-    assert_eq!(seen["typed"], "half a sentence", "what is typed stays while the page changes");
+    assert_eq!(seen["typed"], "half a sentence", "typed text survives an update of the page");
     assert_eq!(seen["after"], serde_json::json!(["from elsewhere", "Deleted by its author.", "yes"]));
     assert_eq!(seen["keptHere"], serde_json::json!([videos[0].1]));
     assert_eq!(seen["followed"]["words"], serde_json::json!(["tag: 音MAD"]));
@@ -162,7 +162,7 @@ async fn admin_pages_work_and_an_account_moves_to_another_node() {
         let path = format!("/api/v1/videos/niconico%3A{id}");
         for node in &nodes {
             let there = async || Ok(node.get_as_admin(&path).await?["manifest"].is_string());
-            node.until("it is there", there).await.unwrap();
+            node.until("the video has arrived", there).await.unwrap();
         }
     };
     add("sm1", "Kettle Symphony").await;

@@ -46,8 +46,8 @@ async fn is_light(node: &Node) {
             // While a node is busy, it sends the original thumbnail first.
             let path = format!("{poster}/{size}.avif");
             let small = async || {
-                let answer = node.http_request(Method::GET, &path).send().await?.error_for_status()?;
-                Ok(answer.headers()[header::CONTENT_TYPE] == "image/avif")
+                let response = node.http_request(Method::GET, &path).send().await?.error_for_status()?;
+                Ok(response.headers()[header::CONTENT_TYPE] == "image/avif")
             };
             node.until("the node creates small thumbnails", small).await.unwrap();
         }

@@ -20,9 +20,9 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     let post = || node.http_request(Method::POST, "/api/v1/requests").body(body.clone());
     let json_type = (header::CONTENT_TYPE, "application/json");
     let code = async |request: reqwest::RequestBuilder| {
-        let answer = request.send().await.unwrap();
-        let status = answer.status().as_u16();
-        (status, answer.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned())
+        let response = request.send().await.unwrap();
+        let status = response.status().as_u16();
+        (status, response.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned())
     };
     let with_token = || post().bearer_auth(node.token());
     let typed = |request: reqwest::RequestBuilder| request.header(json_type.0.clone(), json_type.1);
@@ -32,16 +32,16 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     assert_eq!(code(typed(with_token())).await, (400, "not-a-url".to_owned()));
     let bare =
         node.http_request(Method::DELETE, "/api/v1/rest").bearer_auth(node.token()).send().await.unwrap();
-    assert_eq!(bare.status(), StatusCode::OK, "where there is no body there is nothing to say of it");
+    assert_eq!(bare.status(), StatusCode::OK, "a request without a body needs no content type");
     let foreign = typed(with_token()).header(header::ORIGIN, "https://evil.example");
     assert_eq!(code(foreign).await, (403, "other-origin".to_owned()));
     let rebound = typed(with_token()).header(header::HOST, "evil.example");
     assert_eq!(code(rebound).await, (421, "unknown-host".to_owned()));
 
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
-    assert_eq!(answer.status(), StatusCode::SEE_OTHER);
-    let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
+    let response = node.http_request(Method::GET, &link).send().await.unwrap();
+    assert_eq!(response.status(), StatusCode::SEE_OTHER);
+    let cookie = response.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
     assert!(cookie.contains("HttpOnly") && cookie.contains("SameSite=Lax"), "{cookie}");
     let cookie = cookie.split(';').next().unwrap().to_owned();
     let again = node.http_request(Method::GET, &link).send().await.unwrap();
@@ -56,8 +56,9 @@ async fn changes_need_a_token_or_a_session_from_the_same_origin() {
 async fn a_session_and_the_identity_survive_a_restart() {
     let mut node = Node::start(&[]).await.unwrap();
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
-    let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
+    let response = node.http_request(Method::GET, &link).send().await.unwrap();
+    let cookie =
+        response.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
     let id = node.get("/api/v1/node").await.unwrap()["node_id"].clone();
     node.kill().await.unwrap();
     node.restart().await.unwrap();
@@ -92,7 +93,7 @@ async fn blobs_are_served_as_immutable_and_support_ranges() {
     assert!(whole.headers()[header::CACHE_CONTROL].to_str().unwrap().contains("immutable"));
     let whole = whole.bytes().await.unwrap();
     let cid: horahora_protocol::Cid = manifest.parse().unwrap();
-    assert!(cid.matches(&whole), "the bytes are what the address names");
+    assert!(cid.matches(&whole), "the bytes match their CID");
 
     let part = get(header::RANGE, "bytes=2-5").await.unwrap();
     assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);

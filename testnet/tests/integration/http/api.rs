@@ -57,9 +57,9 @@ async fn openapi_document_states_the_role_of_each_operation() {
 async fn all_errors_have_the_same_json_format() {
     let node = Node::start(&[]).await.unwrap();
     let code = async |request: reqwest::RequestBuilder| {
-        let answer = request.send().await.unwrap();
-        let status = answer.status().as_u16();
-        (status, answer.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned())
+        let response = request.send().await.unwrap();
+        let status = response.status().as_u16();
+        (status, response.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned())
     };
     let get = |path: &str| node.http_request(Method::GET, path);
     let post = |path: &str, body: &'static str| {
@@ -82,12 +82,12 @@ async fn all_errors_have_the_same_json_format() {
 #[tokio::test]
 async fn api_page_lists_every_operation_without_external_resources() {
     let node = Node::start(&[]).await.unwrap();
-    let answer = node.http_request(Method::GET, "/api").send().await.unwrap();
-    assert_eq!(answer.status(), StatusCode::OK);
+    let response = node.http_request(Method::GET, "/api").send().await.unwrap();
+    assert_eq!(response.status(), StatusCode::OK);
     assert!(
-        answer.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("script-src 'self'")
+        response.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("script-src 'self'")
     );
-    let page = answer.text().await.unwrap();
+    let page = response.text().await.unwrap();
     let document = node.get("/api/v1/openapi.json").await.unwrap();
     for (path, item) in document["paths"].as_object().unwrap() {
         for method in item.as_object().unwrap().keys() {
@@ -125,8 +125,9 @@ async fn api_page_is_translated_and_the_openapi_document_stays_english() {
 }
 
 /// An access token of a user.
-async fn token(who: &Browser<'_>, may: &str) -> String {
-    let made = who.send(Method::POST, "/api/v1/account/tokens", &json!({ "name": "test", "may": may })).await;
+async fn token(user: &Browser<'_>, may: &str) -> String {
+    let made =
+        user.send(Method::POST, "/api/v1/account/tokens", &json!({ "name": "test", "may": may })).await;
     made.json::<Value>().await.unwrap()["token"].as_str().unwrap().to_owned()
 }
 
@@ -164,9 +165,9 @@ async fn ask(
         .env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests"));
     command.env("PYTHONDONTWRITEBYTECODE", "1").env("HORAHORA_IDS", ids.to_string()).env("NO_PROXY", "*");
     command.args(["--report", "ndjson", "--report-ndjson-path", "asked.ndjson"]);
-    let said = command.kill_on_drop(true).output().await.unwrap();
-    let text = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(text.contains("generated,"), "it ran: {text}{}", String::from_utf8_lossy(&said.stderr));
+    let output = command.kill_on_drop(true).output().await.unwrap();
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(text.contains("generated,"), "it ran: {text}{}", String::from_utf8_lossy(&output.stderr));
     let asked = fs::read_to_string(dir.join("asked.ndjson")).unwrap();
     for event in asked.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
         let told = &event["ScenarioFinished"]["recorder"];
@@ -176,7 +177,7 @@ async fn ask(
             reached.insert(told["label"].as_str().unwrap().to_owned());
         }
     }
-    (!said.status.success()).then_some(text)
+    (!output.status.success()).then_some(text)
 }
 
 #[tokio::test]
@@ -226,9 +227,9 @@ async fn generated_requests_get_the_documented_responses() {
 async fn ids(node: &Node, viewer: &Browser<'_>, other: &Browser<'_>) -> Value {
     let video = "/api/v1/videos/niconico%3Asm1";
     let made = async |path: &str, body: Value| {
-        let answer = viewer.send(Method::POST, path, &body).await;
-        assert_eq!(answer.status(), StatusCode::CREATED, "{path}");
-        answer.json::<Value>().await.unwrap()["id"].clone()
+        let response = viewer.send(Method::POST, path, &body).await;
+        assert_eq!(response.status(), StatusCode::CREATED, "{path}");
+        response.json::<Value>().await.unwrap()["id"].clone()
     };
     node.until("the video is there", async || {
         Ok(node.get(video).await.is_ok_and(|it| it["state"] == "done"))

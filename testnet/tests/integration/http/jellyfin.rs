@@ -23,8 +23,8 @@ fn script(name: &str) -> PathBuf {
 async fn run(command: &mut Command, node: &Node) -> String {
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await.unwrap();
     let seen = String::from_utf8_lossy(&output.stdout).into_owned();
-    let complaint = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{}\n{command:?}\n{seen}\n{complaint}", node.log());
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{}\n{command:?}\n{seen}\n{stderr}", node.log());
     seen
 }
 

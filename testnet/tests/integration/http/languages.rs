@@ -20,13 +20,13 @@ async fn page(node: &Node, path: &str, accepted: &str, cookie: &str) -> String {
 #[tokio::test]
 async fn pages_use_the_language_of_the_browser() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    let answer = asked(&node, "/", "ja,en;q=0.5", "").await;
-    assert_eq!(answer.headers()[header::CONTENT_LANGUAGE], "ja");
+    let response = asked(&node, "/", "ja,en;q=0.5", "").await;
+    assert_eq!(response.headers()[header::CONTENT_LANGUAGE], "ja");
     let varies =
-        answer.headers().get_all(header::VARY).iter().map(|value| value.to_str().unwrap().to_owned());
+        response.headers().get_all(header::VARY).iter().map(|value| value.to_str().unwrap().to_owned());
     let varies = varies.collect::<Vec<_>>().join(", ");
     assert!(varies.contains("accept-language") && varies.contains("cookie"), "{varies}");
-    let html = answer.text().await.unwrap();
+    let html = response.text().await.unwrap();
     assert!(html.contains("<html lang=\"ja\"") && html.contains(">ホーム<"), "{html}");
     for (accepted, cookie, lang, word) in [
         ("ja", "lang=zh", "zh-Hans", "首页"),
@@ -48,8 +48,8 @@ async fn pages_use_the_language_of_the_browser() {
         let request = node
             .http_request(Method::GET, "/api/v1/videos/niconico%3Asm9")
             .header("x-horahora-language", shown);
-        let answer = request.header(header::ACCEPT_LANGUAGE, "ja").send().await.unwrap();
-        answer.json::<serde_json::Value>().await.unwrap()["message"].as_str().unwrap().to_owned()
+        let response = request.header(header::ACCEPT_LANGUAGE, "ja").send().await.unwrap();
+        response.json::<serde_json::Value>().await.unwrap()["message"].as_str().unwrap().to_owned()
     };
     assert_eq!(refused("").await, "This node does not have this video.");
     assert_eq!(refused("ja").await, "この動画はこのノードにありません。");
@@ -59,7 +59,7 @@ async fn pages_use_the_language_of_the_browser() {
 async fn language_switch_redirects_only_within_the_node() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let choose = async |from: Option<&str>, lang: &str| {
-        let mut request = Browser::nobody(&node).request(Method::POST, "/language");
+        let mut request = Browser::visitor(&node).request(Method::POST, "/language");
         if let Some(from) = from {
             request = request.header(header::REFERER, from);
         }
@@ -67,10 +67,10 @@ async fn language_switch_redirects_only_within_the_node() {
         typed.body(format!("lang={lang}")).send().await.unwrap()
     };
     let here = node.url("/search?q=a");
-    let answer = choose(Some(&here), "ja").await;
-    assert_eq!(answer.status(), StatusCode::SEE_OTHER);
-    assert_eq!(answer.headers()[header::LOCATION], "/search?q=a");
-    let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap();
+    let response = choose(Some(&here), "ja").await;
+    assert_eq!(response.status(), StatusCode::SEE_OTHER);
+    assert_eq!(response.headers()[header::LOCATION], "/search?q=a");
+    let cookie = response.headers()[header::SET_COOKIE].to_str().unwrap();
     assert_eq!(cookie, "lang=ja; Path=/; SameSite=Lax; Max-Age=31536000");
     assert!(page(&node, "/", "en", cookie.split(';').next().unwrap()).await.contains("lang=\"ja\""));
     for from in [
@@ -81,11 +81,11 @@ async fn language_switch_redirects_only_within_the_node() {
         Some("https://a.example/\\evil.example"),
         Some("javascript:alert(1)"),
     ] {
-        let answer = choose(from, "zh").await;
-        assert_eq!(answer.headers()[header::LOCATION], "/", "{from:?}");
+        let response = choose(from, "zh").await;
+        assert_eq!(response.headers()[header::LOCATION], "/", "{from:?}");
     }
-    let answer = choose(None, "zh%0d%0aSet-Cookie:%20a=b").await;
-    assert!(!answer.headers().contains_key(header::SET_COOKIE), "{answer:?}");
+    let response = choose(None, "zh%0d%0aSet-Cookie:%20a=b").await;
+    assert!(!response.headers().contains_key(header::SET_COOKIE), "{response:?}");
 }
 
 #[tokio::test]
@@ -99,7 +99,7 @@ async fn user_text_is_escaped_in_every_language() {
     )
     .await;
     import_folder(&node, dir.path(), None).await;
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     for lang in ["en", "ja", "zh"] {
         for path in ["/", "/search?q=%3Cscript%3E%20%7B%20%24name%20%7D", "/watch/niconico%3Asm1", "/archive"]
         {

@@ -128,7 +128,7 @@ async fn a_paused_history_stays_paused_on_another_node() {
     let invitation: Value =
         other.post("/api/v1/invitations", &json!({})).await.unwrap().json().await.unwrap();
     let body = json!({ "name": "ada", "password": PASSWORD, "code": invitation["code"], "account": export });
-    let moved = Browser::nobody(&other).send(Method::POST, "/api/v1/people", &body).await;
+    let moved = Browser::visitor(&other).send(Method::POST, "/api/v1/people", &body).await;
     let moved = Browser::with(&other, cookie(&moved));
     let history: Value = moved.get("/api/v1/account/history").await.json().await.unwrap();
     assert_eq!(history["paused"], true);

@@ -85,9 +85,9 @@ async fn scripts_in_any_field_are_escaped_on_every_page() {
             json!({ "kind": "video", "id": "niconico:sm2", "action": "hide", "reason": EVIL }),
         ),
     ] {
-        let answer = admin.send(method.clone(), &path, &body).await;
-        let status = answer.status();
-        assert!(status.is_success(), "{path}: {status} {}", answer.text().await.unwrap());
+        let response = admin.send(method.clone(), &path, &body).await;
+        let status = response.status();
+        assert!(status.is_success(), "{path}: {status} {}", response.text().await.unwrap());
     }
     let lists = admin.get("/api/v1/account/lists").await.json::<Value>().await.unwrap();
     let list = lists["items"][0]["id"].as_str().unwrap().to_owned();
@@ -131,11 +131,11 @@ async fn scripts_in_any_field_are_escaped_on_every_page() {
         format!("/nowhere/{asked}"),
     ];
     let mut with_words = 0;
-    for who in [&admin, &Browser::nobody(&node)] {
+    for who in [&admin, &Browser::visitor(&node)] {
         for path in &pages {
-            let answer = who.get(path).await;
-            let (status, headers) = (answer.status(), answer.headers().clone());
-            let text = answer.text().await.unwrap();
+            let response = who.get(path).await;
+            let (status, headers) = (response.status(), response.headers().clone());
+            let text = response.text().await.unwrap();
             assert!(!status.is_server_error(), "{path}: {status} {text}");
             let users_text = text.replace(BOOKMARK, "");
             for alive in ALIVE {
@@ -180,7 +180,11 @@ async fn cross_site_forms_change_nothing() {
         }
     }
     assert!(tried > 150, "{tried} tries");
-    assert_eq!(admin.get("/api/v1/audit").await.json::<Value>().await.unwrap(), before, "nothing was done");
+    assert_eq!(
+        admin.get("/api/v1/audit").await.json::<Value>().await.unwrap(),
+        before,
+        "nothing has changed"
+    );
 }
 
 #[tokio::test]
@@ -191,9 +195,9 @@ async fn login_never_reuses_a_session_chosen_by_an_attacker() {
     let chosen = Browser::with(&node, format!("{name}={}", "a".repeat(64)));
     let typed = [("name", "ada"), ("password", "correct horse battery")];
     let password = PASSWORD;
-    let answer = chosen.form("/login", &[typed[0], ("password", password)]).await;
-    assert_eq!(answer.status(), StatusCode::SEE_OTHER);
-    let given = answer.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
+    let response = chosen.form("/login", &[typed[0], ("password", password)]).await;
+    assert_eq!(response.status(), StatusCode::SEE_OTHER);
+    let given = response.headers()[header::SET_COOKIE].to_str().unwrap().to_owned();
     assert!(!given.contains(&"a".repeat(64)), "{given}");
     assert_eq!(chosen.get("/account").await.status(), StatusCode::SEE_OTHER, "to the login");
     // Each login creates a new session instead of reusing the first one.
@@ -217,23 +221,23 @@ async fn open_redirects_and_path_traversal_are_refused() {
     let client = reqwest::Client::builder().redirect(redirect::Policy::none()).build().unwrap();
     for next in away {
         let typed = [("name", "ada"), ("password", PASSWORD), ("next", next)];
-        let answer = Browser::nobody(&node).form("/login", &typed).await;
-        let to = answer.headers()[header::LOCATION].to_str().unwrap().to_owned();
+        let response = Browser::visitor(&node).form("/login", &typed).await;
+        let to = response.headers()[header::LOCATION].to_str().unwrap().to_owned();
         assert!(
             to.starts_with('/') && !to.starts_with("//") && !to.starts_with("/\\"),
             "{next:?} leads to {to}"
         );
-        assert!(!answer.headers().contains_key("x-evil"), "{next:?}");
+        assert!(!response.headers().contains_key("x-evil"), "{next:?}");
     }
     let ada = Browser::with(&node, {
         let typed = [("name", "ada"), ("password", PASSWORD)];
-        let answer = Browser::nobody(&node).form("/login", &typed).await;
-        answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned()
+        let response = Browser::visitor(&node).form("/login", &typed).await;
+        response.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned()
     });
     for at in away {
         for (path, what) in [("/library", "video"), ("/following", "search")] {
-            let answer = ada.form(path, &[("do", "add"), (what, "niconico:sm2"), ("at", at)]).await;
-            if let Some(to) = answer.headers().get(header::LOCATION).map(|to| to.to_str().unwrap()) {
+            let response = ada.form(path, &[("do", "add"), (what, "niconico:sm2"), ("at", at)]).await;
+            if let Some(to) = response.headers().get(header::LOCATION).map(|to| to.to_str().unwrap()) {
                 assert!(to.starts_with('/') && !to.starts_with("//"), "{path} {at:?} leads to {to}");
             }
         }
@@ -260,14 +264,17 @@ async fn open_redirects_and_path_traversal_are_refused() {
         let mut stream = tokio::net::TcpStream::connect(&address).await.unwrap();
         let asked = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
         stream.write_all(asked.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        tokio::time::timeout(Duration::from_secs(20), stream.read_to_end(&mut answer))
+        let mut response = Vec::new();
+        tokio::time::timeout(Duration::from_secs(20), stream.read_to_end(&mut response))
             .await
             .unwrap()
             .unwrap();
-        let answer = String::from_utf8_lossy(&answer);
-        assert!(answer.starts_with("HTTP/1.1 4") || answer.starts_with("HTTP/1.1 303"), "{path}: {answer}");
-        assert!(!answer.contains(secret.trim()) && !answer.contains("root:x:"), "{path}: {answer}");
+        let response = String::from_utf8_lossy(&response);
+        assert!(
+            response.starts_with("HTTP/1.1 4") || response.starts_with("HTTP/1.1 303"),
+            "{path}: {response}"
+        );
+        assert!(!response.contains(secret.trim()) && !response.contains("root:x:"), "{path}: {response}");
     }
     drop(client);
 }
@@ -283,14 +290,14 @@ async fn line_breaks_in_names_cannot_inject_headers() {
     import_folder(&node, dir.path(), None).await;
     let video = node.get(VIDEO).await.unwrap();
     let manifest = video["manifest"].as_str().unwrap();
-    let page = Browser::nobody(&node).get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = Browser::visitor(&node).get("/watch/niconico%3Asm1").await.text().await.unwrap();
     let link = page.split("href=\"").find(|rest| rest.starts_with("/media/") && rest.contains("original"));
     let mut paths = vec![format!("/media/{manifest}/manifest.mpd"), "/feeds/search.atom".to_owned()];
     paths.extend(link.map(|rest| rest.split('"').next().unwrap().replace("&#38;", "&")));
     for path in paths {
-        let answer = Browser::nobody(&node).get(&path).await;
-        assert_eq!(answer.status(), StatusCode::OK, "{path}");
-        let headers = answer.headers();
+        let response = Browser::visitor(&node).get(&path).await;
+        assert_eq!(response.status(), StatusCode::OK, "{path}");
+        let headers = response.headers();
         assert!(!headers.contains_key("x-evil") && !headers.contains_key(header::SET_COOKIE), "{path}");
         if let Some(named) = headers.get(header::CONTENT_DISPOSITION).map(|named| named.to_str().unwrap()) {
             assert!(named.starts_with("attachment") && !named.contains(".html\""), "{named}");
@@ -316,9 +323,9 @@ async fn decompression_bombs_and_html_are_rejected_as_thumbnails() {
         let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
         let put =
             ada.request(Method::PUT, &format!("{path}/thumbnail")).header(header::CONTENT_TYPE, "image/png");
-        let answer = put.body(picture).send().await.unwrap();
-        assert_eq!(answer.status(), StatusCode::BAD_REQUEST, "{name}");
-        assert_eq!(answer.json::<Value>().await.unwrap()["code"], "bad-picture", "{name}");
+        let response = put.body(picture).send().await.unwrap();
+        assert_eq!(response.status(), StatusCode::BAD_REQUEST, "{name}");
+        assert_eq!(response.json::<Value>().await.unwrap()["code"], "bad-picture", "{name}");
         assert_eq!(ada.send(Method::DELETE, &path, &json!({})).await.status(), StatusCode::NO_CONTENT);
     }
     let status = fs::read_to_string(format!("/proc/{}/status", node.pid().unwrap())).unwrap();
@@ -414,8 +421,8 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
     assert!(page.len() < 6 << 20, "{} bytes", page.len());
     // New comments arrive while the page is open.
     let ada = Browser::invited(&node, "ada", "viewer").await;
-    let answer = ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "me too" })).await;
-    assert_eq!(answer.status(), StatusCode::CREATED);
+    let response = ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "me too" })).await;
+    assert_eq!(response.status(), StatusCode::CREATED);
     let said = node.get(&format!("{VIDEO}/comments")).await.unwrap();
     assert_eq!((&said["items"][0]["text"], said["count"].as_u64()), (&json!("me too"), Some(COMMENTS + 1)));
 }

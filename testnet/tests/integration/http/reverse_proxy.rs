@@ -63,8 +63,8 @@ async fn node_works_under_a_base_path_beside_another_node() {
         browser.arg(script).args(["--login", &login, "--other", &link(&other).await]);
         browser.args(["--path", "/watch/fixtube%3Afx1"]).stdin(Stdio::null()).kill_on_drop(true);
         let done = browser.output().await.expect("Node.js is installed");
-        let complaint = String::from_utf8_lossy(&done.stderr);
-        assert!(done.status.success(), "{}\n{complaint}", node.log());
+        let stderr = String::from_utf8_lossy(&done.stderr);
+        assert!(done.status.success(), "{}\n{stderr}", node.log());
         let seen: Value = serde_json::from_slice(&done.stdout).unwrap();
         assert_eq!(seen["home"], format!("{base}/"), "the login link leads home");
         for kind in ["astray", "httpErrors", "consoleErrors", "pageErrors", "cspViolations"] {
@@ -84,9 +84,9 @@ async fn node_works_under_a_base_path_beside_another_node() {
 
     // Programs get complete URLs.
     let get = async |path: &str| {
-        let answer = reqwest::get(format!("{url}{path}")).await.unwrap();
-        assert_eq!(answer.status(), StatusCode::OK, "{path}");
-        answer.text().await.unwrap()
+        let response = reqwest::get(format!("{url}{path}")).await.unwrap();
+        assert_eq!(response.status(), StatusCode::OK, "{path}");
+        response.text().await.unwrap()
     };
     let public = json!({ "visitors": true });
     node.post("/api/v1/house", &public).await.unwrap().error_for_status().unwrap();
@@ -100,8 +100,9 @@ async fn node_works_under_a_base_path_beside_another_node() {
 async fn sessions_of_earlier_versions_stay_valid() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let link = node.login.strip_prefix(&node.url("")).unwrap().to_owned();
-    let answer = node.http_request(Method::GET, &link).send().await.unwrap();
-    let cookie = answer.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
+    let response = node.http_request(Method::GET, &link).send().await.unwrap();
+    let cookie =
+        response.headers()[header::SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
     let (name, secret) = cookie.split_once('=').unwrap();
     assert!(name.starts_with("horahora_session_"), "{cookie}");
     let status = async |cookie: String| {

@@ -14,7 +14,7 @@ const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
 
 async fn whole(node: &Node, video: &str) {
     let there = async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["held"] == "whole"));
-    node.until("the video is there whole", there).await.unwrap();
+    node.until("the video is stored completely", there).await.unwrap();
 }
 
 /// A node with two videos, and the output of its export to a file.
@@ -30,8 +30,8 @@ async fn full(dir: &Path) -> (Node, Value) {
     import_folder(&node, files.path(), None).await;
     whole(&node, VIDEO).await;
     whole(&node, OTHER).await;
-    let said = node.cli_json(&["export", dir.join("all.car").to_str().unwrap()]).await.unwrap();
-    (node, said)
+    let output = node.cli_json(&["export", dir.join("all.car").to_str().unwrap()]).await.unwrap();
+    (node, output)
 }
 
 fn told(output: &Output) -> String {
@@ -41,16 +41,16 @@ fn told(output: &Output) -> String {
 #[tokio::test]
 async fn car_file_transfers_videos_to_an_unconnected_node() {
     let dir = tempfile::tempdir().unwrap();
-    let (first, said) = full(dir.path()).await;
-    assert_eq!(said["videos"], 2);
+    let (first, output) = full(dir.path()).await;
+    assert_eq!(output["videos"], 2);
     let file = dir.path().join("all.car");
     let path = file.to_str().unwrap();
-    assert_eq!(said["bytes"], fs::metadata(&file).unwrap().len());
+    assert_eq!(output["bytes"], fs::metadata(&file).unwrap().len());
     let again = first.cli(&["export", path]).await.unwrap();
     assert!(!again.status.success() && told(&again).contains("already exists"), "{}", told(&again));
     let few = dir.path().join("few.car");
-    let said = first.cli_json(&["export", few.to_str().unwrap(), "--query", "tag:音MAD"]).await.unwrap();
-    assert_eq!(said["videos"], 1);
+    let output = first.cli_json(&["export", few.to_str().unwrap(), "--query", "tag:音MAD"]).await.unwrap();
+    assert_eq!(output["videos"], 1);
     let none = first.cli(&["export", "none.car", "--query", "saxophone"]).await.unwrap();
     assert!(
         told(&none).contains("no matching video is complete on this node") && !Path::new("none.car").exists()
@@ -66,8 +66,11 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     assert!(!refused.status.success() && told(&refused).contains("incomplete"), "{}", told(&refused));
     fs::write(&half, b"RIFF is no such file").unwrap();
     assert!(!second.cli(&["import", half.to_str().unwrap()]).await.unwrap().status.success());
-    let said = second.cli_json(&["import", path]).await.unwrap();
-    assert_eq!((&said["videos"], &said["incomplete"], &said["damaged"]), (&json!(2), &json!([]), &json!(0)));
+    let output = second.cli_json(&["import", path]).await.unwrap();
+    assert_eq!(
+        (&output["videos"], &output["incomplete"], &output["damaged"]),
+        (&json!(2), &json!([]), &json!(0))
+    );
     whole(&second, VIDEO).await;
     whole(&second, OTHER).await;
     let video = second.get_as_admin(VIDEO).await.unwrap();
@@ -75,8 +78,8 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     assert!(second.play_through(&video).await.unwrap() > 0);
     let verified = second.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
     assert_eq!((&verified["problems"], &verified["strays"]), (&json!([]), &json!(0)));
-    let said = second.cli_json(&["import", path]).await.unwrap();
-    assert_eq!((&said["videos"], &said["others"]), (&json!(0), &json!(2)), "it has its own now");
+    let output = second.cli_json(&["import", path]).await.unwrap();
+    assert_eq!((&output["videos"], &output["others"]), (&json!(0), &json!(2)), "it has its own now");
 }
 
 #[tokio::test]
@@ -99,9 +102,9 @@ async fn ipfs_tools_fetch_and_verify_the_blobs_of_a_node() {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/ipfs.mjs");
     let mut program = tokio::process::Command::new("node");
     program.arg(script).arg(node.url("")).arg(manifest.to_string()).arg(dir.path().join("all.car"));
-    let said = program.output().await.unwrap();
-    assert!(said.status.success(), "{}", told(&said));
-    let said: Value = serde_json::from_slice(&said.stdout).unwrap();
-    assert_eq!((&said["video"], &said["roots"]), (&json!("niconico:sm1"), &json!(2)), "{said}");
-    assert!(said["segments"].as_u64() > Some(0) && said["blocks"].as_u64() > Some(10), "{said}");
+    let output = program.output().await.unwrap();
+    assert!(output.status.success(), "{}", told(&output));
+    let output: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((&output["video"], &output["roots"]), (&json!("niconico:sm1"), &json!(2)), "{output}");
+    assert!(output["segments"].as_u64() > Some(0) && output["blocks"].as_u64() > Some(10), "{output}");
 }

@@ -13,9 +13,13 @@ const VIDEOS: [&str; 2] = ["/api/v1/videos/niconico%3Asm9", "/api/v1/videos/fixt
 async fn export(node: &Node, folder: &Path) -> Value {
     let tools = shared_dir().unwrap().join("tools");
     let args = ["--tools-dir", tools.to_str().unwrap(), "export", "--folder", folder.to_str().unwrap()];
-    let said = node.cli_json(&args).await.unwrap();
-    assert_eq!((&said["summary"]["failed"], &said["summary"]["notes"]), (&json!([]), &json!([])), "{said}");
-    json!([said["summary"]["written"], said["summary"]["unchanged"]])
+    let output = node.cli_json(&args).await.unwrap();
+    assert_eq!(
+        (&output["summary"]["failed"], &output["summary"]["notes"]),
+        (&json!([]), &json!([])),
+        "{output}"
+    );
+    json!([output["summary"]["written"], output["summary"]["unchanged"]])
 }
 
 /// The part of a file name after the name of its video.
@@ -53,8 +57,8 @@ async fn an_exported_folder_brings_the_same_videos_to_another_node() {
     let dir = tempfile::tempdir().unwrap();
     let folder = dir.path().join("videos");
     assert_eq!(export(&first, &folder).await, json!([2, 0]));
-    let usual = [".info.json", ".nfo", ".jpg", "-poster.jpg", ".mp4"];
-    let with = |more: &[&str]| usual.iter().chain(more).map(ToString::to_string).collect::<BTreeSet<_>>();
+    let default = [".info.json", ".nfo", ".jpg", "-poster.jpg", ".mp4"];
+    let with = |more: &[&str]| default.iter().chain(more).map(ToString::to_string).collect::<BTreeSet<_>>();
     assert_eq!(endings(&folder, SM9), with(&[".comments.json"]));
     assert_eq!(endings(&folder, SPLIT), with(&[".danmaku.xml", ".en.vtt", ".ja.vtt"]));
     let archived = fs::read_to_string(folder.join("archive.txt")).unwrap();

@@ -97,13 +97,13 @@ async fn a_folder_is_imported(videos: usize) {
     let id = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/requests/{id}");
     let some = async || Ok(node.get_as_admin(&path).await?["counts"]["done"].as_u64() >= Some(count / 7));
-    node.until_within(limit, "some of it is there", some).await.unwrap();
+    node.until_within(limit, "the first videos are archived", some).await.unwrap();
     node.kill().await.unwrap();
     node.restart().await.unwrap();
     // The same command continues the interrupted import.
-    let said = node.cli(&["--json", "import", dir.path().to_str().unwrap()]).await.unwrap();
-    assert!(said.status.success(), "{}\n{}", String::from_utf8_lossy(&said.stderr), node.log());
-    let request: Value = serde_json::from_slice(&said.stdout).unwrap();
+    let output = node.cli(&["--json", "import", dir.path().to_str().unwrap()]).await.unwrap();
+    assert!(output.status.success(), "{}\n{}", String::from_utf8_lossy(&output.stderr), node.log());
+    let request: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(
         (request["id"].as_str(), request["count"].as_u64()),
         (Some(id.as_str()), Some(count)),
@@ -153,9 +153,9 @@ async fn a_folder_is_imported(videos: usize) {
 async fn invalid_file_is_reported_and_a_single_file_can_be_imported() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
     for wrong in [json!({ "dir": dir.path().join("none") }), json!({ "dir": 7 }), json!({})] {
-        let answer = node.post("/api/v1/imports", &wrong).await.unwrap();
-        assert_eq!(answer.status(), 400, "{wrong}");
-        assert_eq!(answer.json::<Value>().await.unwrap()["code"], "no-such-folder");
+        let response = node.post("/api/v1/imports", &wrong).await.unwrap();
+        assert_eq!(response.status(), 400, "{wrong}");
+        assert_eq!(response.json::<Value>().await.unwrap()["code"], "no-such-folder");
     }
     let empty = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     let said = String::from_utf8_lossy(&empty.stderr).into_owned();
@@ -267,7 +267,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
         let video = second.get_as_admin("/api/v1/videos/niconico%3Asm9").await?;
         Ok(video["captures"].as_array().is_some_and(|all| all.len() == 2) && video["state"] == "done")
     };
-    second.until("both copies are there", has_both).await.unwrap();
+    second.until("both copies are listed", has_both).await.unwrap();
     assert_eq!(plays(&second).await, (large, 2));
     let again = second.cli_json(&["import", file]).await.unwrap();
     assert_eq!((&again["videos"], &again["others"]), (&json!(0), &json!(2)), "{again}");

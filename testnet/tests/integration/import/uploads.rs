@@ -17,10 +17,10 @@ const PIECE: &str = "application/offset+octet-stream";
 const BAD_JPEG: &[u8] =
     &[0xff, 0xd8, 0xff, 0xc0, 0, 17, 8, 0, 16, 0, 16, 3, 1, 0x22, 0, 2, 0x11, 1, 3, 0x11, 1];
 
-async fn append(who: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> reqwest::Response {
+async fn append(user: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> reqwest::Response {
     let offset = offset.to_string();
     send_raw(
-        who,
+        user,
         Method::PATCH,
         path,
         &[("tus-resumable", "1.0.0"), ("upload-offset", &offset), ("content-type", PIECE)],
@@ -30,24 +30,24 @@ async fn append(who: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> r
 }
 
 /// Uploads a complete file with its details, and returns its address.
-async fn sent(who: &Browser<'_>, name: &str, bytes: &[u8], title: &str) -> String {
-    let begun = begin_upload(who, name, bytes.len()).await;
+async fn sent(user: &Browser<'_>, name: &str, bytes: &[u8], title: &str) -> String {
+    let begun = begin_upload(user, name, bytes.len()).await;
     assert_eq!(begun.status(), StatusCode::CREATED);
     let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
-    assert_eq!(append(who, &path, 0, bytes).await.status(), StatusCode::NO_CONTENT);
-    let said = who.send(Method::POST, &path, &json!({ "title": title, "tags": ["mine", "夏"] })).await;
+    assert_eq!(append(user, &path, 0, bytes).await.status(), StatusCode::NO_CONTENT);
+    let said = user.send(Method::POST, &path, &json!({ "title": title, "tags": ["mine", "夏"] })).await;
     assert_eq!(said.status(), StatusCode::OK);
     path
 }
 
-async fn code_of(answer: reqwest::Response) -> (u16, String) {
-    let status = answer.status().as_u16();
-    let body: Value = answer.json().await.unwrap_or_default();
+async fn code_of(response: reqwest::Response) -> (u16, String) {
+    let status = response.status().as_u16();
+    let body: Value = response.json().await.unwrap_or_default();
     (status, body["code"].as_str().unwrap_or_default().to_owned())
 }
 
-async fn state(who: &Browser<'_>, path: &str) -> Value {
-    who.get(path).await.json().await.unwrap()
+async fn state(user: &Browser<'_>, path: &str) -> Value {
+    user.get(path).await.json().await.unwrap()
 }
 
 async fn until_state(node: &Node, who: &Browser<'_>, path: &str, wanted: &str) -> Value {
@@ -110,7 +110,9 @@ async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
     assert_eq!(id, format!("upload:{}", blake3::hash(&film).to_hex()));
     let api = format!("/api/v1/videos/{}", id.replace(':', "%3A"));
     // Other members create the lower resolutions.
-    node.until("it is archived", async || Ok(node.get(&api).await?["manifest"].is_string())).await.unwrap();
+    node.until("the video is archived", async || Ok(node.get(&api).await?["manifest"].is_string()))
+        .await
+        .unwrap();
     let video = node.get(&api).await.unwrap();
     assert_eq!((&video["title"], &video["creator"]), (&json!("夏祭り <b>2024</b>"), &json!("ada")));
     let page = ada.get(&format!("/watch/{}", id.replace(':', "%3A"))).await.text().await.unwrap();
@@ -119,7 +121,7 @@ async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
     assert_eq!(poster.headers()[header::CONTENT_TYPE], "image/jpeg", "the film's, as the thumbnail is none");
     let folder = node.data().join("uploads");
     let empty = async || Ok(fs::read_dir(&folder)?.next().is_none());
-    node.until("nothing is kept twice", empty).await.unwrap();
+    node.until("no data is stored twice", empty).await.unwrap();
     // The same file uploaded again is the same video.
     let again = sent(&ada, "again.mp4", &film, "again").await;
     assert_eq!(until_state(&node, &ada, &again, "taken").await["video"], id.as_str());
@@ -130,14 +132,14 @@ async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
 async fn tus_client_finishes_an_upload_over_a_broken_connection() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    let film = samples().await.unwrap().join("bbb.mp4");
+    let video = samples().await.unwrap().join("bbb.mp4");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/upload.mjs");
     let mut program = tokio::process::Command::new("node");
-    program.arg(script).args([&node.url(""), node.token()]).arg(&film).kill_on_drop(true);
+    program.arg(script).args([&node.url(""), node.token()]).arg(&video).kill_on_drop(true);
     let done = program.output().await.unwrap();
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
     let said: Value = serde_json::from_slice(&done.stdout).unwrap();
-    let bytes = fs::metadata(&film).unwrap().len();
+    let bytes = fs::metadata(&video).unwrap().len();
     let all = bytes.to_string();
     assert!(said["resumed"].as_u64() < Some(bytes), "it went on with what was here: {said}");
     assert_eq!(
@@ -217,8 +219,8 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
             (Method::GET, format!("{path}/file")),
             (Method::DELETE, path.clone()),
         ] {
-            let answer = bob.send(method, &path, &json!({})).await;
-            assert_eq!(answer.status(), StatusCode::NOT_FOUND, "{path} is nobody else's business");
+            let response = bob.send(method, &path, &json!({})).await;
+            assert_eq!(response.status(), StatusCode::NOT_FOUND, "{path} is nobody else's business");
         }
     }
     assert_eq!(state(&bob, UPLOADS).await["items"], json!([]));
@@ -248,11 +250,11 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
         bob.send(Method::POST, &format!("{taken}/verdict"), &approve).await.status(),
         StatusCode::FORBIDDEN
     );
-    let answer = moderator.send(Method::POST, &format!("{taken}/verdict"), &approve).await;
-    assert_eq!(answer.status(), StatusCode::OK);
+    let response = moderator.send(Method::POST, &format!("{taken}/verdict"), &approve).await;
+    assert_eq!(response.status(), StatusCode::OK);
     let video = until_state(&node, &ada, &taken, "taken").await["video"].as_str().unwrap().to_owned();
     let api = format!("/api/v1/videos/{}", video.replace(':', "%3A"));
-    node.until("it is archived", async || Ok(node.get(&api).await?["state"] == "done")).await.unwrap();
+    node.until("the video is archived", async || Ok(node.get(&api).await?["state"] == "done")).await.unwrap();
     assert_eq!(node.get("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len(), 1);
     let log = state(&moderator, "/api/v1/audit").await;
     assert_eq!(log["items"][0]["what"], "approved the upload “a song” by ada");

@@ -20,10 +20,10 @@ async fn a_video_is_one_file_with_sound_chapters_subtitles_and_cover() {
     ] {
         let video = node.archive(&url).await.unwrap().remove(0);
         let path = format!("/media/{}/download", video["manifest"].as_str().unwrap());
-        let answer = node.http_request(reqwest::Method::GET, &path).send().await.unwrap();
-        let name = answer.headers()["content-disposition"].to_str().unwrap().to_owned();
+        let response = node.http_request(reqwest::Method::GET, &path).send().await.unwrap();
+        let name = response.headers()["content-disposition"].to_str().unwrap().to_owned();
         assert!(name.contains("filename*=UTF-8''%") && name.ends_with("%2Emp4"), "{name}");
-        let bytes = answer.bytes().await.unwrap();
+        let bytes = response.bytes().await.unwrap();
 
         let part = node
             .http_request(reqwest::Method::GET, &path)
@@ -58,9 +58,9 @@ async fn a_video_is_one_file_with_sound_chapters_subtitles_and_cover() {
     {
         let request =
             node.http_request(reqwest::Method::GET, "/media/nothing/download").header("accept", accept);
-        let answer = request.header("accept-language", "ja").send().await.unwrap();
-        assert_eq!(answer.status(), 400);
-        let body = answer.text().await.unwrap();
+        let response = request.header("accept-language", "ja").send().await.unwrap();
+        assert_eq!(response.status(), 400);
+        let body = response.text().await.unwrap();
         assert!(body.starts_with(start), "{body}");
     }
 }

@@ -112,7 +112,7 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
         let videos = node.get_as_admin("/api/v1/videos").await?;
         Ok(videos["items"][0]["state"] == "done")
     };
-    node.until("the film is archived", first).await.unwrap();
+    node.until("the video is archived", first).await.unwrap();
     let id = node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0]["id"]
         .as_str()
         .unwrap()
@@ -197,7 +197,7 @@ async fn danmaku_of_all_rechecks_are_merged_without_duplicates() {
     let looked = async || {
         Ok(!node.get_as_admin("/api/v1/videos/niconico%3Asm9").await?["looks"].as_array().unwrap().is_empty())
     };
-    node.until("it was looked at again", looked).await.unwrap();
+    node.until("the recheck has finished", looked).await.unwrap();
     let after = all("niconico:sm9").await;
     let (before, after) = (said(&before), said(&after));
     assert!(

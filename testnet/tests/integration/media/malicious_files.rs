@@ -143,7 +143,7 @@ async fn malicious_files_are_refused_or_play_without_harm() {
         Ok(jobs["items"].as_array().is_some_and(Vec::is_empty)
             && videos["items"].as_array().is_some_and(|v| !v.is_empty()))
     };
-    node.until_within(2 * cluster::DEADLINE, "all are looked at", over).await.unwrap();
+    node.until_within(2 * cluster::DEADLINE, "all files are processed", over).await.unwrap();
     let videos = node.get_as_admin("/api/v1/videos?limit=100").await.unwrap();
     let videos = videos["items"].as_array().unwrap();
     let of = |name: &str| {
@@ -167,7 +167,7 @@ async fn malicious_files_are_refused_or_play_without_harm() {
         let page = node.bytes(&format!("/watch/{id}")).await.unwrap();
         assert!(!String::from_utf8_lossy(&page).contains("<img src=x"), "{name:?}");
     }
-    assert!(!canary.was_called(), "a file made us call somebody");
+    assert!(!canary.was_called(), "a file caused a network request");
     for place in [folder.as_path(), node.data(), Path::new(".")] {
         assert!(!place.join("owned").exists(), "a name was run as a command");
     }

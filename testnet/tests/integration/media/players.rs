@@ -110,7 +110,7 @@ async fn capture_in_progress_plays_from_its_beginning() {
     assert!(first.bytes().await.unwrap().windows(4).any(|four| four == b"moof"));
     pausing.resume();
     let published = async || Ok(node.get("/api/v1/videos/fixtube%3Afxfilm").await?["manifest"].is_string());
-    node.until("it is published", published).await.unwrap();
+    node.until("the video is published", published).await.unwrap();
     let mpd = reqwest::get(&live).await.unwrap().text().await.unwrap();
     assert!(mpd.contains("type=\"static\""), "who still watches gets to the end: {mpd}");
     let (played, complaints) = frames(&tools.ffmpeg, &live).await;

@@ -88,8 +88,8 @@ const TIRED: &str = r#"case "$a" in testsrc2*) try=1 ;; h264_nvenc) [ "$try" ] |
 /// Imports the video on a node, for its group.
 async fn import(node: &Node, dir: &Path) {
     let group = node.group(GROUP).await.unwrap()["id"].clone();
-    let answer = node.post("/api/v1/imports", &json!({ "dir": dir, "group": group })).await.unwrap();
-    assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
+    let response = node.post("/api/v1/imports", &json!({ "dir": dir, "group": group })).await.unwrap();
+    assert!(response.status().is_success(), "{}", response.text().await.unwrap());
 }
 
 /// Names of the only video's resolutions, when all are complete.
@@ -102,7 +102,9 @@ async fn pictures(node: &Node) -> Vec<Rendition> {
         found = manifest.renditions.into_iter().filter(|made| made.id.starts_with('v')).collect();
         Ok(found.len() == 3)
     };
-    node.until("all pictures are made", all).await.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
+    node.until("all video renditions are encoded", all)
+        .await
+        .unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
     found
 }
 
@@ -178,7 +180,7 @@ async fn honest_renditions_pass_verification_for_every_kind_of_video() {
         let items = videos["items"].as_array().unwrap();
         Ok(items.len() == ODD.len() && items.iter().all(|video| video["state"] == "done"))
     };
-    let done = nodes[0].until_within(LONG, "all are made", done).await;
+    let done = nodes[0].until_within(LONG, "all renditions are encoded", done).await;
     done.unwrap_or_else(|error| panic!("{error}\n{}\nfast:\n{}", nodes[0].log(), nodes[1].log()));
     let log = nodes[0].log();
     let taken = log.matches("rendition of another member accepted").count();

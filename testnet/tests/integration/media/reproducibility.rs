@@ -59,7 +59,7 @@ async fn made(node: &Node, count: usize) -> Vec<(String, Rendition)> {
         let items = videos["items"].as_array().unwrap();
         Ok(items.len() == count && items.iter().all(|video| video["state"] == "done"))
     };
-    node.until("all are archived", all).await.unwrap();
+    node.until("all videos are archived", all).await.unwrap();
     let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     let mut made = Vec::new();
     for video in videos["items"].as_array().unwrap() {
@@ -124,7 +124,7 @@ async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill()
         };
         Ok(jobs["items"].as_array().unwrap().iter().any(at_work))
     };
-    busy.until("it encodes", encodes).await.unwrap();
+    busy.until("the node is encoding", encodes).await.unwrap();
     busy.kill().await.unwrap();
     pausing.resume();
     busy.restart().await.unwrap();
@@ -161,13 +161,13 @@ async fn reencoding_replaces_only_renditions_with_another_recipe() {
     let quiet = async |node: &Node| {
         let none =
             async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().unwrap().is_empty());
-        node.until("nothing is left to do", none).await.unwrap();
+        node.until("no job is left", none).await.unwrap();
     };
     let before = video(&node).await;
-    let said = String::from_utf8(node.cli(&["media", "redo"]).await.unwrap().stdout).unwrap();
-    assert!(said.starts_with("Checking 1 video."), "{said}");
+    let output = String::from_utf8(node.cli(&["media", "redo"]).await.unwrap().stdout).unwrap();
+    assert!(output.starts_with("Checking 1 video."), "{output}");
     quiet(&node).await;
-    assert_eq!(video(&node).await["manifest"], before["manifest"], "nothing differs, nothing is made");
+    assert_eq!(video(&node).await["manifest"], before["manifest"], "equal recipes cause no encoding");
 
     node.stop().await.unwrap();
     node.set_options(&["--av1"]);
@@ -182,7 +182,7 @@ async fn reencoding_replaces_only_renditions_with_another_recipe() {
     };
     let new: Vec<_> = of(&after).difference(&of(&before)).map(|(id, _)| id.clone()).collect();
     assert_eq!(new, ["v240av1", "v360av1"], "{after}");
-    assert!(of(&before).is_subset(&of(&after)), "what was there is there as it was");
+    assert!(of(&before).is_subset(&of(&after)), "existing renditions are unchanged");
     let codecs: Vec<_> =
         after["renditions"].as_array().unwrap().iter().filter(|r| r["id"] == "v360av1").collect();
     assert!(codecs[0]["codecs"].as_str().unwrap().starts_with("av01."), "{codecs:?}");

@@ -117,18 +117,18 @@ impl Stream {
                  stream_side_data=rotation:{frames}=pts_time,duration_time,best_effort_timestamp_time"
             );
             let args = ["-v", "quiet", "-of", "json", "-select_streams", &first, "-show_entries", &entries];
-            let said = Command::new(&tools.ffprobe).args(args).arg(input).output().await.unwrap();
-            serde_json::from_slice::<Value>(&said.stdout).ok()
+            let output = Command::new(&tools.ffprobe).args(args).arg(input).output().await.unwrap();
+            serde_json::from_slice::<Value>(&output.stdout).ok()
         };
-        let mut said = ask("frame").await?;
-        if said["frames"].as_array().is_none_or(Vec::is_empty) {
+        let mut output = ask("frame").await?;
+        if output["frames"].as_array().is_none_or(Vec::is_empty) {
             // ffprobe cannot decode AV1, so use the times of the packets.
-            said = ask("packet").await?;
-            said["frames"] = said["packets"].take();
+            output = ask("packet").await?;
+            output["frames"] = output["packets"].take();
         }
         let number = |value: &Value| value.as_str().and_then(|text| text.parse::<f64>().ok());
-        let stream = &said["streams"][0];
-        let frames = said["frames"].as_array()?;
+        let stream = &output["streams"][0];
+        let frames = output["frames"].as_array()?;
         let at = |frame: &Value| {
             number(&frame["best_effort_timestamp_time"]).or_else(|| number(&frame["pts_time"]))
         };
@@ -147,7 +147,7 @@ impl Stream {
         Some(Self {
             frames: frames.len() as u64,
             seconds: end - begin,
-            start: begin - number(&said["format"]["start_time"]).unwrap_or(begin),
+            start: begin - number(&output["format"]["start_time"]).unwrap_or(begin),
             frame: gaps.fold(last, f64::max),
             rate: ratio("avg_frame_rate", '/').unwrap_or(0.0),
             aspect: if turned { 1.0 / shape } else { shape },
@@ -200,18 +200,18 @@ async fn each_part_of_a_recording_keeps_its_aspect_ratio() {
         assert!(made.status.success(), "{args}: {}", String::from_utf8_lossy(&made.stderr));
         made.stdout
     };
-    let mut film = Vec::new();
+    let mut video = Vec::new();
     for (size, begin) in [("320x180", 0), ("180x320", 6)] {
         let picture =
             format!("-f lavfi -i color=white:s={size}:r=10:d=6 -c:v libx264 -g 20 -pix_fmt yuv420p");
-        film.extend(run(&format!("{picture} -output_ts_offset {begin} -f mpegts pipe:1")).await);
+        video.extend(run(&format!("{picture} -output_ts_offset {begin} -f mpegts pipe:1")).await);
     }
-    std::fs::write(dir.path().join("turned.ts"), film).unwrap();
+    std::fs::write(dir.path().join("turned.ts"), video).unwrap();
     let node = Node::start(&[]).await.unwrap();
     node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     let archived =
         async || Ok(node.get_as_admin("/api/v1/videos").await?["items"][0]["manifest"].is_string());
-    node.until("it is archived", archived).await.unwrap();
+    node.until("the video is archived", archived).await.unwrap();
     let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     let playlist =
         node.url(&format!("/media/{}/playlist.m3u8", videos["items"][0]["manifest"].as_str().unwrap()));
@@ -237,11 +237,11 @@ async fn frame_times_from_the_index_match_a_full_scan() {
     let folder = tokio::task::spawn_blocking(move || zoo::make(&dir, &ffmpeg)).await.unwrap().unwrap();
     let edited = tempfile::tempdir().unwrap();
     let whole = edited.path().join("whole.mp4");
-    let film = "-f lavfi -i testsrc2=s=320x240:r=30000/1001:d=9 -f lavfi -i sine=d=9 -shortest \
+    let video = "-f lavfi -i testsrc2=s=320x240:r=30000/1001:d=9 -f lavfi -i sine=d=9 -shortest \
                 -c:v libx264 -g 45 -bf 3 -pix_fmt yuv420p -c:a aac";
     let from = whole.to_str().unwrap();
     let cuts = [
-        (from.to_owned(), film.to_owned()),
+        (from.to_owned(), video.to_owned()),
         ("cut-between-key-frames.mp4".to_owned(), format!("-ss 2.2 -i {from} -c copy")),
         ("ends-early.mp4".to_owned(), format!("-i {from} -t 4 -c copy")),
         ("begins-late.mp4".to_owned(), format!("-itsoffset 2 -i {from} -i {from} -map 0:v -map 1:a -c copy")),

@@ -99,18 +99,18 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
     let video =
         async |node: &Node| node.get_as_admin("/api/v1/videos").await.map(|all| all["items"][0].clone());
     let refused = async || Ok(video(&nodes[0]).await?["code"] == "geo");
-    nodes[0].until_within(LONG, "the first one tries it, and says why it cannot", refused).await.unwrap();
+    nodes[0].until_within(LONG, "the first node fails and reports the reason", refused).await.unwrap();
     nodes[1].cli_json(&["resume"]).await.unwrap();
     for node in &nodes {
         let done = async || Ok(makers(node).await.len() == 1);
-        node.until_within(LONG, "the one that can does it", done).await.unwrap();
+        node.until_within(LONG, "the node with access downloads the video", done).await.unwrap();
     }
     let (id, maker) = makers(&nodes[0]).await.remove(0);
     assert_eq!(maker, nodes[1].id().await.unwrap());
     assert_eq!(open.served(id.strip_prefix("niconico:").unwrap()), 1);
     for node in &nodes {
         let idle = async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
-        node.until_within(LONG, "nothing is left to do", idle).await.unwrap();
+        node.until_within(LONG, "no job is left", idle).await.unwrap();
         let video = video(node).await.unwrap();
         assert_eq!((&video["state"], &video["code"]), (&"done".into(), &Value::Null), "{video}");
         assert_eq!(node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["state"], "done");
@@ -134,15 +134,15 @@ async fn another_node_takes_over_when_the_claimant_dies() {
     let claimed = async || {
         for (index, node) in nodes.iter().enumerate() {
             let job = job(node, name).await;
-            let who = ids.iter().position(|id| job["claimant"] == **id);
-            if who == Some(index) && job["progress"].as_f64().unwrap_or(0.0) > 0.05 {
-                claimant = who;
+            let user = ids.iter().position(|id| job["claimant"] == **id);
+            if user == Some(index) && job["progress"].as_f64().unwrap_or(0.0) > 0.05 {
+                claimant = user;
                 return Ok(true);
             }
         }
         Ok(false)
     };
-    nodes[0].until("somebody downloads it", claimed).await.unwrap();
+    nodes[0].until("a node is downloading the video", claimed).await.unwrap();
     let claimant = claimant.unwrap();
     // All members show which node is working on the job.
     for node in &nodes {
@@ -153,14 +153,14 @@ async fn another_node_takes_over_when_the_claimant_dies() {
     fixture.set_rate(None);
     for (index, node) in nodes.iter().enumerate().filter(|(index, _)| *index != claimant) {
         let done = async || Ok(makers(node).await.len() == 1);
-        node.until_within(LONG, "another node does it", done).await.unwrap();
+        node.until_within(LONG, "another node finishes the download", done).await.unwrap();
         assert_ne!(makers(node).await[0].1, ids[claimant], "{index}");
     }
     // The restarted node still has the job, and learns that it is done.
     nodes[claimant].restart().await.unwrap();
     let back = &nodes[claimant];
     let told = async || Ok(makers(back).await.len() == 1 && job(back, name).await.is_null());
-    back.until("it knows that another one did it", told).await.unwrap();
+    back.until("the restarted node learns that the job is done", told).await.unwrap();
     // One download was by the node that was killed.
     assert!(fixture.served("fx7") >= 2, "{}", logs(&nodes));
 }

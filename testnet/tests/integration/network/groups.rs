@@ -49,8 +49,8 @@ async fn until_alike(nodes: &[&Node], group: &str) {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let answer = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
-    answer["ticket"].as_str().unwrap().to_owned()
+    let response = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
+    response["ticket"].as_str().unwrap().to_owned()
 }
 
 async fn joins(node: &Node, ticket: &str) {
@@ -117,15 +117,15 @@ async fn invalid_tickets_are_refused_with_a_reason() {
     let once = ticket(&a, &[]).await;
     joins(&b, &once).await;
     let refusal = async |node: &Node, ticket: &str| {
-        let answer = node.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap();
-        let (status, body): (_, Value) = (answer.status(), answer.json().await.unwrap());
+        let response = node.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap();
+        let (status, body): (_, Value) = (response.status(), response.json().await.unwrap());
         assert!(body["message"].as_str().unwrap_or_default().len() > 20, "{body}\n{}", node.log());
         (status.as_u16(), body["code"].as_str().unwrap().to_owned())
     };
     assert_eq!(refusal(&c, &once).await, (409, "ticket-refused".to_owned()), "used up");
     let soon = a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
-    a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
+    a.until("the ticket has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = soon["ticket"].as_str().unwrap();
     assert_eq!(refusal(&c, soon).await, (409, "ticket-expired".to_owned()));
     assert_eq!(refusal(&c, "hello").await, (400, "bad-ticket".to_owned()));
@@ -169,7 +169,7 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let group =
         a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"]
             .clone();
-    let form = Browser::operator(&a).await.get("/archive").await.text().await.unwrap();
+    let form = Browser::admin(&a).await.get("/archive").await.text().await.unwrap();
     let proposed = format!("<option value=\"{}\" selected>Members of Keepers", group.as_str().unwrap());
     assert!(form.contains(&proposed), "who made a group archives with it: {form}");
     joins(&b, &ticket(&a, &[]).await).await;
@@ -187,8 +187,8 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     assert_eq!(video["groups"], json!([group]));
     let kept = b.cli_json(&["keep", "niconico:sm9", "--wait"]).await.unwrap();
     assert_eq!(kept["held"], "whole", "{}", b.log());
-    let who = b.cli_json(&["who", "niconico:sm9"]).await.unwrap();
-    let mut holders: Vec<_> = who
+    let user = b.cli_json(&["who", "niconico:sm9"]).await.unwrap();
+    let mut holders: Vec<_> = user
         .as_array()
         .unwrap()
         .iter()
@@ -199,7 +199,7 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     wanted.sort_by(|one, other| one.0.cmp(&other.0));
     assert_eq!(holders, wanted);
     let holds = |nodes: Value| nodes["items"][0]["holds"]["videos"].clone();
-    a.until("a hears what b holds in all groups", async || {
+    a.until("a knows the copies of b in all groups", async || {
         Ok(holds(a.get_as_admin("/api/v1/nodes").await?) == 1)
     })
     .await
@@ -238,8 +238,8 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
         let written = paths.each_ref().map(|path| path.replace("/baf", "/%62af"));
         assert!(written.iter().all(|path| path.contains("%62")), "{written:?}");
         for path in paths.into_iter().chain(written) {
-            let answer = node.http_request(Method::GET, &path).send().await.unwrap();
-            assert_eq!(answer.status(), 404, "{path}");
+            let response = node.http_request(Method::GET, &path).send().await.unwrap();
+            assert_eq!(response.status(), 404, "{path}");
             let own = node.http_request(Method::GET, &path).bearer_auth(node.token()).send().await.unwrap();
             assert_eq!(own.status(), 200, "{path}");
             let cached = own.headers()["cache-control"].to_str().unwrap().to_owned();
@@ -255,10 +255,9 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let asked = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": public })).await.unwrap();
     let asked = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     a.settled(&asked, &["done"]).await.unwrap();
-    a.until(
-        "everybody sees it",
-        async || Ok(a.http_request(Method::GET, path).send().await?.status() == 200),
-    )
+    a.until("every node lists the video", async || {
+        Ok(a.http_request(Method::GET, path).send().await?.status() == 200)
+    })
     .await
     .unwrap();
     assert_eq!(fixture.served("sm9"), 1);
@@ -291,7 +290,7 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     for node in [&a, &b, &c] {
         until_roles(node, "Keepers", &all).await;
         let policy = async || Ok(node.cli_json(&["group", "policy"]).await?["members_invite"] == false);
-        node.until("what was said before the restoration holds", policy).await.unwrap();
+        node.until("entries from before the restore stay valid", policy).await.unwrap();
     }
     until_alike(&[&a, &b, &c], "Keepers").await;
     let members = b.cli_json(&["group", "members", "Keepers"]).await.unwrap();

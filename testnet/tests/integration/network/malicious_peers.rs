@@ -76,12 +76,12 @@ impl Victim {
             Ok(!peer.is_connected(&self.id)
                 || items.any(|n| n["node_id"] == id && n["software"] == "hostile/1"))
         };
-        self.node.until("it knows the peer", knows).await.unwrap();
+        self.node.until("the node has identified the peer", knows).await.unwrap();
     }
 
     async fn follow(&self, address: &str) {
-        let answer = self.node.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
-        assert_eq!(answer.status(), 202);
+        let response = self.node.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
+        assert_eq!(response.status(), 202);
     }
 
     async fn refused(&self, reason: &str) -> u64 {
@@ -178,7 +178,10 @@ async fn wrong_blobs_are_refused_and_the_sender_is_disconnected() {
         assert!(!answer.unwrap().status().is_success(), "{wants:?}");
         let blocked = matches!(reason, "wrong-bytes" | "wrong-size");
         if blocked {
-            b.node.until("the liar is left", async || Ok(!liar.is_connected(&b.id))).await.unwrap();
+            b.node
+                .until("the malicious peer is disconnected", async || Ok(!liar.is_connected(&b.id)))
+                .await
+                .unwrap();
         }
     }
     b.is_well(&a).await;
@@ -198,8 +201,8 @@ async fn stalling_peer_is_detected_and_playback_uses_another() {
     let paths = segments(&video);
     // The node asks both: the second one if the first is slow.
     let viewer = async {
-        let answer = b.node.http_request(Method::GET, &paths[0]).send().await.unwrap();
-        assert!(answer.status().is_success(), "{}", answer.status());
+        let response = b.node.http_request(Method::GET, &paths[0]).send().await.unwrap();
+        assert!(response.status().is_success(), "{}", response.status());
     };
     let judge = async {
         b.follow(&a.address).await;
@@ -268,7 +271,7 @@ async fn forged_malformed_or_excessive_gossip_is_refused() {
     let peer = liar("too much").await;
     peer.flood_gossip(learned.feed, 2000).await.unwrap();
     b.refuses("too much gossip", "flood", 4).await;
-    b.node.until("who floods is left", async || Ok(!peer.is_connected(&b.id))).await.unwrap();
+    b.node.until("the flooding peer is disconnected", async || Ok(!peer.is_connected(&b.id))).await.unwrap();
     let peer = liar("for another's group").await;
     let mut record = forged_growing(peer.id(), learned.group, like);
     record.capture = a.story.manifest.as_ref().unwrap().1.capture;
@@ -287,7 +290,10 @@ async fn absurd_numbers_from_a_followed_peer_break_no_page() {
     liar.behave(|manner| manner.story = Arc::new(story.unwrap()));
     let b = Victim::start(&["--peer", &liar.address().await.unwrap()]).await;
     let path = "/api/v1/videos/fixtube%3Aabsurd";
-    b.node.until("it is listed", async || Ok(b.node.get(path).await?["manifest"].is_string())).await.unwrap();
+    b.node
+        .until("the video is listed", async || Ok(b.node.get(path).await?["manifest"].is_string()))
+        .await
+        .unwrap();
     let own = liar.group();
     let mut record = forged_growing(liar.id(), own, &a.story.manifest.as_ref().unwrap().1.renditions[0]);
     record.video = "fixtube:absurd2".parse().unwrap();
@@ -348,7 +354,7 @@ async fn floods_of_wants_streams_and_queries_do_not_stop_playback() {
     let watching = async { b.node.play_through(&video).await.unwrap() };
     let ((), _, bytes) = futures::future::join3(asking, wanting, watching).await;
     assert_eq!(bytes, a.bytes);
-    assert!(flood().await > before + 4, "who asks too much is left");
+    assert!(flood().await > before + 4, "the peer with too many queries is disconnected");
     assert!(silent.is_connected(&a.id));
     let growth = peak_mb(&a.node) - first_mb;
     assert!(growth < GROWTH, "{growth} MB more");

@@ -64,7 +64,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     mesh.must(15, &asked).await.unwrap();
     tokio::time::sleep_until(halves).await;
     for number in [0, NODES - 1] {
-        mesh.until(number, "it knows that the other half is away", async || {
+        mesh.until(number, "the node notices the partition", async || {
             let nodes = mesh.cli_json(number, &["nodes"]).await;
             let mut nodes = nodes["items"].as_array().into_iter().flatten();
             nodes.all(|node| node["connected"] == false || same_half(number, &node["name"]))

@@ -120,8 +120,8 @@ impl Internet {
 
     /// Runs a command on a node and returns its output, or null if it fails.
     async fn cli_json(&self, place: usize, data: &Path, args: &[&str]) -> Value {
-        let said = self.command(place, data).arg("--json").args(args).output().await.unwrap();
-        serde_json::from_slice(&said.stdout).unwrap_or_default()
+        let output = self.command(place, data).arg("--json").args(args).output().await.unwrap();
+        serde_json::from_slice(&output.stdout).unwrap_or_default()
     }
 
     /// Waits until the output of a command contains what `wanted` searches for, and returns it.

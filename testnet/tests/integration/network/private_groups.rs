@@ -62,8 +62,8 @@ impl Group {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let answer = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
-    answer["ticket"].as_str().unwrap().to_owned()
+    let response = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
+    response["ticket"].as_str().unwrap().to_owned()
 }
 
 async fn refused(node: &Node, reason: &str) -> u64 {
@@ -136,7 +136,7 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     let names = Names::public();
     let told =
         async || Ok(group.a.get_as_admin("/api/v1/node").await?["announced"]["told"].as_u64() > Some(2));
-    group.a.until("the hash table was told", told).await.unwrap();
+    group.a.until("the provider record is in the hash table", told).await.unwrap();
     for key in [names.video(&video), names.shard(&video), names.blob(&manifest_id)] {
         assert_eq!(spy.providers(key).await.unwrap(), 0);
     }
@@ -166,14 +166,18 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
     c.cli_json(&["group", "join", &used.to_string()]).await.unwrap();
     let came = async || Ok(group.a.group("Keepers").await?["members"] == 3);
-    group.a.until("it is known that the ticket was used", came).await.unwrap();
+    group.a.until("the use of the ticket is recorded", came).await.unwrap();
     assert_eq!(ask(join(&used)).await.unwrap(), Response::Refused(Refusal::UsedUp));
     c.cli_json(&["group", "leave", "Keepers"]).await.unwrap();
     let left = async || Ok(group.a.group("Keepers").await?["members"] == 2);
-    group.a.until("it is known that they left", left).await.unwrap();
+    group.a.until("the departure of the member is recorded", left).await.unwrap();
     let soon = group.a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
-    group.a.until("it has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
+    group
+        .a
+        .until("the ticket has expired", async || Ok(horahora_system::clock::now().0 > expires))
+        .await
+        .unwrap();
     let soon = read(soon["ticket"].as_str().unwrap().to_owned());
     assert_eq!(ask(join(&soon)).await.unwrap(), Response::Refused(Refusal::Expired));
     assert!(refused(&group.a, "stale-ticket").await >= 2);
@@ -206,7 +210,7 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     let said = ask(join(&forged(Role::Admin, group.id))).await;
     assert!(said.is_err() || said.is_ok_and(|said| said == Response::Refused(Refusal::Unknown)));
     let until_left = async || Ok(!forger.is_connected(&id));
-    group.a.until("who forges is disconnected", until_left).await.unwrap();
+    group.a.until("the forging peer is disconnected", until_left).await.unwrap();
     let log = group.a.log();
     assert!(log.contains(&forger.id().to_string()) && log.contains("bad-signature"), "{log}");
     assert_eq!(group.digest().await, before_forged);
@@ -271,7 +275,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
         let mut all = members.as_array().into_iter().flatten();
         Ok(all.any(|member| member["node_id"] == liar.as_str() && member["head"] == 3))
     };
-    group.b.until("the first story is known", heard).await.unwrap();
+    group.b.until("the first version of the feed has arrived", heard).await.unwrap();
     drop(one);
     let other = quiet("mallory", story(1));
     tell(&other, &group.b).await;
@@ -281,7 +285,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
             let mut all = members.as_array().into_iter().flatten();
             Ok(all.any(|member| member["node_id"] == liar.as_str() && member["forked"] == true))
         };
-        node.until("the lie is proven", proven)
+        node.until("the fork is proven", proven)
             .await
             .unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
         let counted = async || Ok(refused(node, "two-stories").await == 1);
@@ -290,7 +294,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
         assert!(log.contains("node has a conflicting history") && log.contains(&liar), "{log}");
     }
     let left = group.b.id().await.unwrap().parse().unwrap();
-    group.b.until("it is left", async || Ok(!other.is_connected(&left))).await.unwrap();
+    group.b.until("the peer is disconnected", async || Ok(!other.is_connected(&left))).await.unwrap();
     // Neither history made the node an admin, removed the founder or changed the policy.
     assert_ne!(group.digest().await, before, "that it lied is part of what the group is");
     for node in [&group.a, &group.b] {
@@ -325,9 +329,9 @@ async fn unordered_foreign_or_oversized_entries_are_refused_and_not_stored() {
     let Response::Joined { genesis } = joiner.question(&id, &join).await.unwrap() else {
         panic!("the ticket is good")
     };
-    let wish =
+    let options =
         |n: usize| Body::Request(Wish { v: 1, url: format!("https://videos.example/{n}"), follow: false });
-    let bodies: Vec<_> = (0..6).map(wish).collect();
+    let bodies: Vec<_> = (0..6).map(options).collect();
     let honest = Chronicle::write(joiner.key(), &genesis, 1, &bodies).unwrap();
     drop(joiner);
     let before = group.digest().await;

@@ -81,9 +81,9 @@ async fn watched_video_is_cached_and_served_to_a_third_node() {
     // A part that nobody watched is not available without the only node that has it. The node reports this instead of
     // waiting.
     let original = format!("/media/{}/original/0", video["manifest"].as_str().unwrap());
-    let answer = b.http_request(Method::GET, &original).send().await.unwrap();
-    assert_eq!(answer.status(), 503);
-    assert_eq!(answer.json::<Value>().await.unwrap()["code"], "no-holder");
+    let response = b.http_request(Method::GET, &original).send().await.unwrap();
+    assert_eq!(response.status(), 503);
+    assert_eq!(response.json::<Value>().await.unwrap()["code"], "no-holder");
 }
 
 #[tokio::test]
@@ -94,7 +94,7 @@ async fn video_plays_on_another_node_while_it_is_transcoded() {
     let b = follower(&a).await;
     let id = a.request(&format!("{}/fixtube/watch/fxfilm", fixture.site())).await.unwrap();
     let path = "/api/v1/videos/fixtube%3Afxfilm";
-    b.until("the capture in the making can be played", async || {
+    b.until("the capture in progress is playable", async || {
         let video = b.get(path).await?;
         Ok(video["live"].is_string() || video["manifest"].is_string())
     })
@@ -115,7 +115,7 @@ async fn video_plays_on_another_node_while_it_is_transcoded() {
     let from = late.connect(&a.address().await.unwrap()).await.unwrap();
     let made_first = Manifest::decode(&block).unwrap().renditions.into_iter().find(|rung| rung.id == "v240");
     late.fetch(&from, made_first.unwrap().segments[0].cid, live.parse().unwrap()).await.unwrap();
-    b.until("the growing description says that it is complete", async || {
+    b.until("the manifest of the capture in progress is final", async || {
         let mpd = b.bytes(&format!("/media/live/{live}/manifest.mpd")).await?;
         Ok(String::from_utf8_lossy(&mpd).contains("type=\"static\""))
     })
@@ -137,7 +137,7 @@ async fn pinned_video_is_copied_completely_and_can_be_unpinned() {
     let keep = "/api/v1/videos/niconico%3Asm9/keep";
     assert_eq!(b.post(keep, &json!({})).await.unwrap().status(), 202);
     let path = "/api/v1/videos/niconico%3Asm9";
-    b.until("it waits for a holder and says why", async || {
+    b.until("the copy waits for a holder and shows the reason", async || {
         let kept = &b.get(path).await?["kept"];
         Ok(kept["state"] == "waiting" && kept["code"] == "no_holder" && kept["reason"].is_string())
     })
@@ -147,15 +147,17 @@ async fn pinned_video_is_copied_completely_and_can_be_unpinned() {
     b.restart().await.unwrap();
     // The node with the video restarts with another port. It knows the other node from before, so the copy is created.
     a.restart().await.unwrap();
-    b.until("it is held whole", async || Ok(b.get(path).await?["held"] == "whole")).await.unwrap();
+    b.until("the video is stored completely", async || Ok(b.get(path).await?["held"] == "whole"))
+        .await
+        .unwrap();
     a.kill().await.unwrap();
     let video = b.get(path).await.unwrap();
     let manifest = video["manifest"].as_str().unwrap();
     assert!(b.bytes(&format!("/media/{manifest}/original/0")).await.unwrap().len() > 100_000);
     let verified = b.cli(&["--json", "verify"]).await.unwrap();
-    let complaint = String::from_utf8_lossy(&verified.stderr);
+    let stderr = String::from_utf8_lossy(&verified.stderr);
     let report: Value =
-        serde_json::from_slice(&verified.stdout).unwrap_or_else(|_| panic!("{complaint}\n{}", b.log()));
+        serde_json::from_slice(&verified.stdout).unwrap_or_else(|_| panic!("{stderr}\n{}", b.log()));
     assert!(report["problems"].as_array().unwrap().is_empty() && report["strays"] == 0, "{report}");
     let gone =
         b.http_request(Method::DELETE, keep).bearer_auth(b.token()).json(&json!({})).send().await.unwrap();
@@ -178,7 +180,7 @@ async fn nodes_reconnect_over_tcp_or_quic_alone() {
         let (a_id, b_id) = (a.id().await.unwrap(), b.id().await.unwrap());
         // Both nodes get new ports. The second cannot know the address of the first, but the first finds the second.
         for (one, id, name) in [(&a, &b_id, "b"), (&b, &a_id, "a")] {
-            one.until("each remembers the other", async || {
+            one.until("each node has saved the address of the other", async || {
                 let nodes = one.get("/api/v1/nodes").await?;
                 Ok(nodes["items"][0]["node_id"] == id.as_str() && nodes["items"][0]["name"] == name)
             })
@@ -189,7 +191,7 @@ async fn nodes_reconnect_over_tcp_or_quic_alone() {
         a.kill().await.unwrap();
         a.restart().await.unwrap();
         assert_ne!(a.address().await.unwrap(), address);
-        b.until("the first one said where it is now", async || {
+        b.until("the first node has announced its new address", async || {
             Ok(b.get("/api/v1/nodes").await?["items"][0]["last_seen"] != before)
         })
         .await
@@ -216,9 +218,9 @@ async fn peers_are_added_and_removed_manually() {
         ("/ip4/127.0.0.1/tcp/9", "bad-address"),
         (b.address().await.unwrap().as_str(), "bad-address"),
     ] {
-        let answer = b.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
-        assert_eq!(answer.status(), 400, "{address}");
-        let body: Value = answer.json().await.unwrap();
+        let response = b.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
+        assert_eq!(response.status(), 400, "{address}");
+        let body: Value = response.json().await.unwrap();
         assert_eq!(body["code"], code);
         assert!(body["message"].as_str().unwrap().len() > 20, "{body}");
     }
@@ -247,7 +249,7 @@ async fn video_plays_across_a_chain_of_ten_nodes_with_three_offline() {
     }
     let first_group = chain[0].get("/api/v1/node").await.unwrap()["groups"][0]["id"].clone();
     let last = chain.last().unwrap();
-    last.until("the last one follows the first one's group", async || {
+    last.until("the last node follows the group of the first", async || {
         let groups = last.get("/api/v1/node").await?["groups"].clone();
         Ok(groups.as_array().is_some_and(|all| all.iter().any(|group| group["id"] == first_group)))
     })
@@ -255,7 +257,7 @@ async fn video_plays_across_a_chain_of_ten_nodes_with_three_offline() {
     .unwrap();
     let video = chain[0].archive(SM9_URL).await.unwrap().remove(0);
     let last = chain.last().unwrap();
-    last.until("the last one shows it as the first one does", async || {
+    last.until("the last node lists the video like the first", async || {
         Ok(last.get("/api/v1/videos/niconico%3Asm9").await?["manifest"] == video["manifest"])
     })
     .await

@@ -106,7 +106,7 @@ async fn metrics_are_valid_for_prometheus_and_cover_alerts_and_dashboard() {
     let node = Node::start(&[]).await.unwrap();
     let numbers = async || String::from_utf8(node.bytes("/metrics").await.unwrap().to_vec()).unwrap();
     let scrubbed = async || Ok(numbers().await.contains("horahora_scrub_lost_videos 0"));
-    node.until("all that it holds was read once", scrubbed).await.unwrap();
+    node.until("the first scrub has finished", scrubbed).await.unwrap();
     let text = numbers().await;
     for line in ["horahora_peers 0", "horahora_videos 0", "horahora_received_bytes_total 0", "# EOF"] {
         assert!(text.contains(line), "{line}: {text}");

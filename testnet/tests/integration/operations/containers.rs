@@ -213,9 +213,9 @@ async fn tools_command_installs_the_tools() {
         assert!(said["versions"][tool].is_string(), "{said}");
     }
     let refused = ask(Path::new("/dev/null/tools"));
-    let complaint = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && complaint.contains("could not create"), "{complaint}");
-    assert!(!complaint.contains("Retrying in"), "a command does not try again: {complaint}");
+    let stderr = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && stderr.contains("could not create"), "{stderr}");
+    assert!(!stderr.contains("Retrying in"), "a command does not try again: {stderr}");
 }
 
 fn build(target: &str) -> Value {

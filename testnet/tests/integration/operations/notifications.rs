@@ -50,10 +50,10 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     hears("attic needs attention", "Downloads are stopped").await;
     set(json!({ "keep_free_mb": "1" })).await;
     hears("attic is OK", "Disk: resolved").await;
-    assert_eq!(heard.lock().unwrap().len(), 3, "each is said once");
+    assert_eq!(heard.lock().unwrap().len(), 3, "each notification is sent once");
 
     // The page shows the result of the first message to a new address.
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let form = |what: &'static str, to: String| {
         let operator = &operator;
         async move { operator.form("/settings", &[("do", what), ("notify", &to)]).await.text().await.unwrap() }
@@ -77,7 +77,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     hears("Test from attic", "Notifications from attic are on").await;
     set(json!({ "keep_free_mb": "2" })).await;
     hears("attic is OK", "Notifications from attic are on").await;
-    node.until("and it is well", async || Ok(!unheard().await?)).await.unwrap();
+    node.until("the node is healthy again", async || Ok(!unheard().await?)).await.unwrap();
     let page = form("save", format!("{address}/phone, {address}/later")).await;
     assert!(page.contains("<b>Saved") && page.contains("/phone."), "{page}");
 
@@ -85,5 +85,5 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     let page = form("notify", format!("{address}/later")).await;
     assert!(page.contains("/later was not sent: ") && !page.contains("<b>Saved"), "{page}");
     set(json!({ "notify": "" })).await;
-    assert!(!unheard().await.unwrap(), "nobody is to be told");
+    assert!(!unheard().await.unwrap(), "no recipient is configured");
 }

@@ -22,10 +22,10 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     // The node restarts at the same address.
     let port = free_port().unwrap();
     let node = Node::start(&["--http", &format!("127.0.0.1:{port}")]).await.unwrap();
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let set = async |new: Value| {
-        let answer = operator.send(Method::POST, "/api/v1/settings", &new).await;
-        (answer.status().as_u16(), answer.json::<Value>().await.unwrap())
+        let response = operator.send(Method::POST, "/api/v1/settings", &new).await;
+        (response.status().as_u16(), response.json::<Value>().await.unwrap())
     };
     let file = || fs::read_to_string(node.data().join("config.toml")).unwrap();
     let before = file();
@@ -39,7 +39,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     let saved = set(json!({ "keep_free_mb": "7", "no_looks": "true" })).await.1;
     assert_eq!(saved, json!({ "changed": true, "waiting": ["no_looks"] }));
     let free = async || node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"].clone();
-    assert_eq!(free().await, 7_000_000, "this counts at once");
+    assert_eq!(free().await, 7_000_000, "this setting applies immediately");
     assert!(file().contains("keep_free_mb = 7\nno_looks = true\n"), "{}", file());
     let page = operator.get("/settings").await.text().await.unwrap();
     assert!(
@@ -63,7 +63,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     };
     let items = told["items"].as_array().unwrap().iter();
     let waiting: Vec<_> = items.filter(|item| item["waiting"] == true).map(|item| &item["key"]).collect();
-    assert_eq!(waiting, ["no_looks"], "what nobody touched is not among them");
+    assert_eq!(waiting, ["no_looks"], "unchanged settings are not listed");
     assert_eq!(
         (of("keep_free_mb"), of("no_looks"), of("no_relay")),
         (json!("9"), json!("true"), Value::Null)
@@ -78,7 +78,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
 
     let again = operator.form("/settings", &[("do", "restart")]).await;
     assert!(again.text().await.unwrap().contains("The node is restarting"));
-    node.until("what was saved counts", async || Ok(nothing_waits(&node).await)).await.unwrap();
+    node.until("the saved settings apply", async || Ok(nothing_waits(&node).await)).await.unwrap();
     assert_eq!(node.pid(), pid, "it is the same process");
     let log: Value = operator.get("/api/v1/audit").await.json().await.unwrap();
     let words: Vec<_> = log["items"].as_array().unwrap().iter().map(|row| row["what"].clone()).collect();
@@ -112,7 +112,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     assert!(wrong.contains("18:00-23:00 or 6pm-11pm"), "{wrong}");
 
     let node = Node::start(&[]).await.unwrap();
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let file = || fs::read_to_string(node.data().join("config.toml")).unwrap();
     let before = file();
     let typed = [("do", "save"), ("rest_hours", "evening"), ("total_gb", "1.5 TB"), ("domain", "attic")];
@@ -144,11 +144,11 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
 async fn admins_edit_the_info_pages_and_their_html_is_escaped() {
     let node = Node::start(&[]).await.unwrap();
     let admin = Browser::invited(&node, "ada", "admin").await;
-    let stranger = Browser::nobody(&node);
-    let usual = stranger.get("/pages/privacy").await.text().await.unwrap();
+    let stranger = Browser::visitor(&node);
+    let default = stranger.get("/pages/privacy").await.text().await.unwrap();
     assert!(
-        usual.contains("Data that this node stores about you") && !usual.contains("Edit this page"),
-        "{usual}"
+        default.contains("Data that this node stores about you") && !default.contains("Edit this page"),
+        "{default}"
     );
     let text = "# 規約\n\n<script>alert(1)</script>\n\n[x](javascript:alert(1)) **be kind**";
     let written = admin.form("/pages/terms", &[("text", text)]).await;
@@ -182,10 +182,10 @@ async fn port_in_use_is_reported() {
 async fn a_new_node_is_set_up_in_the_browser() {
     let port = free_port().unwrap();
     let node = Node::start(&["--http", &format!("127.0.0.1:{port}")]).await.unwrap();
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     assert!(operator.get("/").await.text().await.unwrap().contains("Welcome to your new node."));
     assert!(
-        !Browser::nobody(&node).get("/").await.text().await.unwrap().contains("Welcome to your new node.")
+        !Browser::visitor(&node).get("/").await.text().await.unwrap().contains("Welcome to your new node.")
     );
     let mut form = vec![
         ("person", "豆狸"),
@@ -211,7 +211,7 @@ async fn a_new_node_is_set_up_in_the_browser() {
     assert_eq!(done.status(), StatusCode::OK);
     let cookie = done.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
     assert!(done.text().await.unwrap().contains("The node is restarting"));
-    node.until("it began again", async || Ok(nothing_waits(&node).await)).await.unwrap();
+    node.until("the node has restarted", async || Ok(nothing_waits(&node).await)).await.unwrap();
     assert_eq!(node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"], 500_000_000);
     let me: Value = Browser::with(&node, cookie).get("/api/v1/account").await.json().await.unwrap();
     assert_eq!((&me["name"], &me["rank"]), (&json!("豆狸"), &json!("admin")));
@@ -219,6 +219,6 @@ async fn a_new_node_is_set_up_in_the_browser() {
     assert_eq!((&house["sign_up"], &house["visitors"]), (&json!("open"), &json!(true)));
     let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
     assert!(groups.as_array().unwrap().iter().any(|group| group["name"] == "夜の音MAD"), "{groups}");
-    let again = Browser::operator(&node).await.get("/setup").await;
+    let again = Browser::admin(&node).await.get("/setup").await;
     assert_eq!(again.headers()["location"], "/settings", "it is done once");
 }

@@ -35,7 +35,7 @@ async fn broken_yt_dlp_is_replaced_by_the_last_working_version() {
     let tools_dir = dir.path().to_str().unwrap();
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--tools-dir", tools_dir];
     let node = Node::start(&options).await.unwrap();
-    node.until("the tools are looked at", async || Ok(!version(&node).await.is_empty())).await.unwrap();
+    node.until("the tools are checked", async || Ok(!version(&node).await.is_empty())).await.unwrap();
     assert_eq!(version(&node).await, "2099.1.1");
     let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     assert_eq!(made[0]["state"], "done", "{}", node.log());
@@ -49,9 +49,10 @@ async fn update(dir: &Path, wheels: &Path) -> (bool, String) {
     let mut command = Command::new(binary().unwrap());
     command.arg("--data-dir").arg(dir.join("data")).args(["tools", "--update", "--tools-dir"]);
     command.arg(dir).env("PIP_NO_INDEX", "1").env("PIP_FIND_LINKS", wheels);
-    let said = command.output().await.unwrap();
-    let text = [said.stdout, said.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
-    (said.status.success(), text)
+    let output = command.output().await.unwrap();
+    let text =
+        [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
+    (output.status.success(), text)
 }
 
 async fn make_wheels(python: &Path, versions: &[&str]) -> TempDir {
@@ -74,11 +75,13 @@ async fn update_that_breaks_downloads_is_rolled_back() {
     let tools_dir = dir.path().to_str().unwrap();
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--tools-dir", tools_dir];
     let node = Node::start(&options).await.unwrap();
-    node.until("the tools are looked at", async || Ok(!version(&node).await.is_empty())).await.unwrap();
+    node.until("the tools are checked", async || Ok(!version(&node).await.is_empty())).await.unwrap();
     assert_eq!(version(&node).await, "2099.1.1");
     let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     assert_eq!(made[0]["state"], "done", "{}", node.log());
-    node.until("the last good one is used", async || Ok(version(&node).await == pinned)).await.unwrap();
+    node.until("the last working version is used", async || Ok(version(&node).await == pinned))
+        .await
+        .unwrap();
     let seen = node.get("/api/v1/node").await.unwrap();
     let note = seen["tools_status"][0]["message"].as_str().unwrap();
     assert!(note.contains("2099.1.1 failed where"), "{note}");

@@ -55,8 +55,8 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     s3.stop().await;
     let second = node.archive(&format!("{site}/fixtube/watch/fxvp9")).await.unwrap().remove(0);
     let away = async || Ok(bucket(&node).await.0 == "bad");
-    node.until("the node says that the bucket is away", away).await.unwrap();
-    assert!(node.play_through(&second).await.unwrap() > 0, "what is new is on the disk");
+    node.until("the node reports that the bucket is offline", away).await.unwrap();
+    assert!(node.play_through(&second).await.unwrap() > 0, "new blobs are stored on the disk");
     assert!(node.play_through(&first).await.is_err());
     node.kill().await.unwrap();
     node.restart().await.unwrap();
@@ -74,12 +74,12 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
         async || node.post("/api/v1/scrub", &json!({})).await.unwrap().error_for_status().unwrap();
     read_again().await;
     let strange = async || Ok(bucket(&node).await.0 == "bad");
-    node.until("it does not believe that", strange).await.unwrap();
+    node.until("the node does not treat its blobs as deleted", strange).await.unwrap();
     s3.stop().await;
     s3.again().await.unwrap();
     read_again().await;
     let ended = async || Ok(node.get_as_admin("/api/v1/scrub").await?["ended"].is_u64());
-    node.until("all was read again", ended).await.unwrap();
+    node.until("the second scrub has finished", ended).await.unwrap();
     assert_eq!(node.get_as_admin("/api/v1/scrub").await.unwrap()["lost"], json!([]));
     assert_eq!(node.play_through(&first).await.unwrap(), played);
 
@@ -101,7 +101,7 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     let deleted = deleting.json(&json!({ "reason": "a test", "last": true })).send().await.unwrap();
     assert!(deleted.status().is_success());
     let fewer = async || Ok(s3.objects("archive").len() + 10 < objects);
-    node.until("what is deleted is deleted there, too", fewer).await.unwrap();
+    node.until("deleted blobs are also deleted in the bucket", fewer).await.unwrap();
 
     // Without the bucket in the settings, the node reports the problem and treats no data as lost.
     node.stop().await.unwrap();

@@ -98,7 +98,7 @@ async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     set(&node, json!({ "total_gb": "1 kB" })).await;
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let full = async || Ok(operator.get("/settings").await.text().await?.contains("The limit is reached"));
     node.until("the page shows the limit", full).await.unwrap();
     let asked = json!({ "url": format!("{}/fixtube/user/u1", fixture.site()), "follow": true });
@@ -126,8 +126,8 @@ async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at
 
 /// The disk space that a folder uses.
 async fn size_of(dir: &Path) -> u64 {
-    let said = Command::new("du").args(["-s", "-B1"]).arg(dir).output().await.unwrap();
-    String::from_utf8_lossy(&said.stdout).split_whitespace().next().unwrap().parse().unwrap()
+    let output = Command::new("du").args(["-s", "-B1"]).arg(dir).output().await.unwrap();
+    String::from_utf8_lossy(&output.stdout).split_whitespace().next().unwrap().parse().unwrap()
 }
 
 #[tokio::test]
@@ -159,12 +159,13 @@ async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     write_audio_folder(new.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
     let spare = size_of(new.path()).await / 4;
     set(barn, json!({ "total_gb": format!("{} B", size_of(barn.data()).await + spare) })).await;
-    let shown = async || {
-        Ok(Browser::operator(barn).await.get("/settings").await.text().await?.contains("In use now"))
-    };
+    let shown =
+        async || Ok(Browser::admin(barn).await.get("/settings").await.text().await?.contains("In use now"));
     barn.until("the size is measured", shown).await.unwrap();
     barn.post("/api/v1/imports", &json!({ "dir": new.path() })).await.unwrap();
-    barn.until("the copy makes way", async || Ok(storage_state(barn, VIDEO).await != "whole")).await.unwrap();
+    barn.until("the copy is evicted", async || Ok(storage_state(barn, VIDEO).await != "whole"))
+        .await
+        .unwrap();
     assert_eq!(storage_state(attic, VIDEO).await, "whole", "the node that archived it keeps it");
     set(barn, json!({ "total_gb": "" })).await;
     let there = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm2").await == "whole");

@@ -92,7 +92,7 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
         let mut jobs = jobs["items"].as_array().into_iter().flatten();
         Ok(jobs.any(|job| job["doing"].as_str().is_some_and(|doing| doing.starts_with("transcodes"))))
     };
-    node.until("it transcodes", transcodes).await.unwrap();
+    node.until("the node is transcoding", transcodes).await.unwrap();
     node.kill().await.unwrap();
     pausing.resume();
     node.restart().await.unwrap();

@@ -49,9 +49,9 @@ async fn holders(nodes: &[&Node]) -> BTreeMap<String, BTreeSet<usize>> {
     let mut all = BTreeMap::<String, BTreeSet<usize>>::new();
     for (number, videos) in join_all(nodes.iter().map(|node| of(node))).await.into_iter().enumerate() {
         for (video, whole) in videos {
-            let who = all.entry(video).or_default();
+            let user = all.entry(video).or_default();
             if whole {
-                who.insert(number);
+                user.insert(number);
             }
         }
     }
@@ -72,7 +72,7 @@ async fn settle(nodes: &[&Node], what: &str) -> BTreeMap<String, BTreeSet<usize>
         let first = digests.next().flatten();
         Ok(first.is_some() && digests.all(|digest| digest == first))
     };
-    nodes[0].until_within(LONG, "all say the same of who holds what", agree).await.unwrap();
+    nodes[0].until_within(LONG, "all nodes agree on the holders of each video", agree).await.unwrap();
     holders(nodes).await
 }
 
@@ -133,18 +133,19 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
         write_audio_folder(dir.path(), &videos).await;
         import_folder(node, dir.path(), Some(GROUP)).await;
         let all = async || {
-            let whole = holders(&[node]).await.into_iter().filter(|(_, who)| !who.is_empty());
+            let whole = holders(&[node]).await.into_iter().filter(|(_, user)| !user.is_empty());
             Ok(whole.filter(|(id, _)| names.iter().any(|name| id.ends_with(&format!(":{name}")))).count()
                 == names.len())
         };
-        node.until_within(LONG, "all are archived", all).await.unwrap();
+        node.until_within(LONG, "all videos are archived", all).await.unwrap();
     });
     join_all(archived).await;
     set_copies(&nodes[0], u32::try_from(COPIES - 1).unwrap()).await;
     let all: Vec<_> = nodes.iter().collect();
     let before = settle(&all, "each video has its copies").await;
-    let houses = |who: &BTreeSet<usize>| who.iter().map(|node| node % HOUSES).collect::<BTreeSet<_>>().len();
-    assert!(before.values().all(|who| houses(who) == HOUSES), "each house has one: {before:?}");
+    let houses =
+        |user: &BTreeSet<usize>| user.iter().map(|node| node % HOUSES).collect::<BTreeSet<_>>().len();
+    assert!(before.values().all(|user| houses(user) == HOUSES), "each house has one: {before:?}");
     let archive: u64 = {
         let held = join_all(all.iter().map(|node| node.get_as_admin("/api/v1/scrub"))).await;
         held.iter().map(|node| node.as_ref().unwrap()["of_bytes"].as_u64().unwrap()).sum()
@@ -176,7 +177,7 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
             .iter()
             .all(|node| node.as_ref().is_ok_and(|node| node["connected"].as_u64() >= Some(NODES as u64 - 1))))
     };
-    nodes[0].until_within(LONG, "all are connected again", together).await.unwrap();
+    nodes[0].until_within(LONG, "all nodes are connected again", together).await.unwrap();
     settle(&all, "nothing is missing with them").await;
     let idle = async || {
         let jobs: Vec<Result<Value, _>> =
@@ -185,8 +186,8 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
             .iter()
             .all(|jobs| jobs.as_ref().is_ok_and(|jobs| jobs["items"].as_array().is_some_and(Vec::is_empty))))
     };
-    nodes[0].until_within(LONG, "nobody has anything to do", idle).await.unwrap();
-    let since = |(who, bytes): (&(String, String), &u64)| bytes - moved.get(who).copied().unwrap_or(0);
+    nodes[0].until_within(LONG, "no node has a job", idle).await.unwrap();
+    let since = |(user, bytes): (&(String, String), &u64)| bytes - moved.get(user).copied().unwrap_or(0);
     let storm: u64 = fetched(&all).await.iter().map(since).sum();
     assert!(storm * 20 <= archive, "{storm} bytes moved of an archive of {archive}");
 }

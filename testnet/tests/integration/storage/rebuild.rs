@@ -51,7 +51,7 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
         }
         Ok(idle && whole == 3)
     };
-    nodes[1].until("all three are whole", settled).await.unwrap();
+    nodes[1].until("all three copies are complete", settled).await.unwrap();
     let (before, comments) = (restorable_videos(&nodes[1]).await, comments_of(&nodes[1], VIDEO).await);
     let group = nodes[1].group(GROUP).await.unwrap();
 
@@ -82,7 +82,7 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
 
     attic.restart().await.unwrap();
     let back = async || Ok(restorable_videos(barn).await == before);
-    barn.until("what the other one archived is there again, and found on the disk", back).await.unwrap();
+    barn.until("the video of the other node is listed again, with its local blobs", back).await.unwrap();
     let agree =
         async || Ok(barn.group(GROUP).await?["state_digest"] == attic.group(GROUP).await?["state_digest"]);
     barn.until("both agree on the group", agree).await.unwrap();
@@ -94,7 +94,7 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
     let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm4").await.is_ok());
-    attic.until("the other one hears of what it archives now", heard).await.unwrap();
+    attic.until("the other node lists the newly archived video", heard).await.unwrap();
 
     // If the old database is readable, accounts and deletions are copied from it.
     drop(Browser::invited(barn, "bob", "viewer").await);

@@ -26,19 +26,19 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     let own = nodes[0].group("attic").await.unwrap()["id"].clone();
     nodes[0].post("/api/v1/imports", &json!({ "dir": dir.path(), "group": own })).await.unwrap();
     let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
-    nodes[0].until("all are there, and nobody else has to keep any", made).await.unwrap();
+    nodes[0].until("all videos are listed, and no further copies are required", made).await.unwrap();
     // The videos were only on this node.
     let brought = nodes[0].cli_json(&["group", "bring", GROUP]).await.unwrap();
     assert_eq!(brought, json!({ "videos": 4, "requests": 0, "left_out": 0 }));
     set_copies(&nodes[0], 1).await;
     // There is one additional copy if a node decided before it received the report of another.
     let there = async || Ok(count_copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
-    nodes[1].until("each has a second copy", there).await.unwrap();
+    nodes[1].until("each video has a second copy", there).await.unwrap();
     let known = async |node: &Node| Ok(node.get_as_admin("/api/v1/health").await?["now"]["single"] == 0);
     for node in &nodes {
-        node.until("everybody knows of them", async || known(node).await).await.unwrap();
+        node.until("every node knows of the copies", async || known(node).await).await.unwrap();
     }
-    let page = Browser::operator(&nodes[2]).await.get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = Browser::admin(&nodes[2]).await.get("/watch/niconico%3Asm1").await.text().await.unwrap();
     assert!(page.contains("copies"), "{page}");
 
     // After a deletion, another member stores the copy.
@@ -52,7 +52,7 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     assert!(done.json::<Value>().await.unwrap()["freed"].as_u64().unwrap() > 1_000);
     assert_ne!(storage_state(keeper, VIDEO).await, "whole", "what other videos are made of, too, stays");
     let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [2]);
-    nodes[0].until("the others keep it instead", there).await.unwrap();
+    nodes[0].until("the other nodes store the video instead", there).await.unwrap();
     assert_ne!(storage_state(keeper, VIDEO).await, "whole", "not where it was deleted");
     let manifest = keeper.get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let mpd =
@@ -74,7 +74,7 @@ async fn mirror_with_one_address_keeps_every_video_of_a_wiped_node() {
     nodes[0].archive(&format!("{}/fixtube/user/u1", fixture.site())).await.unwrap();
     let mut made = Vec::new();
     nodes[1]
-        .until("both have all of them, and nothing is left to do", async || {
+        .until("both nodes store all videos and have no jobs", async || {
             let mut all = Vec::new();
             for node in &nodes {
                 let idle = node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]);
@@ -126,13 +126,13 @@ async fn deleted_video_is_not_shared_with_a_group() {
     write_audio_folder(dir.path(), &["sm1", "sm2"].map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
     let both = async || Ok(count_copies(std::slice::from_ref(&node), &["sm1", "sm2"]).await == [1; 2]);
-    node.until("both are there", both).await.unwrap();
+    node.until("both videos are listed", both).await.unwrap();
     let deleted = async || {
         let delete = node.http_request(Method::DELETE, VIDEO).bearer_auth(node.token());
-        let answer = delete.json(&json!({ "reason": "no room", "last": true })).send().await?;
-        Ok(answer.status() == StatusCode::OK)
+        let response = delete.json(&json!({ "reason": "no room", "last": true })).send().await?;
+        Ok(response.status() == StatusCode::OK)
     };
-    node.until("nothing is made of it any more, and it is deleted", deleted).await.unwrap();
+    node.until("the video has no more jobs and is deleted", deleted).await.unwrap();
     node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     assert_eq!(
         node.cli_json(&["group", "bring", GROUP]).await.unwrap(),
@@ -155,7 +155,7 @@ async fn blobs_from_a_shared_folder_become_independent_copies() {
     let asked = nodes[1].post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
     assert_eq!(asked.status(), StatusCode::ACCEPTED);
     let whole = async || Ok(storage_state(&nodes[1], VIDEO).await == "whole");
-    nodes[1].until("it is there", whole).await.unwrap();
+    nodes[1].until("the video has arrived", whole).await.unwrap();
     let from = nodes[1].get_as_admin("/api/v1/nodes").await.unwrap();
     assert_eq!(from["items"][0]["bytes_in"], 0, "nothing was fetched: {from}");
     // This is an independent copy, so the other node can delete its own.
@@ -163,7 +163,7 @@ async fn blobs_from_a_shared_folder_become_independent_copies() {
         let asked = nodes[0].http_request(Method::DELETE, VIDEO).bearer_auth(nodes[0].token());
         Ok(asked.json(&json!({ "reason": "no room" })).send().await?.status().is_success())
     };
-    nodes[0].until("the other one proves that it has a copy", let_go).await.unwrap();
+    nodes[0].until("the other node proves that it has a copy", let_go).await.unwrap();
     nodes[0].stop().await.unwrap();
     assert!(nodes[1].play_through(&made).await.unwrap() > 1_000, "without the node whose folder it was");
 }
@@ -179,8 +179,8 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     .await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = async || Ok(count_copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
-    nodes[0].until("both are there", made).await.unwrap();
-    let operator = Browser::operator(&nodes[0]).await;
+    nodes[0].until("both videos are listed", made).await.unwrap();
+    let operator = Browser::admin(&nodes[0]).await;
     let form = [("reason", "a mistake")];
     let refused = operator.form("/watch/niconico%3Asm2/delete", &form).await;
     assert_eq!(refused.status(), StatusCode::CONFLICT, "nobody else has it");
@@ -212,14 +212,16 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     assert!(!restore(&new, &folder.path().join("half")).await.status.success());
     let done = restore(&new, &backup).await;
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-    assert!(!restore(&new, &backup).await.status.success(), "never over a node");
+    assert!(!restore(&new, &backup).await.status.success(), "a backup never overwrites a node");
     let peer = nodes[0].address().await.unwrap();
     let address = fixed_address().unwrap();
     let options = ["--name", "attic", "--encoders", "0", "--listen", &address, "--peer", &peer];
     let again = Node::start_in(&new, &options).await.unwrap();
     assert_eq!(again.id().await.unwrap(), id, "the same node");
     again
-        .until("its video is here again", async || Ok(storage_state(&again, VIDEO).await == "whole"))
+        .until("the restored node stores its video", async || {
+            Ok(storage_state(&again, VIDEO).await == "whole")
+        })
         .await
         .unwrap();
     let video = again.get_as_admin(VIDEO).await.unwrap();
@@ -244,7 +246,7 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     write_audio_folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
-    nodes[0].until("all are there", made).await.unwrap();
+    nodes[0].until("all videos are listed", made).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let outlook = async |copies: u32| {
         nodes[0].get_as_admin(&format!("/api/v1/groups/{group}/outlook?copies={copies}")).await.unwrap()
@@ -259,15 +261,15 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     nodes[0].until("two members would fetch all four", told).await.unwrap();
     assert_eq!((count(&outlook(1).await), count(&outlook(0).await)), (4, 0));
     assert_eq!(outlook(5).await["lacking"], 4, "there are three nodes");
-    let operator = Browser::operator(&nodes[0]).await;
+    let operator = Browser::admin(&nodes[0]).await;
     let form = [("group", group.as_str()), ("total_copies", "3"), ("do", "outlook")];
     let page = operator.form("/moderate", &form).await.text().await.unwrap();
     assert!(page.contains("barn would download 4 videos") && page.contains("1 min at 10 MB/s"), "{page}");
-    assert_eq!(count_copies(&nodes, &videos).await, [1; 4], "who asks changes nothing");
+    assert_eq!(count_copies(&nodes, &videos).await, [1; 4], "a preview changes nothing");
 
     set_copies(&nodes[0], 2).await;
     let there = async || Ok(count_copies(&nodes, &videos).await == [3; 4]);
-    nodes[0].until("everybody has all", there).await.unwrap();
+    nodes[0].until("every node stores all videos", there).await.unwrap();
     nodes[1].cli_json(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     set_copies(&nodes[0], 1).await;
     for (node, name) in nodes[1..].iter_mut().zip(["barn", "cellar"]) {
@@ -276,7 +278,7 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
         node.restart().await.unwrap();
     }
     let gone = async || Ok(count_copies(&nodes, &videos[1..]).await == [2; 3]);
-    nodes[0].until("one copy too many of each is gone, and no more", gone).await.unwrap();
+    nodes[0].until("exactly one surplus copy of each video is deleted", gone).await.unwrap();
     assert_eq!(storage_state(&nodes[1], VIDEO).await, "whole", "somebody wants it kept there");
     assert_eq!(storage_state(&nodes[0], VIDEO).await, "whole", "who archived it keeps it");
     for node in &nodes {
@@ -296,11 +298,11 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     .await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = async || Ok(count_copies(&nodes, &["sm1", "sm2"]).await == [1, 1]);
-    nodes[0].until("both are there", made).await.unwrap();
-    let said = nodes[0].cli_json(&["group", "policy", GROUP, "--except", "2 tag:音mad"]).await.unwrap();
-    assert_eq!((&said["copies"], &said["exceptions"]), (&json!(0), &json!(["2 tag:音mad"])));
+    nodes[0].until("both videos are listed", made).await.unwrap();
+    let output = nodes[0].cli_json(&["group", "policy", GROUP, "--except", "2 tag:音mad"]).await.unwrap();
+    assert_eq!((&output["copies"], &output["exceptions"]), (&json!(0), &json!(["2 tag:音mad"])));
     let there = async || Ok(count_copies(&nodes, &["sm2"]).await == [3]);
-    nodes[0].until("everybody has the one with the tag", there).await.unwrap();
+    nodes[0].until("every node stores the tagged video", there).await.unwrap();
     assert_eq!(count_copies(&nodes, &["sm1"]).await, [1], "nobody has to keep the other one");
     let known = async || {
         let why = nodes[2].get_as_admin("/api/v1/videos/niconico%3Asm2").await?["why"].clone();
@@ -314,9 +316,9 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     assert!(voted.status().is_success(), "{}", voted.text().await.unwrap());
     // Both other nodes can create a copy at the same time, before either reports its own.
     let liked = async || Ok(count_copies(&nodes, &["sm1"]).await[0] >= 2);
-    nodes[0].until("what somebody liked has one more copy", liked).await.unwrap();
+    nodes[0].until("the upvoted video has one more copy", liked).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-    let operator = Browser::operator(&nodes[0]).await;
+    let operator = Browser::admin(&nodes[0]).await;
     let form = [("group", group.as_str()), ("do", "rules"), ("approve", "never"), ("show", "never")];
     let typed = [("needed", "1"), ("copies", "0"), ("exceptions", "3 tag:x\nmany of them")];
     let wrong = operator.form("/moderate", &[&form[..], &typed].concat()).await;
@@ -338,14 +340,14 @@ async fn health_report_shows_the_state_of_the_node() {
     let first =
         ["Disk", "What is on it", "Tools", "Other nodes", "Clock", "Copies", "Backup", "From outside"];
     assert_eq!(titles[..8], first);
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let page = operator.get("/settings/health").await.text().await.unwrap();
     assert!(
         page.contains("No other node is connected") && page.contains("<path class=\"c0\" d=\"M0.0"),
         "{page}"
     );
-    let said = node.cli_json(&["doctor"]).await.unwrap();
-    assert_eq!(said["findings"][0]["title"], "Disk");
+    let output = node.cli_json(&["doctor"]).await.unwrap();
+    assert_eq!(output["findings"][0]["title"], "Disk");
     let moderator = Browser::invited(&node, "mod", "moderator").await;
     for path in ["/settings/health", "/api/v1/health", "/api/v1/backup"] {
         assert_eq!(moderator.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");

@@ -23,7 +23,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
     import_folder(barn, dir.path(), Some(GROUP)).await;
     let known = async || Ok(attic.get_as_admin(VIDEO).await?["manifest"].is_string());
-    attic.until("the other one knows the video", known).await.unwrap();
+    attic.until("the other node lists the video", known).await.unwrap();
     let kept = attic.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
     let ada = Browser::invited(barn, "ada", "viewer").await;
@@ -39,7 +39,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
             && storage_state(attic, VIDEO).await == "whole"
             && !comments_of(attic, VIDEO).await[0].is_null())
     };
-    attic.until("the other one has all of it", settled).await.unwrap();
+    attic.until("the other node stores the video completely", settled).await.unwrap();
     let (id, before, comments) =
         (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
     let people = barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
@@ -74,9 +74,9 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let back = async |barn: &Node| {
         Ok(storage_state(barn, VIDEO).await == "whole" && restorable_videos(barn).await == before)
     };
-    barn.until("its video is there again as it was", async || back(barn).await).await.unwrap();
+    barn.until("the restored node lists its video unchanged", async || back(barn).await).await.unwrap();
     let heard = async || Ok(comments_of(barn, VIDEO).await == comments);
-    barn.until("what was said is there again", heard).await.unwrap();
+    barn.until("the comments are shown again", heard).await.unwrap();
     assert_eq!(barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len(), people);
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
@@ -99,5 +99,5 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     write_audio_folder(later.path(), &[("sm2", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
     let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm2").await.is_ok());
-    attic.until("the other one hears of what it archives now", heard).await.unwrap();
+    attic.until("the other node lists the newly archived video", heard).await.unwrap();
 }

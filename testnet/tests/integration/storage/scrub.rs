@@ -46,7 +46,7 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let known =
         async || Ok(nodes[1].get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
-    nodes[1].until("the other one knows of it", known).await.unwrap();
+    nodes[1].until("the other node lists the video", known).await.unwrap();
     let kept = nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success());
     let settled = async || {
@@ -82,13 +82,17 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
     );
     let aside = blob_path(node, &chunk).with_extension("damaged");
     assert!(aside.exists() && !blob_path(node, &chunk).exists());
-    assert_ne!(node.get_as_admin(VIDEO).await.unwrap()["held"], "whole", "nobody is told otherwise");
+    assert_ne!(
+        node.get_as_admin(VIDEO).await.unwrap()["held"],
+        "whole",
+        "the damaged copy is not reported as complete"
+    );
     let doctor = node.cli(&["doctor"]).await.unwrap();
     let said = String::from_utf8(doctor.stdout).unwrap();
     assert!(!doctor.status.success() && said.contains("Kettle Symphony"), "{said}");
     other.restart().await.unwrap();
     let back = async || Ok(node.get_as_admin(VIDEO).await?["held"] == "whole");
-    node.until("it came back by itself", back).await.unwrap();
+    node.until("the blob is repaired automatically", back).await.unwrap();
     assert!(!aside.exists());
     verified(node).await;
 }
@@ -119,7 +123,7 @@ async fn unreadable_blobs_are_repaired_from_a_peer() {
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let known =
         async || Ok(nodes[1].get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string()));
-    nodes[1].until("the other one knows of it", known).await.unwrap();
+    nodes[1].until("the other node lists the video", known).await.unwrap();
     assert!(nodes[1].cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap().status.success());
 
     let manifest: Cid =
@@ -144,7 +148,7 @@ async fn unreadable_blobs_are_repaired_from_a_peer() {
     nodes[0].restart().await.unwrap();
     let together =
         async || Ok(!nodes[0].get_as_admin("/api/v1/nodes").await?["items"].as_array().unwrap().is_empty());
-    nodes[0].until("they met again", together).await.unwrap();
+    nodes[0].until("the nodes are connected again", together).await.unwrap();
     let (well, round) = scrub(&nodes[0]).await;
     assert!(well && round["healed"].as_u64() > Some(0), "{round}");
     assert!(fs::read(&path).is_ok());
@@ -191,7 +195,7 @@ async fn blobs_of_a_video_stay_while_its_manifest_is_missing() {
     let made = Manifest::decode(&fs::read(blob_path(node, &manifest)).unwrap()).unwrap();
     let made = made.renditions.iter().find(|made| made.id == rendition).unwrap();
     let watched = blob_path(node, &made.segments[0].cid);
-    assert!(watched.exists(), "what was watched is here");
+    assert!(watched.exists(), "the watched segments are stored");
     // All revisions that link to the blob.
     let links = |path: &PathBuf| {
         let block = path.file_name()?.to_str()?.parse::<Cid>().ok()?.codec() == Codec::DagCbor;

@@ -57,7 +57,7 @@ async fn archive(node: &Node) {
             && storage_state(node, &path("sm1")).await == "whole"
             && storage_state(node, &path("sm2")).await == "whole")
     };
-    node.until("both are archived", settled).await.unwrap();
+    node.until("both videos are archived", settled).await.unwrap();
 }
 
 #[tokio::test]
@@ -66,20 +66,20 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     archive(&nodes[0]).await;
     set_copies(&nodes[0], 2).await;
     let there = async || Ok(count_copies(&nodes, &VIDEOS).await == [3, 3]);
-    nodes[0].until("everybody has both", there).await.unwrap();
+    nodes[0].until("every node stores both videos", there).await.unwrap();
     let barn = nodes[1].id().await.unwrap();
     for video in VIDEOS {
         let counts = async || Ok(holder(&nodes[0], video, &barn).await["counts"] == true);
-        nodes[0].until("it is known that barn holds it", counts).await.unwrap();
+        nodes[0].until("barn is listed as a holder", counts).await.unwrap();
     }
     let mut said = Value::Null;
     let proves = async || {
         said = audit(&nodes[0], &barn).await;
         Ok(said["asked"].as_u64() > Some(4) && said["proven"] == said["asked"])
     };
-    nodes[0].until("barn proves all of them", proves).await.unwrap();
+    nodes[0].until("barn passes the check for all blobs", proves).await.unwrap();
     let known = async || Ok(holder(&nodes[2], "sm1", &barn).await["audited_at"].is_u64());
-    nodes[2].until("the others hear of it", known).await.unwrap();
+    nodes[2].until("the other nodes learn of the failed check", known).await.unwrap();
 
     // One blob in twenty is deleted without the node's knowledge, and one is changed.
     let files = files(&nodes[1], "sm1").await;
@@ -93,7 +93,10 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     assert_eq!(holder(&nodes[0], "sm2", &barn).await["counts"], false, "nothing that it says counts");
 
     let whole = || files.iter().all(|file| file.exists());
-    nodes[1].until("barn hears of it and fetches them again", async || Ok(whole())).await.unwrap();
+    nodes[1]
+        .until("barn learns of the failed check and fetches the blobs again", async || Ok(whole()))
+        .await
+        .unwrap();
     let again = nodes[0].cli(&["audit", "barn"]).await.unwrap();
     assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stdout));
     let counts = async || Ok(holder(&nodes[2], "sm1", &barn).await["counts"] == true);
@@ -140,14 +143,14 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let id = liar.id().to_string();
     for node in [attic, cellar] {
         let believed = async || Ok(holder(node, "sm2", &id).await["counts"] == true);
-        node.until("it is believed", believed).await.unwrap();
+        node.until("the claimed copy of the peer is counted", believed).await.unwrap();
     }
     set_copies(attic, 1).await;
     let enough = async || {
         let why = cellar.get_as_admin(&path("sm2")).await?["why"].as_str().unwrap_or_default().to_owned();
         Ok(why.contains("enough copies (2)"))
     };
-    cellar.until("its word is enough for the others", enough).await.unwrap();
+    cellar.until("the other nodes count the claimed copy", enough).await.unwrap();
     assert_eq!(storage_state(cellar, &path("sm2")).await, "none");
 
     // The peer gets data like other members, except for the blobs that it has to prove.
@@ -163,5 +166,5 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
         Ok(storage_state(cellar, &path("sm2")).await == "whole"
             || storage_state(barn, &path("sm2")).await == "whole")
     };
-    cellar.until("somebody else keeps a copy instead", replaced).await.unwrap();
+    cellar.until("another member stores a copy instead", replaced).await.unwrap();
 }

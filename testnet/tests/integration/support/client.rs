@@ -14,11 +14,11 @@ pub(crate) struct Browser<'a> {
 
 impl<'a> Browser<'a> {
     /// Opens the node's login link.
-    pub(crate) async fn operator(node: &'a Node) -> Self {
+    pub(crate) async fn admin(node: &'a Node) -> Self {
         let link = node.cli_json(&["login"]).await.unwrap()["login"].as_str().unwrap().to_owned();
         let link = link.strip_prefix(&node.url("")).unwrap();
-        let answer = node.http_request(Method::GET, link).send().await.unwrap();
-        Self { node, cookie: cookie(&answer) }
+        let response = node.http_request(Method::GET, link).send().await.unwrap();
+        Self { node, cookie: cookie(&response) }
     }
 
     /// Creates an account with an invitation for this role.
@@ -26,9 +26,9 @@ impl<'a> Browser<'a> {
         let made = node.post("/api/v1/invitations", &json!({ "rank": rank })).await.unwrap();
         let code = made.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned();
         let body = json!({ "name": name, "password": PASSWORD, "code": code });
-        let answer = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;
-        assert_eq!(answer.status(), StatusCode::CREATED);
-        Self { node, cookie: cookie(&answer) }
+        let response = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;
+        assert_eq!(response.status(), StatusCode::CREATED);
+        Self { node, cookie: cookie(&response) }
     }
 
     /// A browser with an existing cookie.
@@ -37,7 +37,7 @@ impl<'a> Browser<'a> {
     }
 
     /// A browser without an account.
-    pub(crate) fn nobody(node: &'a Node) -> Self {
+    pub(crate) fn visitor(node: &'a Node) -> Self {
         Self { node, cookie: String::new() }
     }
 
@@ -69,8 +69,8 @@ impl<'a> Browser<'a> {
     }
 }
 
-pub(crate) fn cookie(answer: &reqwest::Response) -> String {
-    let set = answer.headers()[header::SET_COOKIE].to_str().unwrap();
+pub(crate) fn cookie(response: &reqwest::Response) -> String {
+    let set = response.headers()[header::SET_COOKIE].to_str().unwrap();
     assert!(set.contains("HttpOnly") && set.contains("SameSite=Lax"), "{set}");
     set.split(';').next().unwrap().to_owned()
 }

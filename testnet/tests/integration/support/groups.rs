@@ -13,23 +13,23 @@ pub(crate) const GROUP: &str = "Keepers";
 /// starting the command line would take longer than the rest.
 pub(crate) async fn form_group(nodes: &[Node]) {
     let post = async |node: &Node, path: &str, body: Value| {
-        let answer = node.post(path, &body).await.unwrap();
-        assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
-        answer.json::<Value>().await.unwrap()
+        let response = node.post(path, &body).await.unwrap();
+        assert!(response.status().is_success(), "{path}: {}", response.text().await.unwrap());
+        response.json::<Value>().await.unwrap()
     };
     post(&nodes[0], "/api/v1/groups", json!({ "name": GROUP, "private": false, "copies": 0 })).await;
     for (last, node) in nodes.iter().zip(&nodes[1..]) {
         let group = last.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-        let wish = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });
-        let ticket = post(last, &format!("/api/v1/groups/{group}/invites"), wish).await["ticket"].take();
+        let options = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });
+        let ticket = post(last, &format!("/api/v1/groups/{group}/invites"), options).await["ticket"].take();
         let join = async || {
             Ok(post(node, "/api/v1/groups/join", json!({ "ticket": ticket })).await["state"] == "joined")
         };
-        node.until("it has joined", join).await.unwrap();
+        node.until("the node has joined the group", join).await.unwrap();
     }
     for node in nodes {
         let all = async || Ok(node.group(GROUP).await?["members"] == nodes.len());
-        node.until("everybody knows everybody", all).await.unwrap();
+        node.until("every node knows all members", all).await.unwrap();
     }
 }
 
@@ -62,14 +62,14 @@ pub(crate) async fn group_of_three(options: &[&str]) -> Vec<Node> {
 /// Requests a link in the group, and returns the ID of the request.
 pub(crate) async fn request_in_group(node: &Node, url: &str) -> String {
     let group = node.group(GROUP).await.unwrap()["id"].clone();
-    let answer = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await.unwrap();
-    let body: Value = answer.json().await.unwrap();
+    let response = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await.unwrap();
+    let body: Value = response.json().await.unwrap();
     body["id"].as_str().unwrap_or_else(|| panic!("{body}")).to_owned()
 }
 
 pub(crate) async fn set_copies(node: &Node, copies: u32) {
     let group = node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let rules = json!({ "copies": copies });
-    let answer = node.post(&format!("/api/v1/groups/{group}/rules"), &rules).await.unwrap();
-    assert_eq!(answer.status(), StatusCode::OK);
+    let response = node.post(&format!("/api/v1/groups/{group}/rules"), &rules).await.unwrap();
+    assert_eq!(response.status(), StatusCode::OK);
 }

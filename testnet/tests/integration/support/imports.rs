@@ -28,8 +28,8 @@ pub(crate) async fn write_audio_folder(dir: &Path, videos: &[(&str, &str, &[&str
 pub(crate) async fn import_folder(node: &Node, dir: &Path, group: Option<&str>) {
     let mut args = vec!["import", dir.to_str().unwrap()];
     args.extend(group.into_iter().flat_map(|group| ["--group", group]));
-    let said = node.cli(&args).await.unwrap();
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+    let output = node.cli(&args).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Imports a folder, and returns its videos once no job is left.

@@ -3,7 +3,12 @@
 use std::{fs, path::Path, process::Command};
 
 pub(crate) fn assert_no_violations(broken: &[String]) {
-    assert!(broken.is_empty(), "{} house rule(s) broken:\n  {}\n", broken.len(), broken.join("\n  "));
+    assert!(
+        broken.is_empty(),
+        "{} violation(s) of the conventions:\n  {}\n",
+        broken.len(),
+        broken.join("\n  ")
+    );
 }
 
 pub(crate) fn root() -> &'static Path {

@@ -23,10 +23,10 @@ pub(crate) fn base64(text: &str) -> String {
     data_encoding::BASE64.encode(text.as_bytes())
 }
 
-pub(crate) async fn begin_upload(who: &Browser<'_>, name: &str, bytes: usize) -> reqwest::Response {
+pub(crate) async fn begin_upload(user: &Browser<'_>, name: &str, bytes: usize) -> reqwest::Response {
     let (length, name) = (bytes.to_string(), format!("filename {}", base64(name)));
     send_raw(
-        who,
+        user,
         Method::POST,
         UPLOADS,
         &[("tus-resumable", "1.0.0"), ("upload-length", &length), ("upload-metadata", &name)],

@@ -9,16 +9,16 @@ use crate::support::{
     routes::{RIGHTS, minimum_role, routes},
 };
 
-async fn code(answer: reqwest::Response) -> (u16, String) {
-    let status = answer.status().as_u16();
-    let body = answer.json::<Value>().await.unwrap_or_default();
+async fn code(response: reqwest::Response) -> (u16, String) {
+    let status = response.status().as_u16();
+    let body = response.json::<Value>().await.unwrap_or_default();
     (status, body["code"].as_str().unwrap_or_default().to_owned())
 }
 
 #[tokio::test]
 async fn users_sign_up_change_their_password_and_delete_their_account() {
     let node = Node::start(&[]).await.unwrap();
-    let operator = Browser::operator(&node).await;
+    let operator = Browser::admin(&node).await;
     let page = operator.get("/sign-up").await.text().await.unwrap();
     assert!(page.contains("This is the admin account"), "{page}");
     let made = operator.form("/sign-up", &[("name", "tanuki"), ("password", PASSWORD)]).await;
@@ -103,8 +103,8 @@ async fn remote_visitors_watch_only_if_the_access_policy_allows_it() {
     // The headers of a proxy on the same computer.
     let elsewhere =
         |path: &str| node.http_request(Method::GET, path).header("x-forwarded-for", "203.0.113.5").send();
-    let answer = elsewhere("/search?q=a").await.unwrap();
-    assert_eq!(answer.headers()[header::LOCATION], "/login?next=%2Fsearch%3Fq%3Da");
+    let response = elsewhere("/search?q=a").await.unwrap();
+    assert_eq!(response.headers()[header::LOCATION], "/login?next=%2Fsearch%3Fq%3Da");
     assert_eq!(elsewhere("/api/v1/videos").await.unwrap().status(), StatusCode::UNAUTHORIZED);
     assert_eq!(elsewhere("/login").await.unwrap().status(), StatusCode::OK);
     let app: Value = elsewhere("/app.webmanifest").await.unwrap().json().await.unwrap();
@@ -159,13 +159,13 @@ async fn each_role_reaches_exactly_its_routes() {
             let may = at >= ranks.iter().position(|rank| *rank == needed).unwrap();
             let path: Vec<_> =
                 path.split('/').map(|part| if part.starts_with('{') { "x" } else { part }).collect();
-            let answer = browser.send(method.parse().unwrap(), &path.join("/"), &json!({})).await;
-            let status = answer.status();
-            let to_login = answer
+            let response = browser.send(method.parse().unwrap(), &path.join("/"), &json!({})).await;
+            let status = response.status();
+            let to_login = response
                 .headers()
                 .get(header::LOCATION)
                 .is_some_and(|to| to.to_str().unwrap().starts_with("/login"));
-            let (_, code) = code(answer).await;
+            let (_, code) = code(response).await;
             let refused = to_login
                 || ["login-needed", "rank-needed"].contains(&code.as_str())
                 || (method == "HEAD" && [401, 403].contains(&status.as_u16()));
@@ -187,8 +187,8 @@ async fn token_has_only_the_rights_that_its_owner_grants() {
     };
     // A program sends neither an origin nor a cookie.
     let send = async |token: &str, method: Method, path: &str, body: Value| {
-        let answer = reqwest::Client::new().request(method, node.url(path)).bearer_auth(token).json(&body);
-        code(answer.send().await.unwrap()).await
+        let response = reqwest::Client::new().request(method, node.url(path)).bearer_auth(token).json(&body);
+        code(response.send().await.unwrap()).await
     };
     let read = make("read").await;
     let moderate = make("admin").await;

@@ -29,8 +29,8 @@ const SOON: Duration = Duration::from_secs(5);
 
 async fn decide(node: &Node, kind: &str, id: &str, action: &str, reason: &str) {
     let body = json!({ "kind": kind, "id": id, "action": action, "reason": reason, "tell": true });
-    let answer = node.post("/api/v1/measures", &body).await.unwrap();
-    assert_eq!(answer.status(), StatusCode::NO_CONTENT, "{body}: {}", answer.text().await.unwrap());
+    let response = node.post("/api/v1/measures", &body).await.unwrap();
+    assert_eq!(response.status(), StatusCode::NO_CONTENT, "{body}: {}", response.text().await.unwrap());
 }
 
 async fn weigh(node: &Node, whose: &Node, weight: u32) {
@@ -41,7 +41,7 @@ async fn weigh(node: &Node, whose: &Node, weight: u32) {
 }
 
 async fn status(node: &Node, path: &str) -> StatusCode {
-    Browser::nobody(node).get(path).await.status()
+    Browser::visitor(node).get(path).await.status()
 }
 
 async fn becomes(node: &Node, path: &str, wanted: StatusCode) {
@@ -51,7 +51,7 @@ async fn becomes(node: &Node, path: &str, wanted: StatusCode) {
 
 async fn shown(node: &Node) -> Vec<String> {
     let said: Value =
-        Browser::nobody(node).get(&format!("{OTHER}/comments")).await.json().await.unwrap_or_default();
+        Browser::visitor(node).get(&format!("{OTHER}/comments")).await.json().await.unwrap_or_default();
     let texts = said["items"].as_array().into_iter().flatten().filter_map(|item| item["text"].as_str());
     texts.map(str::to_owned).collect()
 }
@@ -62,8 +62,8 @@ async fn shows(node: &Node, wanted: &[&str]) {
         .unwrap();
 }
 
-async fn comment(who: &Browser<'_>, text: &str) -> StatusCode {
-    who.send(Method::POST, &format!("{OTHER}/comments"), &json!({ "text": text })).await.status()
+async fn comment(user: &Browser<'_>, text: &str) -> StatusCode {
+    user.send(Method::POST, &format!("{OTHER}/comments"), &json!({ "text": text })).await.status()
 }
 
 /// Three members that archive two videos. attic makes decisions, barn trusts its list, and cellar does not.
@@ -87,7 +87,7 @@ async fn three() -> [Node; 3] {
             Ok(node.get_as_admin(VIDEO).await?["manifest"].is_string()
                 && node.get_as_admin(OTHER).await?["manifest"].is_string())
         };
-        node.until("both videos are heard of", heard).await.unwrap();
+        node.until("both videos are listed", heard).await.unwrap();
     }
     nodes
 }
@@ -113,18 +113,18 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     decide(attic, "video", "niconico:sm1", "hide", "its author asked").await;
     assert_eq!(status(attic, VIDEO).await, StatusCode::FORBIDDEN, "at once where it was decided");
     becomes(barn, VIDEO, StatusCode::FORBIDDEN).await;
-    let page = Browser::nobody(barn).get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = Browser::visitor(barn).get("/watch/niconico%3Asm1").await.text().await.unwrap();
     assert!(
         page.contains("Hidden by the moderators of attic") && page.contains("its author asked"),
         "{page}"
     );
     let moderator = Browser::invited(barn, "mod", "moderator").await;
-    assert_eq!(moderator.get(&mpd).await.status(), StatusCode::OK, "moderators see what they decide of");
+    assert_eq!(moderator.get(&mpd).await.status(), StatusCode::OK, "moderators see hidden videos");
     let found = async || {
-        let found: Value = Browser::nobody(barn).get("/api/v1/search?q=Kettle").await.json().await?;
+        let found: Value = Browser::visitor(barn).get("/api/v1/search?q=Kettle").await.json().await?;
         Ok(found["total"] == 1)
     };
-    barn.until("it is not found either", found).await.unwrap();
+    barn.until("the search does not find the video", found).await.unwrap();
     decide(attic, "video", "niconico:sm1", "take-down", "a court says so").await;
     becomes(barn, VIDEO, StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS).await;
     for path in [mpd.as_str(), &format!("/blobs/{manifest}")] {
@@ -142,7 +142,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     let told = String::from_utf8_lossy(&told.stdout).into_owned();
     assert!(told.contains("archive.car: 1 video,"), "the other one alone: {told}");
     // Its data is not available to users who know its addresses, either.
-    let stranger = Browser::nobody(attic);
+    let stranger = Browser::visitor(attic);
     let read = std::fs::read(blob_path(attic, &manifest.parse().unwrap())).unwrap();
     let segment = Manifest::decode(&read).unwrap().renditions[0].segments[0].cid;
     for path in [format!("/blobs/{segment}"), format!("/ipfs/{segment}?format=raw")] {
@@ -163,17 +163,17 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     for node in [attic, barn] {
         shows(node, &["buy this"]).await;
     }
-    let who = attic.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["who"].clone();
-    decide(attic, "person", who.as_str().unwrap(), "hide", "spam").await;
+    let user = attic.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["who"].clone();
+    decide(attic, "person", user.as_str().unwrap(), "hide", "spam").await;
     shows(barn, &[]).await;
     assert_eq!(shown(cellar).await, ["buy this"]);
     let gone = barn.get_as_admin(&format!("{OTHER}/comments")).await.unwrap()["items"][0]["gone"].clone();
     assert_eq!(gone, "Hidden by the moderators of attic, whose blocklist this node trusts: spam");
-    decide(attic, "person", who.as_str().unwrap(), "lift", "").await;
+    decide(attic, "person", user.as_str().unwrap(), "lift", "").await;
     shows(barn, &["buy this"]).await;
     decide(attic, "node", &cellar.id().await.unwrap(), "hide", "lets everybody in").await;
     shows(barn, &[]).await;
-    decide(cellar, "person", who.as_str().unwrap(), "hide", "spam").await;
+    decide(cellar, "person", user.as_str().unwrap(), "hide", "spam").await;
     assert_eq!(comment(&ada, "again").await, StatusCode::FORBIDDEN, "whom moderators do not want is told so");
 
     // Everyone can read the entries of a list.
@@ -196,7 +196,7 @@ async fn blocks_made_while_disconnected_apply_after_reconnecting() {
     decide(&nodes[0], "video", "niconico:sm2", "lift", "").await;
     nodes[1].restart().await.unwrap();
     let hidden = async || Ok(status(&nodes[1], VIDEO).await == StatusCode::FORBIDDEN);
-    nodes[1].until("it is hidden there, too", hidden).await.unwrap();
+    nodes[1].until("the video is hidden on the other node", hidden).await.unwrap();
     assert_eq!(status(&nodes[1], OTHER).await, StatusCode::OK);
     nodes[1].kill().await.unwrap();
     nodes[1].restart().await.unwrap();
@@ -217,7 +217,11 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
         }
     }
     decide(attic, "video", "niconico:sm2", "lift", "").await;
-    assert_eq!(status(attic, OTHER).await, StatusCode::OK, "what is said of one video goes before");
+    assert_eq!(
+        status(attic, OTHER).await,
+        StatusCode::OK,
+        "a decision on one video overrides that on its creator"
+    );
     decide(attic, "creator", &creator, "lift", "").await;
     becomes(barn, OTHER, StatusCode::OK).await;
 
@@ -238,8 +242,8 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
         (json!({ "kind": "node", "id": "x", "action": "hide", "reason": "x" }), "bad-node-id"),
         (json!({ "kind": "video", "id": "niconico:sm77", "action": "hide", "reason": "x" }), "unknown-video"),
     ] {
-        let answer = attic.post("/api/v1/measures", &body).await.unwrap();
-        assert_eq!(answer.json::<Value>().await.unwrap()["code"], code, "{body}");
+        let response = attic.post("/api/v1/measures", &body).await.unwrap();
+        assert_eq!(response.json::<Value>().await.unwrap()["code"], code, "{body}");
     }
 }
 
@@ -269,7 +273,7 @@ async fn holds(node: &Node, wanted: &Value, what: &str) {
     if let Err(error) = node.until_within(SETTLED, what, same).await {
         panic!("{error}\n{now}\nbefore: {wanted}");
     }
-    let page = Browser::operator(node).await.get("/moderate/measures").await.text().await.unwrap();
+    let page = Browser::admin(node).await.get("/moderate/measures").await.text().await.unwrap();
     assert!(page.contains("its author asked") && page.contains("a court says so"), "{page}");
 }
 
@@ -298,7 +302,7 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     for (node, video) in [(&*barn, FOLLOWED), (attic, VIDEO), (attic, OTHER)] {
         let known =
             async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["manifest"].is_string()));
-        node.until("it is heard of", known).await.unwrap();
+        node.until("the other node lists the video", known).await.unwrap();
     }
     for video in ["niconico:sm1", "niconico:sm2"] {
         assert!(attic.cli(&["keep", video, "--wait"]).await.unwrap().status.success());
@@ -332,7 +336,7 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     let asked = barn.post("/api/v1/imports", &json!({ "dir": later.path() })).await.unwrap();
     assert!(asked.status().is_success());
     let found = async || Ok(decided(barn).await["tagged"] == json!(["niconico:sm3"]));
-    barn.until("it is found by its new tag", found).await.unwrap();
+    barn.until("the search finds the video by its new tag", found).await.unwrap();
     let before = decided(barn).await;
     assert_eq!(before["strangers"], json!([403, 451]), "{before}");
     assert_eq!((&before["threshold"], &before["rests"]), (&json!(3), &json!(true)), "{before}");
@@ -343,7 +347,7 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     holds(barn, &before, "a rebuild keeps what was decided").await;
     assert!(barn.cli_json(&["resume"]).await.is_ok());
     let imported = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm4").await == "whole");
-    barn.until("what waited to be imported goes on", imported).await.unwrap();
+    barn.until("the waiting imports continue", imported).await.unwrap();
     let before = decided(barn).await;
 
     let elsewhere = tempfile::tempdir().unwrap();

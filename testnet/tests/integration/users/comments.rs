@@ -31,10 +31,10 @@ async fn says(node: &Node, wanted: &[&str]) {
 }
 
 async fn sent(browser: &Browser<'_>, path: &str, body: Value) -> Value {
-    let answer = browser.send(Method::POST, &format!("{VIDEO}{path}"), &body).await;
-    let status = answer.status();
-    assert!(status.is_success(), "{path} {body}: {status} {}", answer.text().await.unwrap());
-    answer.json().await.unwrap_or_default()
+    let response = browser.send(Method::POST, &format!("{VIDEO}{path}"), &body).await;
+    let status = response.status();
+    assert!(status.is_success(), "{path} {body}: {status} {}", response.text().await.unwrap());
+    response.json().await.unwrap_or_default()
 }
 
 #[tokio::test]
@@ -47,7 +47,7 @@ async fn comments_and_votes_reach_the_other_members() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
-    barn.until("the video is heard of", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
+    barn.until("the video is listed", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
 
     let ada = Browser::invited(attic, "ada", "viewer").await;
     let bob = Browser::invited(barn, "bob", "moderator").await;
@@ -59,7 +59,7 @@ async fn comments_and_votes_reach_the_other_members() {
     says(attic, &["bob: yes", "ada: 1:38 ここ伝説 <script>alert(1)</script>"]).await;
     let page = bob.get("/watch/niconico%3Asm1").await.text().await.unwrap();
     assert!(page.contains("data-seek=\"98\">1:38</a>") && page.contains("from node attic"), "{page}");
-    assert!(!page.contains("<script>alert"), "what people write is text");
+    assert!(!page.contains("<script>alert"), "comments are escaped");
 
     sent(&ada, "/vote", json!({ "vote": "up" })).await;
     sent(&bob, "/vote", json!({ "vote": "up" })).await;
@@ -73,9 +73,9 @@ async fn comments_and_votes_reach_the_other_members() {
         let one = &all["comments"][0];
         Ok((&one["t_ms"], &one["colour"], &one["text"]) == (&json!(1_500), &json!("#ff0000"), &json!("8888")))
     };
-    attic.until("it is drawn there, too", drawn).await.unwrap();
+    attic.until("the other node has the danmaku", drawn).await.unwrap();
     // A viewer without an account counts once.
-    let nobody = Browser::nobody(attic);
+    let nobody = Browser::visitor(attic);
     for _ in 0..3 {
         assert_eq!(nobody.send(Method::POST, &format!("{VIDEO}/view"), &json!({})).await.status(), 204);
     }
@@ -127,7 +127,7 @@ async fn comments_written_while_disconnected_arrive_after_reconnecting() {
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let barn = &nodes[1];
-    barn.until("the video is heard of", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
+    barn.until("the video is listed", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
     nodes[1].stop().await.unwrap();
     let ada = Browser::invited(&nodes[0], "ada", "viewer").await;
     let kept = sent(&ada, "/comments", json!({ "text": "kept" })).await["id"].clone();
@@ -150,7 +150,7 @@ async fn comments_from_the_original_site_appear_below_local_comments() {
     assert_eq!((&said[0]["author"], &said[0]["likes"]), (&json!("月影"), &json!(3)), "{replies}");
     assert_eq!((&said[1]["parent"], &said[1]["text"]), (&json!("1"), &json!("A reply <i>with marks</i>")));
     for path in ["/watch/fixtube%3Afx1", "/watch/fixtube%3Afx1?replies=all"] {
-        let page = Browser::nobody(&node).get(path).await.text().await.unwrap();
+        let page = Browser::visitor(&node).get(path).await.text().await.unwrap();
         assert!(page.contains("Comments on fixtube") && page.contains("すばらしい"), "{page}");
         assert!(page.contains("A reply &#60;i&#62;with marks") && page.contains("3 likes"), "{page}");
     }

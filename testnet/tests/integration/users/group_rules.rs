@@ -29,20 +29,20 @@ async fn two() -> [Node; 2] {
 
 async fn rules(node: &Node, rules: Value) {
     let group = node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-    let answer = node.post(&format!("/api/v1/groups/{group}/rules"), &rules).await.unwrap();
-    assert_eq!(answer.status(), StatusCode::OK, "{}", answer.text().await.unwrap());
+    let response = node.post(&format!("/api/v1/groups/{group}/rules"), &rules).await.unwrap();
+    assert_eq!(response.status(), StatusCode::OK, "{}", response.text().await.unwrap());
 }
 
 async fn say(node: &Node, body: Value) {
     let group = node.group(GROUP).await.unwrap()["id"].clone();
     let mut body = body;
     (body["group"], body["step"]) = (group, json!("show"));
-    let answer = node.post("/api/v1/approvals", &body).await.unwrap();
-    assert_eq!(answer.status(), StatusCode::OK, "{}", answer.text().await.unwrap());
+    let response = node.post("/api/v1/approvals", &body).await.unwrap();
+    assert_eq!(response.status(), StatusCode::OK, "{}", response.text().await.unwrap());
 }
 
 async fn answers(node: &Node, path: &str, wanted: StatusCode) {
-    let there = async || Ok(Browser::nobody(node).get(path).await.status() == wanted);
+    let there = async || Ok(Browser::visitor(node).get(path).await.status() == wanted);
     node.until(&format!("{path} answers {wanted}"), there).await.unwrap();
 }
 
@@ -61,7 +61,7 @@ async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
         answers(node, VIDEO, StatusCode::FORBIDDEN).await;
         answers(node, "/api/v1/videos/niconico%3Asm2", StatusCode::OK).await;
     }
-    let nobody = Browser::nobody(attic);
+    let nobody = Browser::visitor(attic);
     for path in ["/", "/search?q=Kettle", "/api/v1/videos", "/feeds/search.atom"] {
         let text = nobody.get(path).await.text().await.unwrap();
         assert!(!text.contains("Kettle Symphony") && text.contains("Kettle Minor"), "{path}: {text}");
@@ -83,14 +83,14 @@ async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
     assert_eq!(nobody.get(VIDEO).await.status(), StatusCode::FORBIDDEN, "one of two");
     let command = ["approve", "--fetched", "--group", GROUP];
     let waits = async || Ok(barn.cli_json(&command).await?["items"][0]["id"] == "niconico:sm1");
-    barn.until("it waits on the other node, too", waits).await.unwrap();
+    barn.until("the video also waits for approval on the other node", waits).await.unwrap();
     barn.cli_json(&[command.as_slice(), &["niconico:sm1"]].concat()).await.unwrap();
     for node in &nodes {
         answers(node, VIDEO, StatusCode::OK).await;
     }
     let found =
         async || Ok(nobody.get("/api/v1/search?q=Symphony").await.json::<Value>().await?["total"] == 1);
-    attic.until("it is found", found).await.unwrap();
+    attic.until("the search finds the video", found).await.unwrap();
     say(barn, json!({ "ruling": "refused", "tags": ["ytpmv"], "reason": "enough of them" })).await;
     assert_eq!(
         nobody.get(VIDEO).await.status(),
@@ -119,7 +119,7 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     assert_eq!(comment().await, StatusCode::CREATED);
     rules(attic, json!({ "off": ["comments", "votes"] })).await;
     let off = async || Ok(barn.get_as_admin(&comments).await?["off"] == json!(["comments", "votes"]));
-    barn.until("the other member hears of it", off).await.unwrap();
+    barn.until("the other member receives the change", off).await.unwrap();
     assert_eq!(comment().await, StatusCode::FORBIDDEN);
     let vote = ada.send(Method::POST, &format!("{VIDEO}/vote"), &json!({ "vote": "up" })).await;
     assert_eq!(vote.json::<Value>().await.unwrap()["code"], "talk-off");
@@ -130,7 +130,7 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     );
     rules(attic, json!({ "off": [] })).await;
     let back = async || Ok(barn.get_as_admin(&comments).await?["items"][0]["text"] == "ここ伝説");
-    barn.until("what was said is there again", back).await.unwrap();
+    barn.until("the comments are shown again", back).await.unwrap();
 
     let tags = json!({ "videos": ["niconico:sm1", "niconico:sm2"], "add": ["音MAD"], "remove": ["spam"] });
     assert_eq!(attic.post("/api/v1/tags", &tags).await.unwrap().status(), StatusCode::NO_CONTENT);
@@ -140,7 +140,7 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
             let spam = node.get_as_admin("/api/v1/search?q=tag%3Aspam").await?;
             Ok(found["total"] == 2 && spam["total"] == 0)
         };
-        node.until("both have the tag, and none the other one", found).await.unwrap();
+        node.until("both nodes show the new tag and not the removed one", found).await.unwrap();
     }
     let moderator = Browser::invited(barn, "mod", "moderator").await;
     let form = [
@@ -151,8 +151,8 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
         ("back", "/search"),
     ];
     assert_eq!(moderator.form("/moderate/several", &form).await.status(), StatusCode::SEE_OTHER);
-    assert_eq!(Browser::nobody(barn).get(VIDEO).await.status(), StatusCode::FORBIDDEN);
-    assert_eq!(Browser::nobody(attic).get(VIDEO).await.status(), StatusCode::OK, "hidden here alone");
+    assert_eq!(Browser::visitor(barn).get(VIDEO).await.status(), StatusCode::FORBIDDEN);
+    assert_eq!(Browser::visitor(attic).get(VIDEO).await.status(), StatusCode::OK, "hidden here alone");
     let log = barn.get_as_admin("/api/v1/audit").await.unwrap()["items"][0]["what"].clone();
     assert_eq!(log, "hid 2 videos: both");
 }

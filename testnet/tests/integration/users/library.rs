@@ -32,8 +32,8 @@ async fn favourites_and_history_are_private_to_each_user() {
     import_folder(&node, dir.path(), None).await;
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
-    let send = async |who: &Browser<'_>, method: Method, path: &str, body: Value| {
-        who.send(method, path, &body).await.status()
+    let send = async |user: &Browser<'_>, method: Method, path: &str, body: Value| {
+        user.send(method, path, &body).await.status()
     };
 
     for video in ["sm1", "sm2", "sm1"] {
@@ -52,9 +52,9 @@ async fn favourites_and_history_are_private_to_each_user() {
     assert!(unwrapped.contains("value=\"drop\" aria-pressed=\"true\""), "{page}");
     assert!(bob.get("/library").await.text().await.unwrap().contains("Kettle Symphony"));
 
-    let watches = async |who: &Browser<'_>, video: &str| {
+    let watches = async |user: &Browser<'_>, video: &str| {
         let path = format!("/api/v1/videos/niconico%3A{video}/view");
-        assert_eq!(send(who, Method::POST, &path, json!({})).await, StatusCode::NO_CONTENT);
+        assert_eq!(send(user, Method::POST, &path, json!({})).await, StatusCode::NO_CONTENT);
     };
     watches(&ada, "sm1").await;
     watches(&bob, "sm1").await;
@@ -82,8 +82,8 @@ async fn favourites_and_history_are_private_to_each_user() {
     );
     let followed: Value = ada.get(list).await.json().await.unwrap();
     assert_eq!(followed["items"][0]["search"], "q=tag%3AYTPMV");
-    let new = async |who: &Browser<'_>| {
-        let said: Value = who.get("/api/v1/account/following/videos").await.json().await.unwrap();
+    let new = async |user: &Browser<'_>| {
+        let said: Value = user.get("/api/v1/account/following/videos").await.json().await.unwrap();
         said["items"].as_array().unwrap().len()
     };
     assert_eq!((new(&ada).await, new(&bob).await), (0, 0));
@@ -91,7 +91,7 @@ async fn favourites_and_history_are_private_to_each_user() {
     write_audio_folder(later.path(), &[("sm3", "Boil Major", &["YTPMV"]), ("sm4", "Minor", &["other"])])
         .await;
     import_folder(&node, later.path(), None).await;
-    node.until("it is listed", async || Ok(new(&ada).await == 1)).await.unwrap();
+    node.until("the video is listed", async || Ok(new(&ada).await == 1)).await.unwrap();
     let page = ada.get("/following").await.text().await.unwrap();
     assert!(page.contains("Boil Major") && page.contains("tag: YTPMV") && !page.contains("Minor"), "{page}");
     let to = ada.form("/following", &[("do", "unfollow"), ("search", "q=tag:YTPMV"), ("at", "search")]).await;
@@ -126,8 +126,8 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let video = |id: &str| format!("{PROGRESS}/niconico%3A{id}");
     let report = async |id: &str, body: Value| {
-        let answer = ada.send(Method::PUT, &video(id), &body).await;
-        (answer.status().as_u16(), answer.json::<Value>().await.unwrap())
+        let response = ada.send(Method::PUT, &video(id), &body).await;
+        (response.status().as_u16(), response.json::<Value>().await.unwrap())
     };
     let played = |position: u64| json!({ "position_ms": position, "duration_ms": 100_000 });
 
@@ -140,7 +140,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     assert_eq!(report("sm9", played(1)).await.0, 404);
     assert_eq!(on(&ada, PROGRESS).await, ["niconico:sm1"]);
     assert!(on(&bob, PROGRESS).await.is_empty());
-    assert_eq!(Browser::nobody(&node).get(PROGRESS).await.status(), StatusCode::UNAUTHORIZED);
+    assert_eq!(Browser::visitor(&node).get(PROGRESS).await.status(), StatusCode::UNAUTHORIZED);
     // After the login, a browser sends the positions that it stored before. Some of these videos may no longer exist.
     let kept = json!({ "items": [
         { "video": "niconico:sm9", "position_ms": 50_000, "at": 9 },
@@ -165,7 +165,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     export["app_settings"] = json!({ "home/usersettings": "{}" });
     let body =
         json!({ "name": "ada", "password": PASSWORD, "code": invitation(&other).await, "account": &export });
-    let moved = Browser::nobody(&other).send(Method::POST, "/api/v1/people", &body).await;
+    let moved = Browser::visitor(&other).send(Method::POST, "/api/v1/people", &body).await;
     assert_eq!(moved.status(), StatusCode::CREATED);
     let moved = Browser::with(&other, cookie(&moved));
     assert_eq!(on(&moved, PROGRESS).await, ["niconico:sm1"]);
@@ -205,8 +205,8 @@ async fn second_browser_resumes_at_the_saved_position() {
         "webpage_url": "https://www.nicovideo.jp/watch/sm1",
     });
     fs::write(dir.path().join("1 [sm1].info.json"), info.to_string()).unwrap();
-    let film = cluster::samples().await.unwrap().join("hours.mp4");
-    fs::copy(film, dir.path().join("1 [sm1].mp4")).unwrap();
+    let video = cluster::samples().await.unwrap().join("hours.mp4");
+    fs::copy(video, dir.path().join("1 [sm1].mp4")).unwrap();
     import_folder(&node, dir.path(), None).await;
     let args = ["--login", &login_link(&node).await, "--path", "/watch/niconico%3Asm1"];
     let seen = run_browser_script("continue.mjs", &args, "continue", &[&node]).await;

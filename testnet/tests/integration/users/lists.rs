@@ -11,8 +11,8 @@ use crate::support::{
 
 const LISTS: &str = "/api/v1/account/lists";
 
-async fn json_of(who: &Browser<'_>, path: &str) -> Value {
-    who.get(path).await.json().await.unwrap()
+async fn json_of(user: &Browser<'_>, path: &str) -> Value {
+    user.get(path).await.json().await.unwrap()
 }
 
 #[tokio::test]
@@ -38,7 +38,7 @@ async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
     let (api, page) = (format!("/api/v1/lists/{id}"), format!("/lists/{id}"));
 
     // The list is private until its owner publishes it.
-    for who in [&bob, &moderator, &Browser::nobody(&node)] {
+    for who in [&bob, &moderator, &Browser::visitor(&node)] {
         assert_eq!(who.get(&api).await.status(), StatusCode::NOT_FOUND);
         assert_eq!(who.get(&page).await.status(), StatusCode::NOT_FOUND);
         let watch = who.get(&format!("/watch/niconico%3Asm2?list={id}")).await.text().await.unwrap();

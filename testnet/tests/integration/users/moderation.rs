@@ -30,31 +30,31 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     import_folder(&node, dir.path(), None).await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;
     let trusted = Browser::invited(&node, "ada", "trusted").await;
-    let nobody = Browser::nobody(&node);
-    let total = async |who: &Browser<'_>| json_of(who, "/api/v1/search?q=Kettle").await["total"].clone();
-    node.until("both are found", async || Ok(total(&nobody).await == 2)).await.unwrap();
+    let nobody = Browser::visitor(&node);
+    let total = async |user: &Browser<'_>| json_of(user, "/api/v1/search?q=Kettle").await["total"].clone();
+    node.until("the search finds both videos", async || Ok(total(&nobody).await == 2)).await.unwrap();
     let manifest = json_of(&nobody, VIDEO).await["manifest"].as_str().unwrap().to_owned();
     let mpd = format!("/media/{manifest}/manifest.mpd");
     assert_eq!(nobody.get(&mpd).await.status(), StatusCode::OK);
 
     let refused = moderator.form(&format!("{PAGE}/hide"), &[("do", "hide"), ("reason", " ")]).await;
-    assert_eq!(refused.status(), StatusCode::BAD_REQUEST, "people are told why");
+    assert_eq!(refused.status(), StatusCode::BAD_REQUEST, "users see the reason");
     let hidden = [("do", "hide"), ("reason", "its author <b>asked</b>")];
     let done = moderator.form(&format!("{PAGE}/hide"), &hidden).await;
     assert_eq!(done.status(), StatusCode::SEE_OTHER);
-    for who in [&trusted, &nobody] {
+    for user in [&trusted, &nobody] {
         for path in [VIDEO, &format!("{VIDEO}/comments"), &mpd, PAGE, "/embed/niconico%3Asm1"] {
-            assert_eq!(who.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");
+            assert_eq!(user.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");
         }
-        let page = who.get(PAGE).await.text().await.unwrap();
+        let page = user.get(PAGE).await.text().await.unwrap();
         assert!(page.contains("hidden here") && page.contains("its author &#60;b&#62;asked"), "{page}");
         for path in
             ["/", "/search?q=Kettle", "/api/v1/videos", "/api/v1/search?q=Kettle", "/feeds/search.atom"]
         {
-            let text = who.get(path).await.text().await.unwrap();
+            let text = user.get(path).await.text().await.unwrap();
             assert!(!text.contains("Kettle Symphony") && text.contains("Kettle Minor"), "{path}: {text}");
         }
-        let related = who.get("/watch/niconico%3Asm2").await.text().await.unwrap();
+        let related = user.get("/watch/niconico%3Asm2").await.text().await.unwrap();
         assert!(!related.contains("Kettle Symphony"), "{related}");
     }
     node.until("it is not counted either", async || Ok(total(&nobody).await == 1)).await.unwrap();
@@ -73,7 +73,7 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     let shown = moderator.send(Method::DELETE, &format!("{VIDEO}/hidden"), &json!({})).await;
     assert_eq!(shown.status(), StatusCode::NO_CONTENT);
     assert_eq!(nobody.get(PAGE).await.status(), StatusCode::OK);
-    node.until("it is found again", async || Ok(total(&nobody).await == 2)).await.unwrap();
+    node.until("the search finds the video again", async || Ok(total(&nobody).await == 2)).await.unwrap();
 
     let log = json_of(&moderator, "/api/v1/audit").await;
     let words: Vec<_> =

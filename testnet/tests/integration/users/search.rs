@@ -71,13 +71,13 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     };
     let shown: Value = serde_json::from_str(&text(&about("sm1")).await).unwrap();
     assert!(shown["html"].as_str().unwrap().contains("/embed/niconico%3Asm1"), "{shown}");
-    assert!(text(&about("sm3")).await.contains("unknown-video"), "what is private is not embedded");
+    assert!(text(&about("sm3")).await.contains("unknown-video"), "private videos cannot be embedded");
     let embedded = reqwest::get(node.url("/embed/niconico%3Asm1")).await.unwrap();
     assert!(embedded.headers()["content-security-policy"].to_str().unwrap().contains("frame-ancestors *"));
     assert!(embedded.text().await.unwrap().contains("id=\"player\""));
     assert_eq!(reqwest::get(node.url("/embed/niconico%3Asm3")).await.unwrap().status(), 404);
-    let said = node.cli_json(&["search", "--", "tag:音MAD", "-販売"]).await.unwrap();
-    assert_eq!(ids(&said), [three]);
+    let output = node.cli_json(&["search", "--", "tag:音MAD", "-販売"]).await.unwrap();
+    assert_eq!(ids(&output), [three]);
 
     // The index contains no original data, so it can be deleted.
     node.stop().await.unwrap();
