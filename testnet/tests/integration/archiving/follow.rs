@@ -8,6 +8,7 @@ use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
     groups::{GROUP, form_group},
+    html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
 
@@ -49,7 +50,7 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
     assert!(has(&said, "fixtube:fxm3"), "{said}");
     let (last, next) = (said["checked_at"].as_u64().unwrap(), said["next_check_at"].as_u64().unwrap());
     assert!(last < next && next <= last + 2_000 && said["late"].is_null(), "{said}");
-    let page = String::from_utf8_lossy(&node.bytes(&format!("/archive/{id}")).await.unwrap()).into_owned();
+    let page = Html::new(node.bytes(&format!("/archive/{id}")).await.unwrap());
     assert!(page.contains(", checked just now, next check "), "{page}");
     // The site blocks the node, so checks wait, and the pages show the reason.
     fixture.set_error("rabbit_2", Some("429"));
@@ -57,7 +58,7 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
         Ok(request_status(&node, &id).await["late"].as_str().is_some_and(|why| why.contains("limiting")))
     };
     node.until("the check is late", late).await.unwrap();
-    let page = String::from_utf8_lossy(&node.bytes(&format!("/archive/{id}")).await.unwrap()).into_owned();
+    let page = Html::new(node.bytes(&format!("/archive/{id}")).await.unwrap());
     assert!(page.contains("; late: "), "{page}");
     let checked = request_status(&node, &id).await;
     assert!(
@@ -129,16 +130,16 @@ async fn the_follow_button_also_archives_new_uploads() {
     let form = |archive: &'static str| {
         [("do", "follow"), ("search", "by=fixtube/u1"), ("at", "creator"), ("archive", archive)]
     };
-    let page = Browser::visitor(&node).get("/watch/fixtube%3Afx1").await.text().await.unwrap();
+    let page = Browser::visitor(&node).get("/watch/fixtube%3Afx1").await.html().await;
     assert!(page.contains("You need an account to follow"), "{page}");
     // Viewers can follow, but not archive.
     assert_eq!(bob.form("/following", &form("new")).await.status(), StatusCode::FORBIDDEN);
     assert_eq!(bob.form("/following", &form("")).await.status(), StatusCode::SEE_OTHER);
-    let page = bob.get("/creators/fixtube/u1").await.text().await.unwrap();
+    let page = bob.get("/creators/fixtube/u1").await.html().await;
     assert!(page.contains("On this node: ada.") && !page.contains("name=\"archive\""), "{page}");
-    let page = ada.get("/creators/fixtube/u1").await.text().await.unwrap();
+    let page = ada.get("/creators/fixtube/u1").await.html().await;
     assert!(page.contains("name=\"archive\"") && page.contains("MB per video"), "{page}");
-    let page = ada.get("/watch/fixtube%3Afx1").await.text().await.unwrap();
+    let page = ada.get("/watch/fixtube%3Afx1").await.html().await;
     assert!(page.contains("name=\"archive\"") && page.contains("watch/fixtube:fx1"), "{page}");
     let done = ada.form("/following", &form("new")).await;
     assert_eq!(done.headers()[header::LOCATION], "/creators/fixtube/u1");
@@ -149,7 +150,7 @@ async fn the_follow_button_also_archives_new_uploads() {
     assert!(request["options"]["since"].is_u64(), "only new uploads: {request}");
     let id = request["id"].as_str().unwrap();
     node.settled(id, &["done"]).await.unwrap();
-    let page = ada.get("/following").await.text().await.unwrap();
+    let page = ada.get("/following").await.html().await;
     assert!(page.contains("New uploads are archived, checked ") && page.contains(id), "{page}");
     // The existing videos can be added later.
     let all = [("do", "follow"), ("search", "by=fixtube/u1"), ("existing", "1")];

@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::support::{
     client::Browser,
     groups::{GROUP, group_of_two},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     storage::storage_state,
 };
@@ -27,7 +28,7 @@ async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     assert!(said["reason"].as_str().unwrap().contains("paused until"), "{said}");
     node.kill().await.unwrap();
     node.restart().await.unwrap();
-    let page = Browser::admin(&node).await.get("/archive").await.text().await.unwrap();
+    let page = Browser::admin(&node).await.get("/archive").await.html().await;
     assert!(page.contains("Paused until") && page.contains("Resume now"), "{page}");
     assert_eq!(fixture.served("sm9"), 0);
     assert_eq!(node.cli_json(&["resume"]).await.unwrap()["rests"], false);

@@ -4,7 +4,10 @@ use horahora_testnet::cluster::{Node, fixture};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::sites::{node_with_niconico_settings, tag_url};
+use crate::support::{
+    html::ReadHtml,
+    sites::{node_with_niconico_settings, tag_url},
+};
 
 const SEARCH: &str = "snapshot.search.nicovideo.jp/api/v2/snapshot/video/contents/search";
 
@@ -52,7 +55,7 @@ async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     let said = site(&node).await;
     assert_eq!(said["code"], "rate_limited", "{said}");
     let page = node.http_request(Method::GET, "/sites").bearer_auth(node.token()).send().await.unwrap();
-    let page = page.text().await.unwrap();
+    let page = page.html().await;
     assert!(page.contains("nicovideo.jp is limiting requests"), "{page}");
     fixture.set_error("sm9", None);
     let response = node.post("/api/v1/sites/nicovideo.jp/resume", &json!({})).await.unwrap();
@@ -114,7 +117,7 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     {
         let path = format!("/sites?try=https%3A%2F%2Fwww.nicovideo.jp%2Fwatch%2F{video}");
         let ask = node.http_request(Method::GET, &path).bearer_auth(node.token());
-        let page = ask.send().await.unwrap().text().await.unwrap();
+        let page = ask.send().await.unwrap().html().await;
         assert!(page.contains(words), "{video}: {page}");
     }
     let stranger = reqwest::get(node.url("/api/v1/sites")).await.unwrap();

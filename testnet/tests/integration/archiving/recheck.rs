@@ -4,6 +4,7 @@ use horahora_testnet::cluster::{Node, fixture};
 use serde_json::json;
 
 use crate::support::{
+    html::Html,
     imports::{import_folder, write_audio_folder},
     sites::node_with_niconico_settings,
 };
@@ -59,7 +60,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     look().await;
     let gone = async || Ok(node.get_as_admin(path).await?["gone_at"].is_u64());
     node.until("the video is marked as deleted on its site", gone).await.unwrap();
-    let home = async || Ok(String::from_utf8_lossy(&node.bytes("/").await?).contains("Saved from deletion"));
+    let home = async || Ok(Html::new(node.bytes("/").await?).contains("Saved from deletion"));
     node.until("the home page shows it as saved from deletion", home).await.unwrap();
     assert_eq!(node.get_as_admin(path).await.unwrap()["state"], "done");
     fixture.set_error("sm9", None);
@@ -188,7 +189,7 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     let video = node.get_as_admin(path).await.unwrap();
     assert_eq!((&video["renditions"], &video["danmaku"]), (&json!([]), &json!(["comments"])), "{video}");
     assert_eq!((fixture.served("sm21"), video["poster"].is_string()), (0, true));
-    let page = String::from_utf8(node.bytes("/watch/niconico%3Asm21").await.unwrap().to_vec()).unwrap();
+    let page = Html::new(node.bytes("/watch/niconico%3Asm21").await.unwrap());
     assert!(page.contains("Only details and comments were archived") && !page.contains("<video"), "{page}");
     // This request also includes the video itself.
     node.post(&format!("/api/v1/requests/{id}"), &json!({ "options": { "media": true } })).await.unwrap();

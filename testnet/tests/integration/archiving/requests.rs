@@ -3,7 +3,10 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
-use crate::support::groups::{form_group, request_in_group};
+use crate::support::{
+    groups::{form_group, request_in_group},
+    html::Html,
+};
 
 async fn ask(node: &Node, url: &str, options: &Value) -> String {
     let response = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
@@ -207,5 +210,5 @@ async fn video_deleted_on_the_original_site_is_marked_and_kept() {
     assert!(node.play_through(&kept).await.unwrap() > 0);
     assert!(node.get_as_admin("/api/v1/videos/niconico%3Asm30001").await.unwrap()["gone_at"].is_null());
     let page = node.bytes("/watch/niconico:sm30002").await.unwrap();
-    assert!(String::from_utf8_lossy(&page).contains("No longer on niconico (since"));
+    assert!(Html::new(&page).contains("No longer on niconico (since"));
 }

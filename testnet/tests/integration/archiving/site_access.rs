@@ -19,6 +19,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, process::Command, task::JoinSet};
 
+use crate::support::html::ReadHtml;
+
 /// A provider of PO tokens. After each token it requests its server as a site's redirect would, in the same thread.
 const PROVIDER: &str = "
 from yt_dlp.extractor.youtube.pot.provider import PoTokenProvider, PoTokenResponse, register_provider
@@ -124,7 +126,7 @@ async fn rotated_cookies_are_shown_until_new_ones_are_saved() {
     assert!(cookie_state(&node).await.starts_with("were withdrawn by the site"));
     let page =
         node.http_request(Method::GET, "/sites").bearer_auth(node.token()).header("accept-language", "ja");
-    assert!(page.send().await.unwrap().text().await.unwrap().contains("サイト側で無効にされました"));
+    assert!(page.send().await.unwrap().html().await.contains("サイト側で無効にされました"));
     fixture.youtube().set(json!({ "site": { "rotates_cookies": false } }));
     save_cookies(&node, &COOKIES.replace("secret", "new")).await;
     assert_eq!(cookie_state(&node).await, "are there");

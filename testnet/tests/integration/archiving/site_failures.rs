@@ -4,6 +4,8 @@ use horahora_testnet::cluster::{Node, fixture};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
+use crate::support::html::ReadHtml;
+
 #[tokio::test]
 async fn invalid_links_are_refused_immediately() {
     let fixture = fixture().await.unwrap();
@@ -118,7 +120,7 @@ async fn unknown_ids_and_paths_return_not_found() {
     }
     let page = node.http_request(Method::GET, "/watch/niconico%3Asm1").send().await.unwrap();
     assert_eq!(page.status(), StatusCode::NOT_FOUND);
-    assert!(page.text().await.unwrap().contains("does not have this video"));
+    assert!(page.html().await.contains("does not have this video"));
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::support::sites::node_with_niconico_settings;
+use crate::support::{html::Html, sites::node_with_niconico_settings};
 
 const URLS: &str = include_str!("../../../testdata/urls.tsv");
 
@@ -113,7 +113,7 @@ async fn creator_page_lists_their_archived_videos() {
     let second = node.get(&path).await.unwrap();
     assert_eq!(second["items"][0]["id"], "niconico:sm11");
     let page = node.bytes("/creators/niconico/4242").await.unwrap();
-    let page = String::from_utf8(page.to_vec()).unwrap();
+    let page = Html::new(page);
     assert!(page.contains("sm11") && page.contains(video["creator"].as_str().unwrap()), "{page}");
     let none = node.http_request(reqwest::Method::GET, "/api/v1/creators/niconico/1").send().await.unwrap();
     assert_eq!(none.status(), 404);

@@ -10,7 +10,10 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-use crate::support::sites::{node_with_check_interval, request_status};
+use crate::support::{
+    html::Html,
+    sites::{node_with_check_interval, request_status},
+};
 
 const CHANNEL: &str = "https://www.youtube.com/@own";
 const PLAYLIST: &str = "https://www.youtube.com/playlist?list=PLfixture_own";
@@ -44,8 +47,8 @@ fn reason(of: &Value) -> &str {
     of["reason"].as_str().unwrap_or_default()
 }
 
-async fn page(node: &Node, path: &str) -> String {
-    String::from_utf8_lossy(&node.bytes(path).await.unwrap()).into_owned()
+async fn page(node: &Node, path: &str) -> Html {
+    Html::new(node.bytes(path).await.unwrap())
 }
 
 async fn status(node: &Node) -> String {

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::support::{
     browser::{assert_fits_and_is_accessible, login_link, run_browser_script},
     groups::{GROUP, form_group},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -64,7 +65,7 @@ async fn two_admins_create_and_join_a_private_group() {
     assert!(text(&seen["both"][1]).starts_with("bob member, direct connection Online"), "{seen}");
     // Visitors without a login cannot see private groups.
     for path in ["/", "/archive", "/nodes"] {
-        let page = reqwest::get(ada.url(path)).await.unwrap().text().await.unwrap();
+        let page = reqwest::get(ada.url(path)).await.unwrap().html().await;
         assert!(!page.contains("夜の音MAD"), "{path}: {page}");
     }
     assert_eq!(seen["left"].as_array().unwrap().len(), 1, "{seen}");

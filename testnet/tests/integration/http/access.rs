@@ -13,6 +13,8 @@ use tokio::{
     net::TcpStream,
 };
 
+use crate::support::html::ReadHtml;
+
 #[tokio::test]
 async fn changes_need_a_token_or_a_session_from_the_same_origin() {
     let node = Node::start(&[]).await.unwrap();
@@ -70,7 +72,7 @@ async fn a_session_and_the_identity_survive_a_restart() {
     }
     let page =
         node.http_request(Method::GET, "/archive").header(header::COOKIE, cookie).send().await.unwrap();
-    assert!(page.text().await.unwrap().contains("name=\"url\""), "still logged in");
+    assert!(page.html().await.contains("name=\"url\""), "still logged in");
     let mode = |name: &str| {
         use std::os::unix::fs::PermissionsExt;
         std::fs::metadata(node.data().join(name)).unwrap().permissions().mode() & 0o777

@@ -9,6 +9,7 @@ use tokio::process::Command;
 
 use crate::support::{
     client::Browser,
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     python::python_environment,
     routes::{minimum_role, routes},
@@ -87,7 +88,7 @@ async fn api_page_lists_every_operation_without_external_resources() {
     assert!(
         response.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("script-src 'self'")
     );
-    let page = response.text().await.unwrap();
+    let page = response.html().await;
     let document = node.get("/api/v1/openapi.json").await.unwrap();
     for (path, item) in document["paths"].as_object().unwrap() {
         for method in item.as_object().unwrap().keys() {
@@ -111,7 +112,7 @@ async fn api_page_is_translated_and_the_openapi_document_stays_english() {
     let node = Node::start(&[]).await.unwrap();
     let read = async |path: &str, language: &str| {
         let request = node.http_request(Method::GET, path).header(header::ACCEPT_LANGUAGE, language);
-        request.send().await.unwrap().text().await.unwrap()
+        request.send().await.unwrap().html().await
     };
     for (language, summary) in [("ja", "動画を検索"), ("zh", "搜索视频")] {
         let page = read("/api", language).await;

@@ -5,6 +5,7 @@ use reqwest::{Method, Response, StatusCode, header};
 
 use crate::support::{
     client::Browser,
+    html::{Html, ReadHtml},
     imports::{import_folder, write_audio_folder},
 };
 
@@ -13,8 +14,8 @@ async fn asked(node: &Node, path: &str, accepted: &str, cookie: &str) -> Respons
     request.header(header::COOKIE, cookie).send().await.unwrap()
 }
 
-async fn page(node: &Node, path: &str, accepted: &str, cookie: &str) -> String {
-    asked(node, path, accepted, cookie).await.text().await.unwrap()
+async fn page(node: &Node, path: &str, accepted: &str, cookie: &str) -> Html {
+    asked(node, path, accepted, cookie).await.html().await
 }
 
 #[tokio::test]
@@ -26,7 +27,7 @@ async fn pages_use_the_language_of_the_browser() {
         response.headers().get_all(header::VARY).iter().map(|value| value.to_str().unwrap().to_owned());
     let varies = varies.collect::<Vec<_>>().join(", ");
     assert!(varies.contains("accept-language") && varies.contains("cookie"), "{varies}");
-    let html = response.text().await.unwrap();
+    let html = response.html().await;
     assert!(html.contains("<html lang=\"ja\"") && html.contains(">ホーム<"), "{html}");
     for (accepted, cookie, lang, word) in [
         ("ja", "lang=zh", "zh-Hans", "首页"),

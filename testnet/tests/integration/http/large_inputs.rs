@@ -16,15 +16,18 @@ use tokio::{
     process::Command,
 };
 
-use crate::support::client::{Browser, PASSWORD, cookie};
+use crate::support::{
+    client::{Browser, PASSWORD, cookie},
+    html::{Html, ReadHtml},
+};
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 /// Returns the status and the page or error.
-async fn upload(browser: &Browser<'_>, file: &[u8]) -> (u16, String) {
+async fn upload(browser: &Browser<'_>, file: &[u8]) -> (u16, Html) {
     let request = browser.request(Method::POST, "/library").header(header::CONTENT_TYPE, FORM_TYPE);
     let response = request.body(form(file)).send().await.unwrap();
-    (response.status().as_u16(), response.text().await.unwrap())
+    (response.status().as_u16(), response.html().await)
 }
 
 /// Sends the start of an upload of this length, and may close the sending side. Returns the response.
@@ -166,7 +169,7 @@ async fn large_subtitles_are_converted_once_or_named_as_too_large() {
     let converted =
         node.bytes(&format!("/media/{}/subtitles/2", video["manifest"].as_str().unwrap())).await.unwrap();
     assert!(converted.starts_with(b"WEBVTT") && converted.len() > 4 << 20);
-    let page = String::from_utf8(node.bytes("/watch/niconico%3Asm1").await.unwrap().into()).unwrap();
+    let page = Html::new(node.bytes("/watch/niconico%3Asm1").await.unwrap());
     assert!(page.contains("too large for the player (limit: 32 MB)"), "{page}");
 
     node.post(&format!("{VIDEO}/redo"), &json!({})).await.unwrap();

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
+    html::{Html, ReadHtml},
     long_runs::{env_or, record_measurement},
 };
 
@@ -235,8 +236,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
         "{video}"
     );
     // The page links to the worse copy, which also plays.
-    let page =
-        async |path: &str| node.http_request(Method::GET, path).send().await.unwrap().text().await.unwrap();
+    let page = async |path: &str| node.http_request(Method::GET, path).send().await.unwrap().html().await;
     let mut captures = video["captures"].as_array().unwrap().iter();
     let other = captures
         .find(|capture| !capture["revisions"].as_array().unwrap().contains(&video["manifest"]))
@@ -322,7 +322,7 @@ async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
         "{request}"
     );
     let page = node.bytes(&format!("/archive/{}", request["id"].as_str().unwrap())).await.unwrap();
-    assert!(String::from_utf8_lossy(&page).contains("lost.mp4"));
+    assert!(Html::new(&page).contains("lost.mp4"));
     let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
     for video in videos["items"].as_array().unwrap() {
         assert!(node.play_through(&node.lists(video).await.unwrap()).await.unwrap() > 0, "{video}");
@@ -446,7 +446,7 @@ async fn the_watch_history_of_another_program_is_imported_with_positions() {
         let body = [head.as_bytes(), &history, b"\r\n--end--\r\n"].concat();
         let form = ada.request(Method::POST, "/library");
         let form = form.header("content-type", "multipart/form-data; boundary=end").body(body);
-        let said = form.send().await.unwrap().text().await.unwrap();
+        let said = form.send().await.unwrap().html().await;
         assert!(said.contains("Videos added to your watch history: 1."), "{said}");
     }
     let watched: Value = ada.get("/api/v1/account/history").await.json().await.unwrap();

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{
     browser::{assert_usable, run_browser_script},
     client::Browser,
+    html::ReadHtml,
     uploads::{UPLOADS, begin_upload, send_raw},
 };
 
@@ -115,7 +116,7 @@ async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
         .unwrap();
     let video = node.get(&api).await.unwrap();
     assert_eq!((&video["title"], &video["creator"]), (&json!("夏祭り <b>2024</b>"), &json!("ada")));
-    let page = ada.get(&format!("/watch/{}", id.replace(':', "%3A"))).await.text().await.unwrap();
+    let page = ada.get(&format!("/watch/{}", id.replace(':', "%3A"))).await.html().await;
     assert!(page.contains("at home") && page.contains("夏祭り &#60;b&#62;2024"), "{page}");
     let poster = ada.get(&format!("/media/{}/poster.jpg", video["manifest"].as_str().unwrap())).await;
     assert_eq!(poster.headers()[header::CONTENT_TYPE], "image/jpeg", "the film's, as the thumbnail is none");
@@ -234,7 +235,7 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
     assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
     assert!(part.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("sandbox"));
     assert_eq!(part.bytes().await.unwrap(), &two[4..8]);
-    let page = moderator.get("/moderate/uploads").await.text().await.unwrap();
+    let page = moderator.get("/moderate/uploads").await.html().await;
     assert!(page.contains("a song") && page.contains("Uploads <span class=\"badge\">2</span>"), "{page}");
 
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
@@ -244,7 +245,7 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
     assert_eq!(moderator.form("/moderate/uploads", &form).await.status(), StatusCode::SEE_OTHER);
     let said = state(&ada, &refused).await;
     assert_eq!((&said["state"], &said["reason"]), (&json!("refused"), &json!("an advertisement")));
-    assert!(ada.get("/upload").await.text().await.unwrap().contains("an advertisement"));
+    assert!(ada.get("/upload").await.html().await.contains("an advertisement"));
     let approve = json!({ "approved": true });
     assert_eq!(
         bob.send(Method::POST, &format!("{taken}/verdict"), &approve).await.status(),
@@ -290,7 +291,7 @@ async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
     let taken = until_state(&node, &ada, &path, "taken").await;
     let api = format!("/api/v1/videos/{}", taken["video"].as_str().unwrap().replace(':', "%3A"));
     node.until("it failed", async || Ok(node.get(&api).await?["state"] == "failed")).await.unwrap();
-    let list = ada.get("/upload").await.text().await.unwrap();
+    let list = ada.get("/upload").await.html().await;
     assert!(list.contains("Failed") && list.contains("a film"), "{list}");
     assert_eq!(ada.send(Method::DELETE, &path, &json!({})).await.status(), StatusCode::NO_CONTENT);
 
@@ -302,7 +303,7 @@ async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
     node.post("/api/v1/house", &json!({ "uploads": "trusted" })).await.unwrap();
     assert_eq!(code_of(begin_upload(&bob, "a.mp4", 10).await).await, (403, "uploads-closed".to_owned()));
     assert_eq!(begin_upload(&ada, "a.mp4", 10).await.status(), StatusCode::CREATED);
-    assert!(bob.get("/upload").await.text().await.unwrap().contains("cannot upload files to this node"));
+    assert!(bob.get("/upload").await.html().await.contains("cannot upload files to this node"));
 }
 
 #[tokio::test]
@@ -333,7 +334,7 @@ async fn upload_form_works_without_javascript() {
     assert_eq!(items[0]["title"], "my song", "the file's name is the title");
     let refused = send_raw(&ada, Method::POST, "/upload", &kind, &form(" ", "song.txt")).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
-    let page = refused.text().await.unwrap();
+    let page = refused.html().await;
     assert!(page.contains("song.txt was not uploaded: "), "{page}");
     let path = format!("/upload/{}", items[0]["id"].as_str().unwrap());
     let named = ada.form(&path, &[("do", "describe"), ("title", "a song"), ("tags", "夏、home")]).await;

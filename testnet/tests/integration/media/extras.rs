@@ -7,6 +7,8 @@ use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use crate::support::html::Html;
+
 async fn run(program: &Path, args: &[&str]) -> Vec<u8> {
     let done = Command::new(program).args(args).output().await.unwrap();
     assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
@@ -162,7 +164,7 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
         404
     );
 
-    let page = String::from_utf8(node.bytes(&format!("/watch/{id}")).await.unwrap().to_vec()).unwrap();
+    let page = Html::new(node.bytes(&format!("/watch/{id}")).await.unwrap());
     for part in ["data-title=\"Second &lt;theme&gt;\"", "data-board=", "data-lufs=\"-23", "label=\"English\""]
     {
         assert!(

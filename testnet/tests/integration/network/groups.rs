@@ -7,7 +7,10 @@ use horahora_testnet::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::client::Browser;
+use crate::support::{
+    client::Browser,
+    html::{Html, ReadHtml},
+};
 
 const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
 
@@ -169,7 +172,7 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let group =
         a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"]
             .clone();
-    let form = Browser::admin(&a).await.get("/archive").await.text().await.unwrap();
+    let form = Browser::admin(&a).await.get("/archive").await.html().await;
     let proposed = format!("<option value=\"{}\" selected>Members of Keepers", group.as_str().unwrap());
     assert!(form.contains(&proposed), "who made a group archives with it: {form}");
     joins(&b, &ticket(&a, &[]).await).await;
@@ -245,7 +248,7 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
             let cached = own.headers()["cache-control"].to_str().unwrap().to_owned();
             assert!(!cached.contains("public"), "{path}: {cached}");
         }
-        let page = String::from_utf8(node.bytes("/").await.unwrap().to_vec()).unwrap();
+        let page = Html::new(node.bytes("/").await.unwrap());
         assert!(!page.contains("sm9"), "{page}");
     }
     // After a second request in the public group, everyone can see the video. It is not downloaded again.

@@ -18,6 +18,8 @@ use horahora_testnet::{
 use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
+use crate::support::html::Html;
+
 const SM9_URL: &str = "https://www.nicovideo.jp/watch/sm9";
 
 /// Two members of a private group. One of them has archived a video for it.
@@ -144,7 +146,7 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
         assert_eq!(spy.providers(names.blob(&blob.cid)).await.unwrap(), 0);
     }
     assert!(refused(&group.a, "outsider").await > 0, "it is counted");
-    let page = String::from_utf8(group.a.bytes("/nodes").await.unwrap().to_vec()).unwrap();
+    let page = Html::new(group.a.bytes("/nodes").await.unwrap());
     assert!(page.contains("requests about groups that the sender is not in"), "{page}");
 }
 

@@ -13,7 +13,7 @@ use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinSet};
 
-use crate::support::client::Browser;
+use crate::support::{client::Browser, html::ReadHtml};
 
 #[tokio::test]
 async fn admin_is_notified_when_the_node_needs_attention() {
@@ -56,7 +56,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     let operator = Browser::admin(&node).await;
     let form = |what: &'static str, to: String| {
         let operator = &operator;
-        async move { operator.form("/settings", &[("do", what), ("notify", &to)]).await.text().await.unwrap() }
+        async move { operator.form("/settings", &[("do", what), ("notify", &to)]).await.html().await }
     };
     let page = form("save", format!("{address}/later")).await;
     assert!(

@@ -9,7 +9,7 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::client::Browser;
+use crate::support::{client::Browser, html::ReadHtml};
 
 /// Whether all changed settings apply. A restarting node does not answer for a moment.
 async fn nothing_waits(node: &Node) -> bool {
@@ -41,7 +41,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     let free = async || node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"].clone();
     assert_eq!(free().await, 7_000_000, "this setting applies immediately");
     assert!(file().contains("keep_free_mb = 7\nno_looks = true\n"), "{}", file());
-    let page = operator.get("/settings").await.text().await.unwrap();
+    let page = operator.get("/settings").await.html().await;
     assert!(
         page.contains("Set when the node was started, so it cannot be changed here.")
             && page.contains("value=\"7\""),
@@ -54,7 +54,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     // The form sends all of its fields, except for empty checkboxes.
     let typed = [("keep_free_mb", "9"), ("no_relay", "true"), ("hardware", "auto"), ("adopt", "trusted")];
     let saved = operator.form("/settings", &[[("do", "save")].as_slice(), &typed].concat()).await;
-    let page = saved.text().await.unwrap();
+    let page = saved.html().await;
     assert!(page.contains("Restart now") && page.contains("Check archived videos"), "{page}");
     assert_eq!(free().await, 9_000_000);
     let told: Value = operator.get("/api/v1/settings").await.json().await.unwrap();
@@ -70,14 +70,14 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     );
     let wrong = operator.form("/settings", &[("do", "save"), ("keep_free_mb", "lots")]).await;
     assert_eq!(wrong.status(), StatusCode::BAD_REQUEST);
-    let page = wrong.text().await.unwrap();
+    let page = wrong.html().await;
     assert!(
         page.contains("Enter a size with its unit, for example 500 GB") && page.contains("value=\"lots\""),
         "what was typed stays: {page}"
     );
 
     let again = operator.form("/settings", &[("do", "restart")]).await;
-    assert!(again.text().await.unwrap().contains("The node is restarting"));
+    assert!(again.html().await.contains("The node is restarting"));
     node.until("the saved settings apply", async || Ok(nothing_waits(&node).await)).await.unwrap();
     assert_eq!(node.pid(), pid, "it is the same process");
     let log: Value = operator.get("/api/v1/audit").await.json().await.unwrap();
@@ -118,7 +118,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     let typed = [("do", "save"), ("rest_hours", "evening"), ("total_gb", "1.5 TB"), ("domain", "attic")];
     let refused = operator.form("/settings", &typed).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
-    let page = refused.text().await.unwrap();
+    let page = refused.html().await;
     for part in [
         "Nothing was saved. Correct the marked setting below.",
         "id=\"err-rest_hours\" role=\"alert\">Enter one or more time ranges, for example 18:00-23:00 or 6pm-11pm.",
@@ -131,7 +131,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     assert!(!page.contains("<b>Saved") && !page.contains("id=\"err-total_gb\""), "{page}");
     assert_eq!(file(), before);
     let typed = [("do", "save"), ("rest_hours", "6pm-11pm"), ("total_gb", "1.5 TB"), ("domain", "")];
-    let page = operator.form("/settings", &typed).await.text().await.unwrap();
+    let page = operator.form("/settings", &typed).await.html().await;
     assert!(page.contains("<b>Saved") && page.contains("value=\"18:00-23:00\""), "{page}");
     assert!(
         file().contains("rest_hours = \"18:00-23:00\"\n") && file().contains("total_gb = 1500\n"),
@@ -145,7 +145,7 @@ async fn admins_edit_the_info_pages_and_their_html_is_escaped() {
     let node = Node::start(&[]).await.unwrap();
     let admin = Browser::invited(&node, "ada", "admin").await;
     let stranger = Browser::visitor(&node);
-    let default = stranger.get("/pages/privacy").await.text().await.unwrap();
+    let default = stranger.get("/pages/privacy").await.html().await;
     assert!(
         default.contains("Data that this node stores about you") && !default.contains("Edit this page"),
         "{default}"
@@ -153,7 +153,7 @@ async fn admins_edit_the_info_pages_and_their_html_is_escaped() {
     let text = "# 規約\n\n<script>alert(1)</script>\n\n[x](javascript:alert(1)) **be kind**";
     let written = admin.form("/pages/terms", &[("text", text)]).await;
     assert_eq!(written.status(), StatusCode::SEE_OTHER);
-    let page = stranger.get("/pages/terms").await.text().await.unwrap();
+    let page = stranger.get("/pages/terms").await.html().await;
     assert!(page.contains("<h1>規約</h1>") && page.contains("<strong>be kind</strong>"), "{page}");
     assert!(!page.contains("<script>alert") && !page.contains("javascript:alert(1)\""), "{page}");
     let refused = stranger.send(Method::PUT, "/api/v1/pages/terms", &json!({ "text": "x" })).await;
@@ -183,10 +183,8 @@ async fn a_new_node_is_set_up_in_the_browser() {
     let port = free_port().unwrap();
     let node = Node::start(&["--http", &format!("127.0.0.1:{port}")]).await.unwrap();
     let operator = Browser::admin(&node).await;
-    assert!(operator.get("/").await.text().await.unwrap().contains("Welcome to your new node."));
-    assert!(
-        !Browser::visitor(&node).get("/").await.text().await.unwrap().contains("Welcome to your new node.")
-    );
+    assert!(operator.get("/").await.html().await.contains("Welcome to your new node."));
+    assert!(!Browser::visitor(&node).get("/").await.html().await.contains("Welcome to your new node."));
     let mut form = vec![
         ("person", "豆狸"),
         ("password", "short"),
@@ -199,7 +197,7 @@ async fn a_new_node_is_set_up_in_the_browser() {
     ];
     let refused = operator.form("/setup", &form).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
-    let page = refused.text().await.unwrap();
+    let page = refused.html().await;
     assert!(
         page.contains("A password must have 8 to 256 characters") && page.contains("夜の音MAD"),
         "{page}"
@@ -210,7 +208,7 @@ async fn a_new_node_is_set_up_in_the_browser() {
     let done = operator.form("/setup", &form).await;
     assert_eq!(done.status(), StatusCode::OK);
     let cookie = done.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
-    assert!(done.text().await.unwrap().contains("The node is restarting"));
+    assert!(done.html().await.contains("The node is restarting"));
     node.until("the node has restarted", async || Ok(nothing_waits(&node).await)).await.unwrap();
     assert_eq!(node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"], 500_000_000);
     let me: Value = Browser::with(&node, cookie).get("/api/v1/account").await.json().await.unwrap();

@@ -14,6 +14,7 @@ use tokio::process::Command;
 use crate::support::{
     client::Browser,
     groups::{GROUP, group_of_two, set_copies},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     storage::storage_state,
 };
@@ -54,14 +55,12 @@ async fn cleanup_deletes_watched_videos_after_a_preview_and_keeps_requested_ones
 
     let wrong = ada.form("/settings/cleanup", &[("do", "preview"), ("watched", "soon")]).await;
     assert_eq!(wrong.status(), StatusCode::BAD_REQUEST);
-    let page = wrong.text().await.unwrap();
+    let page = wrong.html().await;
     assert!(page.contains("Nothing was changed") && page.contains("value=\"soon\""), "{page}");
-    let alone =
-        ada.form("/settings/cleanup", &[("do", "preview"), ("watched", "30")]).await.text().await.unwrap();
+    let alone = ada.form("/settings/cleanup", &[("do", "preview"), ("watched", "30")]).await.html().await;
     assert!(alone.contains("1 matching video stays, because it cannot be downloaded again"), "{alone}");
     let rules = [("watched", "30"), ("last", "yes"), ("gone", "yes")];
-    let preview =
-        ada.form("/settings/cleanup", &[&[("do", "on")], &rules[..]].concat()).await.text().await.unwrap();
+    let preview = ada.form("/settings/cleanup", &[&[("do", "on")], &rules[..]].concat()).await.html().await;
     for part in ["would delete 1 video", "Kettle Symphony", "watched 40 days ago", "a user wants to keep it"]
     {
         assert!(preview.contains(part), "{part}: {preview}");
@@ -70,9 +69,7 @@ async fn cleanup_deletes_watched_videos_after_a_preview_and_keeps_requested_ones
     assert_eq!(storage_state(&node, VIDEO).await, "whole", "a preview deletes nothing");
     let seen = preview.split("name=\"seen\" value=\"").nth(1).unwrap().split('"').next().unwrap();
     let on = [&[("do", "on"), ("seen", seen)], &rules[..]].concat();
-    assert!(
-        ada.form("/settings/cleanup", &on).await.text().await.unwrap().contains("The clean-up rules are on")
-    );
+    assert!(ada.form("/settings/cleanup", &on).await.html().await.contains("The clean-up rules are on"));
     let gone = async || Ok(storage_state(&node, VIDEO).await != "whole");
     node.until("the watched video is deleted", gone).await.unwrap();
     let logged = async || {
@@ -99,7 +96,7 @@ async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at
     let node = Node::at(&fixture).await.unwrap();
     set(&node, json!({ "total_gb": "1 kB" })).await;
     let operator = Browser::admin(&node).await;
-    let full = async || Ok(operator.get("/settings").await.text().await?.contains("The limit is reached"));
+    let full = async || Ok(operator.get("/settings").await.html().await.contains("The limit is reached"));
     node.until("the page shows the limit", full).await.unwrap();
     let asked = json!({ "url": format!("{}/fixtube/user/u1", fixture.site()), "follow": true });
     let made: Value = node.post("/api/v1/requests", &asked).await.unwrap().json().await.unwrap();
@@ -160,7 +157,7 @@ async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     let spare = size_of(new.path()).await / 4;
     set(barn, json!({ "total_gb": format!("{} B", size_of(barn.data()).await + spare) })).await;
     let shown =
-        async || Ok(Browser::admin(barn).await.get("/settings").await.text().await?.contains("In use now"));
+        async || Ok(Browser::admin(barn).await.get("/settings").await.html().await.contains("In use now"));
     barn.until("the size is measured", shown).await.unwrap();
     barn.post("/api/v1/imports", &json!({ "dir": new.path() })).await.unwrap();
     barn.until("the copy is evicted", async || Ok(storage_state(barn, VIDEO).await != "whole"))

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::{Browser, PASSWORD},
     groups::{GROUP, form_group, group_of_three, set_copies},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     storage::{count_copies, storage_state},
 };
@@ -38,7 +39,7 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
     for node in &nodes {
         node.until("every node knows of the copies", async || known(node).await).await.unwrap();
     }
-    let page = Browser::admin(&nodes[2]).await.get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = Browser::admin(&nodes[2]).await.get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("copies"), "{page}");
 
     // After a deletion, another member stores the copy.
@@ -186,7 +187,7 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     assert_eq!(refused.status(), StatusCode::CONFLICT, "nobody else has it");
     let sure = [("reason", "a mistake"), ("last", "1")];
     assert_eq!(operator.form("/watch/niconico%3Asm2/delete", &sure).await.status(), StatusCode::SEE_OTHER);
-    let page = operator.get("/watch/niconico%3Asm2").await.text().await.unwrap();
+    let page = operator.get("/watch/niconico%3Asm2").await.html().await;
     assert!(page.contains("Deleted from this node by") && page.contains("a mistake"), "{page}");
     assert_eq!(count_copies(&nodes, &["sm1", "sm2"]).await, [1, 0]);
     set_copies(&nodes[0], 2).await;
@@ -263,7 +264,7 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     assert_eq!(outlook(5).await["lacking"], 4, "there are three nodes");
     let operator = Browser::admin(&nodes[0]).await;
     let form = [("group", group.as_str()), ("total_copies", "3"), ("do", "outlook")];
-    let page = operator.form("/moderate", &form).await.text().await.unwrap();
+    let page = operator.form("/moderate", &form).await.html().await;
     assert!(page.contains("barn would download 4 videos") && page.contains("1 min at 10 MB/s"), "{page}");
     assert_eq!(count_copies(&nodes, &videos).await, [1; 4], "a preview changes nothing");
 
@@ -323,7 +324,7 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     let typed = [("needed", "1"), ("copies", "0"), ("exceptions", "3 tag:x\nmany of them")];
     let wrong = operator.form("/moderate", &[&form[..], &typed].concat()).await;
     assert_eq!(wrong.status(), StatusCode::BAD_REQUEST);
-    let page = wrong.text().await.unwrap();
+    let page = wrong.html().await;
     assert!(
         page.contains("“many of them” is not a valid exception") && page.contains("3 tag:x\nmany"),
         "{page}"
@@ -341,7 +342,7 @@ async fn health_report_shows_the_state_of_the_node() {
         ["Disk", "What is on it", "Tools", "Other nodes", "Clock", "Copies", "Backup", "From outside"];
     assert_eq!(titles[..8], first);
     let operator = Browser::admin(&node).await;
-    let page = operator.get("/settings/health").await.text().await.unwrap();
+    let page = operator.get("/settings/health").await.html().await;
     assert!(
         page.contains("No other node is connected") && page.contains("<path class=\"c0\" d=\"M0.0"),
         "{page}"

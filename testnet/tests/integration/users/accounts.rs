@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::{Browser, PASSWORD, cookie},
+    html::ReadHtml,
     routes::{RIGHTS, minimum_role, routes},
 };
 
@@ -19,7 +20,7 @@ async fn code(response: reqwest::Response) -> (u16, String) {
 async fn users_sign_up_change_their_password_and_delete_their_account() {
     let node = Node::start(&[]).await.unwrap();
     let operator = Browser::admin(&node).await;
-    let page = operator.get("/sign-up").await.text().await.unwrap();
+    let page = operator.get("/sign-up").await.html().await;
     assert!(page.contains("This is the admin account"), "{page}");
     let made = operator.form("/sign-up", &[("name", "tanuki"), ("password", PASSWORD)]).await;
     assert_eq!(made.status(), StatusCode::SEE_OTHER);
@@ -32,7 +33,7 @@ async fn users_sign_up_change_their_password_and_delete_their_account() {
     );
     let mine: Value = tanuki.get("/api/v1/account").await.json().await.unwrap();
     assert_eq!((&mine["name"], &mine["rank"]), (&json!("tanuki"), &json!("admin")));
-    assert!(tanuki.get("/").await.text().await.unwrap().contains("Your account: tanuki"));
+    assert!(tanuki.get("/").await.html().await.contains("Your account: tanuki"));
 
     let stranger = Browser::visitor(&node);
     let come = |name: &'static str, code: String| {
@@ -221,7 +222,7 @@ async fn token_has_only_the_rights_that_its_owner_grants() {
     assert_eq!(more, (403, "session-needed".to_owned()));
     let page =
         ada.form("/account/tokens", &[("do", "make"), ("name", "<b>"), ("may", "read"), ("days", "7")]).await;
-    let page = page.text().await.unwrap();
+    let page = page.html().await;
     assert!(
         page.contains("It is shown only once") && page.contains("hh_") && page.contains("&#60;b&#62;"),
         "{page}"

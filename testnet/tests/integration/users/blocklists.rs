@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, group_of_two},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     storage::{blob_path, restore_from_peer, storage_state},
 };
@@ -113,7 +114,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     decide(attic, "video", "niconico:sm1", "hide", "its author asked").await;
     assert_eq!(status(attic, VIDEO).await, StatusCode::FORBIDDEN, "at once where it was decided");
     becomes(barn, VIDEO, StatusCode::FORBIDDEN).await;
-    let page = Browser::visitor(barn).get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = Browser::visitor(barn).get("/watch/niconico%3Asm1").await.html().await;
     assert!(
         page.contains("Hidden by the moderators of attic") && page.contains("its author asked"),
         "{page}"
@@ -177,7 +178,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     assert_eq!(comment(&ada, "again").await, StatusCode::FORBIDDEN, "whom moderators do not want is told so");
 
     // Everyone can read the entries of a list.
-    let page = moderator.get("/moderate/measures").await.text().await.unwrap();
+    let page = moderator.get("/moderate/measures").await.html().await;
     assert!(page.contains("everything from node cellar") && page.contains("lets everybody in"), "{page}");
     let list =
         barn.get_as_admin(&format!("/api/v1/measures/lists/{}", attic.id().await.unwrap())).await.unwrap();
@@ -273,7 +274,7 @@ async fn holds(node: &Node, wanted: &Value, what: &str) {
     if let Err(error) = node.until_within(SETTLED, what, same).await {
         panic!("{error}\n{now}\nbefore: {wanted}");
     }
-    let page = Browser::admin(node).await.get("/moderate/measures").await.text().await.unwrap();
+    let page = Browser::admin(node).await.get("/moderate/measures").await.html().await;
     assert!(page.contains("its author asked") && page.contains("a court says so"), "{page}");
 }
 

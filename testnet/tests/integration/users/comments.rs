@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -57,7 +58,7 @@ async fn comments_and_votes_reach_the_other_members() {
     says(barn, &["ada: 1:38 ここ伝説 <script>alert(1)</script>"]).await;
     sent(&bob, "/comments", json!({ "text": "yes", "reply_to": first })).await;
     says(attic, &["bob: yes", "ada: 1:38 ここ伝説 <script>alert(1)</script>"]).await;
-    let page = bob.get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = bob.get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("data-seek=\"98\">1:38</a>") && page.contains("from node attic"), "{page}");
     assert!(!page.contains("<script>alert"), "comments are escaped");
 
@@ -98,7 +99,7 @@ async fn comments_and_votes_reach_the_other_members() {
     assert_eq!(hidden.send().await.unwrap().status(), 204);
     says(barn, &["bob: yes"]).await;
     assert_eq!(comments(barn).await["count"], 1);
-    let page = bob.get("/watch/niconico%3Asm1").await.text().await.unwrap();
+    let page = bob.get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("Hidden by a moderator: ads"), "{page}");
     for (body, code) in [
         (json!({ "text": " " }), 400),
@@ -150,7 +151,7 @@ async fn comments_from_the_original_site_appear_below_local_comments() {
     assert_eq!((&said[0]["author"], &said[0]["likes"]), (&json!("月影"), &json!(3)), "{replies}");
     assert_eq!((&said[1]["parent"], &said[1]["text"]), (&json!("1"), &json!("A reply <i>with marks</i>")));
     for path in ["/watch/fixtube%3Afx1", "/watch/fixtube%3Afx1?replies=all"] {
-        let page = Browser::visitor(&node).get(path).await.text().await.unwrap();
+        let page = Browser::visitor(&node).get(path).await.html().await;
         assert!(page.contains("Comments on fixtube") && page.contains("すばらしい"), "{page}");
         assert!(page.contains("A reply &#60;i&#62;with marks") && page.contains("3 likes"), "{page}");
     }

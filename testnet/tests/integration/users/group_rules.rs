@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -63,19 +64,19 @@ async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
     }
     let nobody = Browser::visitor(attic);
     for path in ["/", "/search?q=Kettle", "/api/v1/videos", "/feeds/search.atom"] {
-        let text = nobody.get(path).await.text().await.unwrap();
+        let text = nobody.get(path).await.html().await;
         assert!(!text.contains("Kettle Symphony") && text.contains("Kettle Minor"), "{path}: {text}");
     }
     let refused: Value = nobody.get(VIDEO).await.json().await.unwrap();
     assert_eq!(refused["code"], "not-shown-yet", "{refused}");
     let moderator = Browser::invited(attic, "mod", "moderator").await;
-    let page = moderator.get(PAGE).await.text().await.unwrap();
+    let page = moderator.get(PAGE).await.html().await;
     assert!(
         page.contains("Only moderators can see this video") && page.contains("0 of 2 approvals"),
         "{page}"
     );
     let group = attic.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-    let queue = moderator.get(&format!("/moderate?step=show&group={group}")).await.text().await.unwrap();
+    let queue = moderator.get(&format!("/moderate?step=show&group={group}")).await.html().await;
     assert!(queue.contains("Kettle Symphony") && queue.contains("0 of 2 approvals"), "{queue}");
     assert!(!queue.contains("Kettle Minor"), "what was there before is shown: {queue}");
 
@@ -123,7 +124,7 @@ async fn group_rules_disable_user_features_and_moderators_correct_tags() {
     assert_eq!(comment().await, StatusCode::FORBIDDEN);
     let vote = ada.send(Method::POST, &format!("{VIDEO}/vote"), &json!({ "vote": "up" })).await;
     assert_eq!(vote.json::<Value>().await.unwrap()["code"], "talk-off");
-    let page = ada.get(PAGE).await.text().await.unwrap();
+    let page = ada.get(PAGE).await.html().await;
     assert!(
         page.contains("has turned comments off") && !page.contains("ここ伝説") && page.contains("dm-say"),
         "{page}"

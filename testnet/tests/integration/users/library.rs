@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::support::{
     browser::{assert_usable, login_link, run_browser_script},
     client::{Browser, PASSWORD, cookie},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -47,10 +48,9 @@ async fn favourites_and_history_are_private_to_each_user() {
     let marked = [("do", "add"), ("video", "niconico:sm2"), ("at", "watch")];
     let to = bob.form("/library", &marked).await;
     assert_eq!(to.headers()[header::LOCATION], "/watch/niconico%3Asm2");
-    let page = bob.get("/watch/niconico%3Asm2").await.text().await.unwrap();
-    let unwrapped = page.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(unwrapped.contains("value=\"drop\" aria-pressed=\"true\""), "{page}");
-    assert!(bob.get("/library").await.text().await.unwrap().contains("Kettle Symphony"));
+    let page = bob.get("/watch/niconico%3Asm2").await.html().await;
+    assert!(page.contains("value=\"drop\" aria-pressed=\"true\""), "{page}");
+    assert!(bob.get("/library").await.html().await.contains("Kettle Symphony"));
 
     let watches = async |user: &Browser<'_>, video: &str| {
         let path = format!("/api/v1/videos/niconico%3A{video}/view");
@@ -66,7 +66,7 @@ async fn favourites_and_history_are_private_to_each_user() {
         let said: Value = ada.get(&format!("{HISTORY}?from={far}")).await.json().await.unwrap();
         assert_eq!((said["total"].clone(), said["next"].clone()), (json!(1), Value::Null), "{far}");
     }
-    let page = ada.get("/library?of=history").await.text().await.unwrap();
+    let page = ada.get("/library?of=history").await.html().await;
     assert!(page.contains("Resume watch history") && page.contains("真夜中の自動販売機"), "{page}");
     assert_eq!(send(&ada, Method::DELETE, HISTORY, json!({})).await, StatusCode::NO_CONTENT);
     assert!(on(&ada, HISTORY).await.is_empty());
@@ -92,7 +92,7 @@ async fn favourites_and_history_are_private_to_each_user() {
         .await;
     import_folder(&node, later.path(), None).await;
     node.until("the video is listed", async || Ok(new(&ada).await == 1)).await.unwrap();
-    let page = ada.get("/following").await.text().await.unwrap();
+    let page = ada.get("/following").await.html().await;
     assert!(page.contains("Boil Major") && page.contains("tag: YTPMV") && !page.contains("Minor"), "{page}");
     let to = ada.form("/following", &[("do", "unfollow"), ("search", "q=tag:YTPMV"), ("at", "search")]).await;
     assert_eq!(to.headers()[header::LOCATION], "/search?q=tag%3AYTPMV");
@@ -148,7 +148,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     ] });
     assert_eq!(bob.send(Method::PUT, PROGRESS, &kept).await.status(), StatusCode::NO_CONTENT);
     assert_eq!(on(&bob, PROGRESS).await, ["niconico:sm2"]);
-    let page = ada.get("/search").await.text().await.unwrap();
+    let page = ada.get("/search").await.html().await;
     assert!(page.contains("class=\"seen\"") && page.contains("class=\"dur watched\""), "{page}");
 
     ada.send(Method::POST, HISTORY, &json!({ "paused": true })).await;
@@ -156,7 +156,7 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     ada.send(Method::POST, HISTORY, &json!({ "paused": false })).await;
     let later = [("do", "later"), ("video", "niconico:sm2")];
     assert_eq!(ada.form("/library", &later).await.status(), StatusCode::SEE_OTHER);
-    let playing = ada.get("/watch/niconico%3Asm2?list=later").await.text().await.unwrap();
+    let playing = ada.get("/watch/niconico%3Asm2?list=later").await.html().await;
     assert!(playing.contains("1 of 1"), "{playing}");
 
     // The account is moved to another node with all of this data.

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -41,14 +42,14 @@ async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
     for who in [&bob, &moderator, &Browser::visitor(&node)] {
         assert_eq!(who.get(&api).await.status(), StatusCode::NOT_FOUND);
         assert_eq!(who.get(&page).await.status(), StatusCode::NOT_FOUND);
-        let watch = who.get(&format!("/watch/niconico%3Asm2?list={id}")).await.text().await.unwrap();
+        let watch = who.get(&format!("/watch/niconico%3Asm2?list={id}")).await.html().await;
         assert!(!watch.contains("組曲"), "{watch}");
     }
     let edited = ada
         .form(&page, &[("do", "edit"), ("name", "組曲 <i>"), ("about", "一つずつ"), ("public", "yes")])
         .await;
     assert_eq!(edited.headers()[header::LOCATION], page.as_str());
-    let seen = bob.get(&page).await.text().await.unwrap();
+    let seen = bob.get(&page).await.html().await;
     assert!(
         seen.contains("組曲 &#60;i&#62;") && seen.contains("by ada") && !seen.contains("value=\"drop\""),
         "{seen}"
@@ -64,21 +65,21 @@ async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
         ada.form(&page, &[("do", what), ("video", video)]).await;
     }
     assert_eq!(json_of(&ada, &api).await["videos"], json!(["niconico:sm3", "niconico:sm1", "niconico:sm2"]));
-    let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.text().await.unwrap();
+    let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.html().await;
     assert!(watch.contains("1 of 3"), "{watch}");
     assert!(watch.contains(&format!("id=\"next\" href=\"/watch/niconico%3Asm1?list={id}\"")), "{watch}");
-    let last = bob.get(&format!("/watch/niconico%3Asm2?list={id}")).await.text().await.unwrap();
+    let last = bob.get(&format!("/watch/niconico%3Asm2?list={id}")).await.html().await;
     assert!(last.contains("3 of 3") && !last.contains("id=\"next\""), "{last}");
     // Hidden videos are skipped, and a deleted list does not prevent playback.
     moderator.send(Method::POST, "/api/v1/videos/niconico%3Asm1/hidden", &json!({ "reason": "x" })).await;
-    let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.text().await.unwrap();
+    let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.html().await;
     assert!(watch.contains("1 of 2") && !watch.contains("真夜中"), "{watch}");
-    assert!(bob.get(&page).await.text().await.unwrap().contains("This video was deleted or hidden"));
+    assert!(bob.get(&page).await.html().await.contains("This video was deleted or hidden"));
     let to = ada
         .form("/lists", &[("do", "make"), ("name", "new"), ("video", "niconico:sm2"), ("at", "watch")])
         .await;
     assert_eq!(to.headers()[header::LOCATION], "/watch/niconico%3Asm2");
-    let watch = ada.get("/watch/niconico%3Asm2").await.text().await.unwrap();
+    let watch = ada.get("/watch/niconico%3Asm2").await.html().await;
     assert!(watch.contains("aria-pressed=\"true\"") && watch.contains(">new</span>"), "{watch}");
     assert_eq!(json_of(&ada, "/api/v1/account/export").await["lists"].as_array().unwrap().len(), 2);
     assert_eq!(ada.send(Method::DELETE, &api, &json!({})).await.status(), StatusCode::NO_CONTENT);
@@ -103,7 +104,7 @@ async fn moderator_resolves_the_reports_of_users() {
     let form = [("kind", "rights"), ("text", "it is <b>mine</b>")];
     let done = ada.form("/watch/niconico%3Asm1/report", &form).await;
     assert_eq!(done.headers()[header::LOCATION], "/watch/niconico%3Asm1?reported=1");
-    let thanks = ada.get("/watch/niconico%3Asm1?reported=1").await.text().await.unwrap();
+    let thanks = ada.get("/watch/niconico%3Asm1?reported=1").await.html().await;
     assert!(thanks.contains("Thank you for your report."), "{thanks}");
     let said = json!({ "text": "buy this" });
     let said = bob.send(Method::POST, "/api/v1/videos/niconico%3Asm1/comments", &said).await;
@@ -112,7 +113,7 @@ async fn moderator_resolves_the_reports_of_users() {
 
     let open = json_of(&moderator, "/api/v1/reports?state=open").await;
     assert_eq!(open["items"].as_array().unwrap().len(), 2);
-    let page = moderator.get("/moderate/reports").await.text().await.unwrap();
+    let page = moderator.get("/moderate/reports").await.html().await;
     for part in ["it is &#60;b&#62;mine", "buy this", &format!("#c-{act}"), "It is advertising"] {
         assert!(page.contains(part), "{part}: {page}");
     }
@@ -121,7 +122,7 @@ async fn moderator_resolves_the_reports_of_users() {
         assert_eq!(moderator.form("/moderate/reports", &form).await.status(), StatusCode::SEE_OTHER);
     }
     assert_eq!(json_of(&moderator, "/api/v1/reports?state=open").await["items"], json!([]));
-    let mine = ada.get("/account").await.text().await.unwrap();
+    let mine = ada.get("/account").await.html().await;
     assert!(mine.contains("Your reports") && mine.contains("It is gone."), "{mine}");
     assert_eq!(json_of(&bob, "/api/v1/account/reports").await["items"], json!([]));
     let log = json_of(&moderator, "/api/v1/audit").await;

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -46,19 +47,19 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
         for path in [VIDEO, &format!("{VIDEO}/comments"), &mpd, PAGE, "/embed/niconico%3Asm1"] {
             assert_eq!(user.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");
         }
-        let page = user.get(PAGE).await.text().await.unwrap();
+        let page = user.get(PAGE).await.html().await;
         assert!(page.contains("hidden here") && page.contains("its author &#60;b&#62;asked"), "{page}");
         for path in
             ["/", "/search?q=Kettle", "/api/v1/videos", "/api/v1/search?q=Kettle", "/feeds/search.atom"]
         {
-            let text = user.get(path).await.text().await.unwrap();
+            let text = user.get(path).await.html().await;
             assert!(!text.contains("Kettle Symphony") && text.contains("Kettle Minor"), "{path}: {text}");
         }
-        let related = user.get("/watch/niconico%3Asm2").await.text().await.unwrap();
+        let related = user.get("/watch/niconico%3Asm2").await.html().await;
         assert!(!related.contains("Kettle Symphony"), "{related}");
     }
     node.until("it is not counted either", async || Ok(total(&nobody).await == 1)).await.unwrap();
-    let page = moderator.get(PAGE).await.text().await.unwrap();
+    let page = moderator.get(PAGE).await.html().await;
     assert!(page.contains("Hidden by mod."), "{page}");
     assert_eq!(moderator.get(&mpd).await.status(), StatusCode::OK);
 
@@ -88,11 +89,11 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     );
     assert!(words.contains(&"created or revoked an invitation"), "{words:?}");
     assert_eq!(log["items"][0]["who"], "mod");
-    let page = moderator.get("/moderate/log").await.text().await.unwrap();
+    let page = moderator.get("/moderate/log").await.html().await;
     assert!(page.contains("hid a comment by ada"), "{page}");
     let japanese =
         moderator.request(Method::GET, "/moderate/log").header("accept-language", "ja").send().await;
-    let page = japanese.unwrap().text().await.unwrap();
+    let page = japanese.unwrap().html().await;
     assert!(
         page.contains("adaのコメントを非表示にした: spam"),
         "the log speaks the reader's language: {page}"

@@ -6,7 +6,10 @@ use horahora_testnet::cluster::Node;
 use serde_json::{Value, json};
 use url::form_urlencoded;
 
-use crate::support::imports::{import_folder, write_audio_folder};
+use crate::support::{
+    html::ReadHtml,
+    imports::{import_folder, write_audio_folder},
+};
 
 fn path(query: &str) -> String {
     format!("/api/v1/search?q={}", form_urlencoded::byte_serialize(query.as_bytes()).collect::<String>())
@@ -74,7 +77,7 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     assert!(text(&about("sm3")).await.contains("unknown-video"), "private videos cannot be embedded");
     let embedded = reqwest::get(node.url("/embed/niconico%3Asm1")).await.unwrap();
     assert!(embedded.headers()["content-security-policy"].to_str().unwrap().contains("frame-ancestors *"));
-    assert!(embedded.text().await.unwrap().contains("id=\"player\""));
+    assert!(embedded.html().await.contains("id=\"player\""));
     assert_eq!(reqwest::get(node.url("/embed/niconico%3Asm3")).await.unwrap().status(), 404);
     let output = node.cli_json(&["search", "--", "tag:音MAD", "-販売"]).await.unwrap();
     assert_eq!(ids(&output), [three]);
