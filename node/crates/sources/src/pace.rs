@@ -130,8 +130,10 @@ impl Pace {
     pub(super) async fn ask(&self, options: &SourceOptions, url: &str) -> Result<(), Failure> {
         let (name, rules) = (name_of(options, url), rules(options, url));
         loop {
-            let now = clock::now();
-            let next = self.change(&key(&name, options, url), |asked| {
+            let (now, next) = self.change(&key(&name, options, url), |asked| {
+                // Read under the lock. Otherwise a request that another job counted in between would seem to be in the
+                // future, and would be dropped from the count.
+                let now = clock::now();
                 if let Some(closed) = asked.closed(&name, &rules, now) {
                     return Err(closed.why);
                 }
@@ -139,7 +141,7 @@ impl Pace {
                 if next <= now {
                     asked.count(&rules, now);
                 }
-                Ok(next)
+                Ok((now, next))
             })?;
             if next <= now {
                 return Ok(());
