@@ -76,6 +76,9 @@ async fn player_seeks_and_switches_quality_audio_and_subtitles() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fxlong", fixture.site())).await.unwrap();
+    // A request can be done before the lower resolutions are encoded.
+    let is_idle = async || Ok(node.get("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
+    node.until("all renditions are encoded", is_idle).await.unwrap();
     let link = login_link(&node).await;
     let path = "/watch/fixtube%3Afxlong";
     let args = ["--login", &link, "--path", path, "--expect-subtitles", "2"];

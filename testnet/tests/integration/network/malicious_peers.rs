@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_protocol::{NodeId, Timestamp, limits};
+use horahora_protocol::{NodeId, Timestamp, limits, message};
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
@@ -68,7 +68,9 @@ impl Victim {
     /// Follows a node, and waits until both have identified each other.
     async fn add(&self, peer: &Hostile) {
         self.follow(&peer.address().await.unwrap()).await;
-        peer.met(&self.id).await.unwrap();
+        // The peer alone gives up sooner than a node on a busy computer may need.
+        let has_met = async || peer.met(&self.id).await.map(|()| true);
+        self.node.until("the node connects to the peer", has_met).await.unwrap();
         let id = peer.id().to_string();
         let knows = async || {
             let nodes = self.node.get("/api/v1/nodes").await?;
@@ -251,6 +253,8 @@ async fn forged_malformed_or_excessive_gossip_is_refused() {
     let liar = async |seed: &str| {
         let liar = a.liar(seed, Wants::OtherBytes, Says::Truth);
         b.add(&liar).await;
+        let has_subscribed = async || Ok(liar.topics().await?.contains(&message::topic(&learned.group)));
+        b.node.until("the node subscribes to the gossip of the group", has_subscribed).await.unwrap();
         liar
     };
     let before = b.refused("bad-signature").await;
