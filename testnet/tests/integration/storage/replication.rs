@@ -66,7 +66,7 @@ async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
 }
 
 #[tokio::test]
-async fn mirror_with_one_address_keeps_every_video_of_a_wiped_node() {
+async fn new_node_with_one_address_gets_every_video_of_a_wiped_node() {
     let fixture = fixture().await.unwrap();
     let mut nodes = vec![Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&nodes).await;
