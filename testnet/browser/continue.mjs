@@ -2,7 +2,7 @@
 // Prints the results as JSON.
 
 import { logIn } from "./archive.mjs";
-import { SOUND, begin, sign } from "./session.mjs";
+import { SOUND, begin, sign, textOf, textsOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 const NAME = "豆狸";
@@ -65,7 +65,7 @@ const second = await device();
 await second.page.goto(at("/login"));
 await sign(second.page, NAME);
 await second.page.waitForSelector("#continue .card");
-const title = await second.page.textContent("#continue .card h3");
+const title = await textOf(second.page, "#continue .card h3");
 await second.page.click("#continue .card h3 a");
 await second.page.waitForURL(at(options.path));
 const there = await open(second.page);
@@ -79,7 +79,7 @@ await second.page.click("#fresh .card .later button");
 await second.page.waitForSelector("#fresh .card .later [aria-pressed=true]");
 const stayed = second.page.url() === at("/");
 await first.page.goto(at("/library?of=later"));
-const later = await first.page.locator(".card h2").allTextContents();
+const later = await textsOf(first.page, ".card h2");
 const again = await open(first.page);
 shots.push(...(await takeShots(first.page, options.shots, { later: at("/library?of=later") })));
 

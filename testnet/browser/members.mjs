@@ -1,7 +1,7 @@
 // Drives a real Chromium as users and a moderator: upload a video, play a list, report a video, answer the report, and review the upload of
 // a new user. Prints the results as JSON.
 
-import { SOUND, begin, sign, started } from "./session.mjs";
+import { SOUND, begin, sign, started, textOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 const { options, at, person, finish } = await begin(["login", "film", "code"], SOUND);
@@ -14,7 +14,7 @@ await sign(page, "豆狸");
 await page.goto(at("/upload"));
 await page.setInputFiles("#uploading input[type=file]", options.film);
 await page.waitForFunction(() => document.querySelector("#live .state.ok"));
-const guessed = await page.textContent("#live .rows h3");
+const guessed = await textOf(page, "#live .rows h3");
 await page.click("#live .rows summary");
 await page.waitForFunction(() => document.querySelectorAll("#live .frames canvas").length === 5);
 await page.fill("#live .describe input[name=title]", "夏祭りの自動販売機");
@@ -27,7 +27,7 @@ await page.click("#live .rows h3 a");
 await page.waitForURL(/\/watch\/upload/);
 await started(page);
 const film = page.url();
-const uploaded = { title: await page.textContent("h1.title"), tags: await texts(".top-tags .tag"), by: await page.textContent("#about b") };
+const uploaded = { title: await textOf(page, "h1.title"), tags: await texts(".top-tags .tag"), by: await textOf(page, "#about b") };
 
 // Adds two videos to a list from their own pages. The list plays them one after the other.
 await page.click("#lists > summary");
@@ -51,7 +51,7 @@ await page.click("#edit button[value=edit]");
 await page.waitForSelector("text=by 豆狸");
 await page.click("text=Play all");
 await started(page);
-const place = await page.textContent("#list .sect-h p");
+const place = await textOf(page, "#list .sect-h p");
 shots.push(...(await takeShots(page, options.shots, { watch: page.url(), list, lists: at("/lists") })));
 await page.goto(list);
 await page.click("text=Play all");
@@ -65,7 +65,7 @@ await page.evaluate(() => {
   video.play().catch(() => undefined);
 });
 await page.waitForURL(/play=1/);
-const next = await page.textContent("#list .sect-h p");
+const next = await textOf(page, "#list .sect-h p");
 
 // Reports the video, and answers as a moderator.
 await page.click("#report > summary");
@@ -80,7 +80,7 @@ await kitsune.page.goto(at(`/sign-up?code=${options.code}`));
 await sign(kitsune.page, "kitsune");
 await kitsune.page.goto(at("/upload"));
 await kitsune.page.setInputFiles("#uploading input[type=file]", { name: "my_song.mp4", mimeType: "video/mp4", buffer: Buffer.from("no film at all") });
-await kitsune.page.waitForFunction(() => document.querySelector("#live .state")?.textContent === "Waiting");
+await kitsune.page.waitForFunction(() => document.querySelector("#live .state")?.textContent.trim() === "Waiting");
 const waits = await kitsune.texts("#live .state");
 shots.push(...(await takeShots(kitsune.page, options.shots, { upload: at("/upload") })));
 

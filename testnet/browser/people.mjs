@@ -1,7 +1,7 @@
 // Drives a real Chromium as a user with an account: sign up, find a video, write a comment and a danmaku comment, vote, delete the comment and
 // log out. Then checks the visible pages. Prints the results as one JSON object.
 
-import { begin, sign, started } from "./session.mjs";
+import { begin, sign, started, textOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 const { options, at, person, finish } = await begin(["login"]);
@@ -14,7 +14,7 @@ await page.fill("#name", "豆狸");
 await page.fill("#password", "short");
 await page.locator("#password").evaluate((field) => field.removeAttribute("minlength"));
 await page.click("main button.go");
-const refused = await page.textContent("[role=alert]");
+const refused = await textOf(page, "[role=alert]");
 const kept = await page.inputValue("#name");
 await sign(page, kept);
 const account = await page.getAttribute(".acct a[href='/account']", "aria-label");
@@ -56,7 +56,7 @@ const said = await texts(".cmt p.text");
 await page.fill("#dm-text", "8888");
 await page.selectOption("#dm-place", "top");
 await page.click("#dm-say button");
-await page.waitForFunction(() => document.querySelector("#danmaku-count")?.textContent === "1");
+await page.waitForFunction(() => document.querySelector("#danmaku-count")?.textContent.trim() === "1");
 await page.click("a[data-seek]");
 await page.waitForFunction(() => document.querySelector("video").currentTime >= 1.9);
 const watch = page.url().split("#")[0];

@@ -38,7 +38,7 @@ export async function begin(needed, ...args) {
     const page = await context.newPage();
     const seen = await record(page, { next });
     all.push(seen);
-    return { page, seen, texts: (selector) => page.locator(selector).allTextContents() };
+    return { page, seen, texts: (selector) => textsOf(page, selector) };
   }
 
   /** Prints the results as JSON, with the errors of all pages, and ends the script. */
@@ -49,6 +49,20 @@ export async function begin(needed, ...args) {
   }
 
   return { options, browser, at, person, finish };
+}
+
+/** Texts of all matching elements, without the indentation of their templates. Line breaks of users stay. */
+export async function textsOf(page, selector) {
+  return (await page.locator(selector).allTextContents()).map(withoutIndentation);
+}
+
+/** The same for the first matching element. Waits until it exists. */
+export async function textOf(page, selector) {
+  return withoutIndentation(await page.textContent(selector));
+}
+
+function withoutIndentation(text) {
+  return text.trim().replace(/\s*\n +/g, " ");
 }
 
 /** Waits until a video has started automatically. Short ones may have ended already. */

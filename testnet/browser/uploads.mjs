@@ -5,7 +5,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { logIn } from "./archive.mjs";
-import { begin } from "./session.mjs";
+import { begin, textOf, textsOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 /** The script sends this many bytes at once. */
@@ -29,9 +29,9 @@ await page.setInputFiles("#uploading input[type=file]", names.map((name) => join
 const rows = page.locator("#sending > li");
 const complete = (count) => document.querySelectorAll("#sending li[id^=u-] > .state.ok").length === count;
 await page.waitForFunction(complete, names.length - 1);
-const sum = await page.textContent("#uploading-sum [role=status]");
+const sum = await textOf(page, "#uploading-sum [role=status]");
 const texts = (await rows.allInnerTexts()).map((text) => text.replace(/\s+/g, " ").trim());
-const titles = await rows.locator("h3").allTextContents();
+const titles = await textsOf(rows, "h3");
 
 // Drops a file on the home page.
 await page.goto(at("/"));
@@ -45,14 +45,14 @@ const data = await page.evaluateHandle((song) => {
 await page.dispatchEvent("main", "dragover", { dataTransfer: data });
 await page.dispatchEvent("main", "drop", { dataTransfer: data });
 await page.waitForFunction(complete, 1);
-const dropped = await page.textContent(".corner #sending h3");
+const dropped = await textOf(page, ".corner #sending h3");
 await page.click(".corner #sending summary");
 await page.fill(".corner .describe input[name=title]", "夏祭りの歌");
 await page.fill(".corner .describe input[name=tags]", "夏、home");
 await page.click(".corner .describe button.go");
 await page.click(".corner #sending h3 a:text('夏祭りの歌')");
 await page.waitForURL(/\/watch\/upload/);
-const renamed = { title: await page.textContent("h1"), tags: await page.locator(".top-tags .tag").allTextContents() };
+const renamed = { title: await textOf(page, "h1"), tags: await textsOf(page, ".top-tags .tag") };
 
 // Only the browser's own protocol can drop a folder.
 await page.goto(at("/archive"));
