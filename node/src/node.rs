@@ -381,7 +381,7 @@ async fn serve_web_interface(
     let stop = tasks.stopping();
     let state = Arc::new(state);
     state.start_tasks(tasks);
-    let serve = horahora_http::serve(listener, state, stop.clone());
+    let serve = crate::router::serve(listener, state, stop.clone());
     let file = dir.join(ADDRESS_FILE);
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
     announce(&page, &login);

@@ -305,9 +305,9 @@ fn reasons_of_the_node_can_be_translated() {
                 lines[line.saturating_sub(2)..line].iter().any(|line| line.contains("#[error("));
             let is_reason: bool = kind == Kind::Literal && is_sentence && text.contains(' ') && !has_code;
             // Errors of the API have a code, whose text is shown if the message has no translation.
-            let of_api: bool = ["http", "users"]
+            let of_api: bool = ["http", "api", "jellyfin", "pages", "app", "accounts", "search"]
                 .iter()
-                .any(|folder| path.to_string_lossy().contains(&format!("/src/{folder}/")));
+                .any(|folder| path.to_string_lossy().contains(&format!("/crates/{folder}/")));
             let message: String = filled(&text);
             let is_missing: bool = !of_api && is_reason && translate(&message).is_none();
             let is_partial: bool =

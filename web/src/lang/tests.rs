@@ -70,8 +70,11 @@ fn sources() -> Vec<(PathBuf, String)> {
     }
     let web = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut all = Vec::new();
-    for folder in ["templates", "src", "../node/crates/http/src"] {
+    for folder in ["templates", "src"] {
         walk(&web.join(folder), &mut all);
+    }
+    for name in ["http", "api", "jellyfin", "pages"] {
+        walk(&web.join("../node/crates").join(name).join("src"), &mut all);
     }
     all.into_iter().map(|path| (path.clone(), fs::read_to_string(&path).unwrap())).collect()
 }

@@ -1,8 +1,8 @@
 //! The parts of the support for Jellyfin apps that pages and the proxy paths also need.
 
-pub(crate) mod device;
-pub(crate) mod ids;
-pub(crate) mod paths;
-pub(crate) mod query;
-pub(crate) mod quick_connect;
-pub(crate) mod videos;
+pub mod device;
+pub mod ids;
+pub mod paths;
+pub mod query;
+pub mod quick_connect;
+pub mod videos;

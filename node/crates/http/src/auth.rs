@@ -1,12 +1,12 @@
 //! Authentication and access rights.
 
-pub(super) mod audit;
-pub(super) mod byte_access;
-pub(super) mod client;
-pub(super) mod gate;
-pub(super) mod guard;
-pub(super) mod language;
+pub mod audit;
+pub mod byte_access;
+pub mod client;
+pub mod gate;
+pub mod guard;
+pub mod language;
 pub(super) mod login;
-pub(super) mod rights;
-pub(super) mod session;
-pub(super) mod sign_up;
+pub mod rights;
+pub mod session;
+pub mod sign_up;

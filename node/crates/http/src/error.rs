@@ -74,59 +74,59 @@ impl From<DeleteError> for ApiError {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Problem {
+pub struct Problem {
     #[schema(example = "login-needed")]
-    pub(crate) code: String,
-    pub(crate) message: String,
+    pub code: String,
+    pub message: String,
 }
 
 /// An error response, with one message for programs and one text for pages.
 #[derive(Debug)]
-pub(crate) struct ApiError {
-    pub(crate) status: StatusCode,
-    pub(crate) code: &'static str,
+pub struct ApiError {
+    pub status: StatusCode,
+    pub code: &'static str,
     /// English message for programs.
-    pub(crate) message: String,
+    pub message: String,
     /// Text for pages, where the text of the code does not fit.
-    pub(crate) text: Option<String>,
+    pub text: Option<String>,
 }
 
 /// The text for pages, which travels with an error response until it is known who reads it.
 #[derive(Debug, Clone)]
-pub(crate) struct PageError {
-    pub(crate) code: &'static str,
-    pub(crate) text: String,
+pub struct PageError {
+    pub code: &'static str,
+    pub text: String,
 }
 
 impl ApiError {
-    pub(crate) fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
+    pub fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
         Self { status, code, message: message.into(), text: None }
     }
 
-    pub(crate) fn not_found(code: &'static str, message: impl Into<String>) -> Self {
+    pub fn not_found(code: &'static str, message: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, code, message)
     }
 
-    pub(crate) fn bad(code: &'static str, message: impl Into<String>) -> Self {
+    pub fn bad(code: &'static str, message: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, code, message)
     }
 
     /// Sets the text for pages, in the language of the current request.
     #[must_use]
-    pub(crate) fn with_text(self, text: impl Into<String>) -> Self {
+    pub fn with_text(self, text: impl Into<String>) -> Self {
         Self { text: Some(text.into()), ..self }
     }
 
     /// The text for pages: its own text, the translated message, or the text `error-CODE` of the locale files. Errors that only
     /// programs cause have none of these, so pages show their message.
-    pub(crate) fn said(&self) -> String {
+    pub fn said(&self) -> String {
         let of_code = || tr_find(&format!("error-{}", self.code));
         let text = self.text.clone().or_else(|| translate(&self.message)).or_else(of_code);
         text.unwrap_or_else(|| tr("error-other").with("why", &self.message).into())
     }
 
     /// An internal error. It is logged here, because no caller handles it.
-    pub(crate) fn ours(error: impl std::fmt::Display) -> Self {
+    pub fn ours(error: impl std::fmt::Display) -> Self {
         tracing::error!("request failed: {error}");
         let message = format!("The node failed: {error}");
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "node-failed", message)
@@ -342,7 +342,7 @@ impl From<RequestError> for ApiError {
 const TEXT_BYTES: usize = 64 * 1024;
 
 /// Converts the plain text errors of axum's extractors to the JSON that programs get for every other error.
-pub(crate) async fn in_one_form(request: Request, next: Next) -> Response {
+pub async fn in_one_form(request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let for_programs = path.starts_with("/api/") || path == "/oembed";
     let response = next.run(request).await;
@@ -366,11 +366,13 @@ pub(crate) async fn in_one_form(request: Request, next: Next) -> Response {
     ApiError::new(status, code, capital(&format!("{}.", said.trim_end_matches('.')))).into_response()
 }
 
-pub(crate) async fn no_such_page() -> ApiError {
+#[expect(clippy::unused_async, reason = "axum needs a future from a handler")]
+pub async fn no_such_page() -> ApiError {
     ApiError::not_found("unknown-path", "There is no page at this address.")
 }
 
-pub(crate) async fn no_such_method() -> ApiError {
+#[expect(clippy::unused_async, reason = "axum needs a future from a handler")]
+pub async fn no_such_method() -> ApiError {
     no_method()
 }
 

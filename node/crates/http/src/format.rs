@@ -7,13 +7,13 @@ use horahora_web::{Lang, tr, tr_find, translate};
 use jiff::{Span, civil::Date};
 
 /// Makes the first letter a capital.
-pub(crate) fn capital(text: &str) -> String {
+pub fn capital(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
 /// An approximate size: "1 MB", "12 GB", "1.3 TB". The smallest result is 1 MB.
-pub(crate) fn size(bytes: u64) -> String {
+pub fn size(bytes: u64) -> String {
     match bytes / 1_000_000 {
         megabytes if megabytes < 1_000 => format!("{} MB", megabytes.max(1)),
         megabytes if megabytes < 1_000_000 => format!("{} GB", megabytes / 1_000),
@@ -22,7 +22,7 @@ pub(crate) fn size(bytes: u64) -> String {
 }
 
 /// An approximate duration: "1 min", "3 h", "4 days".
-pub(crate) fn time(seconds: u64) -> String {
+pub fn time(seconds: u64) -> String {
     match seconds / 60 {
         minutes if minutes < 90 => tr("says-minutes").with("n", minutes.max(1)),
         minutes if minutes < 48 * 60 => tr("says-hours").with("n", minutes / 60),
@@ -32,7 +32,7 @@ pub(crate) fn time(seconds: u64) -> String {
 }
 
 /// A message that the node wrote in English, in the reader's language. Messages of programs, sites and users stay as they are.
-pub(crate) fn translated(message: &str) -> String {
+pub fn translated(message: &str) -> String {
     translate(message).unwrap_or_else(|| message.to_owned())
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn translated(message: &str) -> String {
 ///
 /// Stored reasons are English. Those of nodes with another version may be unknown here, and get the text of their code. English
 /// readers get unknown reasons without raw text unchanged.
-pub(crate) fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option<String> {
+pub fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option<String> {
     let (message, details) = split_reason(code, &without_folders(reason?));
     if let Some(text) = translate(&message) {
         return Some(text);
@@ -50,12 +50,12 @@ pub(crate) fn reason_text(code: Option<Code>, reason: Option<&String>) -> Option
 }
 
 /// The raw text of a site or tool in the reason of a failure. Pages show it under "Details".
-pub(crate) fn reason_details(code: Option<Code>, reason: Option<&String>) -> Option<String> {
+pub fn reason_details(code: Option<Code>, reason: Option<&String>) -> Option<String> {
     split_reason(code, &without_folders(reason?)).1
 }
 
 /// Replaces paths in a reason by file names. Rows of older versions and reasons of other nodes can contain paths.
-pub(crate) fn without_folders(reason: &str) -> String {
+pub fn without_folders(reason: &str) -> String {
     Folders::default().hide(&horahora_system::secrets::hide(reason))
 }
 
@@ -85,28 +85,28 @@ pub fn doing(now: &str) -> String {
 }
 
 /// The name of a user's role.
-pub(crate) fn rank(name: &str) -> String {
+pub fn rank(name: &str) -> String {
     tr_find(&format!("rank-name-{name}")).unwrap_or_else(|| name.to_owned())
 }
 
 /// A number with its noun: "1 video", "3 videos". The key has both forms.
-pub(crate) fn count(number: usize, what: &'static str) -> String {
+pub fn count(number: usize, what: &'static str) -> String {
     tr(what).with("n", number).to_string()
 }
 
-pub(crate) fn host(url: &str) -> String {
+pub fn host(url: &str) -> String {
     url::Url::parse(url).ok().and_then(|url| url.host_str().map(str::to_owned)).unwrap_or_default()
 }
 
 /// The length of a video: "4:12", "1:02:03".
-pub(crate) fn duration(ms: u64) -> String {
+pub fn duration(ms: u64) -> String {
     let seconds = ms.div_ceil(1000);
     let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
     if hours > 0 { format!("{hours}:{minutes:02}:{seconds:02}") } else { format!("{minutes}:{seconds:02}") }
 }
 
 /// A date in the time zone of this computer: "2009-03-14". Midnight in UTC means that a site gave only a day, so that day is used.
-pub(crate) fn date(ms: u64) -> String {
+pub fn date(ms: u64) -> String {
     let whole = ms.is_multiple_of(clock::DAY_MS);
     let day = if whole { (ms / clock::DAY_MS).cast_signed() } else { clock::local(Timestamp(ms)).day };
     let epoch = Date::constant(1970, 1, 1);
@@ -115,7 +115,7 @@ pub(crate) fn date(ms: u64) -> String {
 }
 
 /// A past time: "just now", "3 min ago".
-pub(crate) fn ago(ms: u64) -> String {
+pub fn ago(ms: u64) -> String {
     match clock::now().0.saturating_sub(ms) / 60_000 {
         0 => tr("ago-now"),
         minutes if minutes < 120 => tr("ago-minutes").with("n", minutes),
@@ -126,7 +126,7 @@ pub(crate) fn ago(ms: u64) -> String {
 }
 
 /// A future time: "now", "in 40 s", "in 3 min".
-pub(crate) fn until(ms: u64) -> String {
+pub fn until(ms: u64) -> String {
     match ms.saturating_sub(clock::now().0) / 1000 {
         0 => tr("until-now"),
         seconds if seconds < 120 => tr("until-seconds").with("n", seconds),

@@ -13,27 +13,27 @@ use horahora_protocol::{
 
 use crate::error::ApiError;
 
-pub(super) mod bytes;
-pub(super) mod car;
-pub(super) mod conversion;
-pub(super) mod danmaku;
-pub(super) mod direct;
-pub(super) mod download;
-pub(super) mod files;
+pub mod bytes;
+pub mod car;
+pub mod conversion;
+pub mod danmaku;
+pub mod direct;
+pub mod download;
+pub mod files;
 pub(super) mod playlists;
-pub(super) mod segments;
-pub(super) mod storyboard;
-pub(super) mod thumbnails;
+pub mod segments;
+pub mod storyboard;
+pub mod thumbnails;
 
 /// File name of a rendition's playlist, next to its segments.
 const PLAYLIST: &str = "playlist.m3u8";
 /// Maximum size of a file that is read into memory at once.
-pub(crate) const LARGEST_READ: u64 = 128 << 20;
+pub const LARGEST_READ: u64 = 128 << 20;
 
-pub(crate) type MediaResult = Result<Response, ApiError>;
+pub type MediaResult = Result<Response, ApiError>;
 
 /// Whether playback can start. Audio tracks are ready before the first video segment.
-pub(crate) fn is_playable(renditions: &[Rendition]) -> bool {
+pub fn is_playable(renditions: &[Rendition]) -> bool {
     renditions.iter().any(|r| r.kind == MediaKind::Video && !r.segments.is_empty())
 }
 

@@ -14,7 +14,7 @@ use crate::{
     state::auth::{COOKIE, cookie},
 };
 
-pub(super) mod links;
+pub mod links;
 
 /// Number of characters of the node's ID in the name of its session cookie.
 const ID_CHARS: usize = 8;
@@ -23,14 +23,14 @@ const MOST_CHARS: usize = 200;
 
 /// Translates between browsers and this node. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(super) struct ProxyPaths {
+pub struct ProxyPaths {
     /// Name of the session cookie in browsers. Browsers send the cookies of a host to all of its ports, so nodes with the same
     /// name would overwrite each other's sessions.
     cookie: Arc<str>,
 }
 
 impl ProxyPaths {
-    pub(super) fn new(node: &NodeId) -> Self {
+    pub fn new(node: &NodeId) -> Self {
         // All IDs start with the same characters.
         let id = node.to_string();
         Self { cookie: format!("{COOKIE}_{}", &id[id.len().saturating_sub(ID_CHARS)..]).into() }
@@ -38,7 +38,7 @@ impl ProxyPaths {
 
     /// Changes a request to the form that handlers expect. Returns the path below which a proxy serves the node, or an empty
     /// text.
-    pub(super) fn enter<B>(&self, from: IpAddr, request: &mut Request<B>) -> Result<String, ApiError> {
+    pub fn enter<B>(&self, from: IpAddr, request: &mut Request<B>) -> Result<String, ApiError> {
         self.take_cookie(request.headers_mut());
         let sent = request.headers_mut().remove(PREFIX).filter(|_| is_near(from));
         let Some(sent) = sent else { return Ok(String::new()) };
@@ -69,7 +69,7 @@ impl ProxyPaths {
     }
 
     /// Changes the headers of an answer to the form that browsers expect. `links` does the same for its content.
-    pub(super) fn leave(&self, base: &str, headers: &mut HeaderMap) {
+    pub fn leave(&self, base: &str, headers: &mut HeaderMap) {
         let location = headers.get(header::LOCATION).and_then(|path| path.to_str().ok());
         if let Some(path) = location.filter(|path| !base.is_empty() && path.starts_with('/')) {
             let path = format!("{base}{path}");

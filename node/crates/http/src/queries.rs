@@ -1,5 +1,5 @@
 //! Query parameters that pages and the API have in common.
 
-pub(crate) mod library;
-pub(crate) mod logs;
-pub(crate) mod search;
+pub mod library;
+pub mod logs;
+pub mod search;

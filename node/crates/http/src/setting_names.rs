@@ -11,7 +11,7 @@ pub(super) fn page_error(label: &str) -> Option<String> {
 }
 
 /// Describes the valid values of a setting.
-pub(super) fn expected(setting: &Setting) -> String {
+pub fn expected(setting: &Setting) -> String {
     let notation = match setting.kind {
         Kind::One(notation) | Kind::Lines(notation) => notation.name(),
         _ => "choice",
@@ -20,10 +20,10 @@ pub(super) fn expected(setting: &Setting) -> String {
 }
 
 /// The text of the locale files. Names of products, such as encoders, have none and are the same in all languages.
-pub(super) fn words(name: &str, english: &str) -> String {
+pub fn words(name: &str, english: &str) -> String {
     tr_find(&key(name)).unwrap_or_else(|| english.to_owned())
 }
 
-pub(super) fn key(name: &str) -> String {
+pub fn key(name: &str) -> String {
     format!("setting-{}", name.replace('_', "-"))
 }

@@ -43,47 +43,47 @@ use crate::{
     },
 };
 
-pub(super) mod auth;
-pub(super) mod conversions;
-pub(super) mod frame;
-mod history_imports;
-pub(super) mod passes;
-pub(super) mod popular;
-pub(super) mod replies;
-pub(super) mod viewer;
+pub mod auth;
+pub mod conversions;
+pub mod frame;
+pub mod history_imports;
+pub mod passes;
+pub mod popular;
+pub mod replies;
+pub mod viewer;
 
 /// The services and caches that handlers use. It also has the fields of [`NodeParts`].
 #[derive(Debug)]
 pub struct AppState {
     parts: Opaque<NodeParts>,
     pub(crate) conversions: Arc<Conversions>,
-    pub(crate) history_imports: HistoryImports,
-    pub(crate) passes: Passes,
-    pub(crate) accounts: Accounts,
-    pub(crate) approvals: Approvals,
-    pub(crate) archiving: Archiving,
-    pub(crate) cleaner: Cleaner,
-    pub(crate) comments: Comments,
-    pub(crate) copies: Copies,
-    pub(crate) creators: Creators,
-    pub(crate) decisions: Decisions,
+    pub history_imports: HistoryImports,
+    pub passes: Passes,
+    pub accounts: Accounts,
+    pub approvals: Approvals,
+    pub archiving: Archiving,
+    pub cleaner: Cleaner,
+    pub comments: Comments,
+    pub copies: Copies,
+    pub creators: Creators,
+    pub decisions: Decisions,
     pub(crate) download_folder: DownloadFolder,
-    pub(crate) following: Following,
-    pub(crate) health: Health,
+    pub following: Following,
+    pub health: Health,
     pub(crate) hidden_blobs: HiddenBlobs,
-    pub(crate) job_status: JobStatus,
-    pub(crate) media: MediaFiles,
-    pub(crate) memberships: Memberships,
-    pub(crate) names: Names,
-    pub(crate) notifier: Notifier,
-    pub(crate) peers: Peers,
-    pub(crate) publishing: Publishing,
-    pub(crate) reports: Reports,
-    pub(crate) settings: Settings,
-    pub(crate) user_uploads: UserUploads,
-    pub(crate) videos: Videos,
-    pub(crate) visibility: VisibilityRules,
-    pub(crate) visible_comments: VisibleComments,
+    pub job_status: JobStatus,
+    pub media: MediaFiles,
+    pub memberships: Memberships,
+    pub names: Names,
+    pub notifier: Notifier,
+    pub peers: Peers,
+    pub publishing: Publishing,
+    pub reports: Reports,
+    pub settings: Settings,
+    pub user_uploads: UserUploads,
+    pub videos: Videos,
+    pub visibility: VisibilityRules,
+    pub visible_comments: VisibleComments,
 }
 
 impl AppState {
@@ -243,8 +243,8 @@ pub struct NodeParts {
 }
 
 /// The state as handlers receive it.
-pub(super) type Shared = axum::extract::State<Arc<AppState>>;
+pub type Shared = axum::extract::State<Arc<AppState>>;
 
 /// Ends open event streams when the node stops.
 #[derive(Debug, Clone)]
-pub(crate) struct Stop(pub(crate) CancellationToken);
+pub struct Stop(pub CancellationToken);

@@ -30,9 +30,25 @@ const SYSTEM_IMPORTS: [&str; 3] = ["Timestamp", "NodeKey", "limits"];
 const DOORS: [(&str, &[&str], &str); 13] = [
     ("libp2p", &["node/crates/net/", "testnet/src/hostile"], "ask net"),
     ("sled", &["node/crates/storage/src/db.rs", "node/crates/storage/src/db/"], "ask storage::db"),
-    ("axum", &["node/crates/http/", "node/crates/server/", "testnet/src/fixture"], "answer in http"),
+    (
+        "axum",
+        &[
+            "node/crates/http/",
+            "node/crates/api/",
+            "node/crates/jellyfin/",
+            "node/crates/pages/",
+            "node/src/router.rs",
+            "node/crates/server/",
+            "testnet/src/fixture",
+        ],
+        "answer in http",
+    ),
     ("askama", &["web/src/"], "write a page of web"),
-    ("horahora_web", &["node/crates/http/"], "show it from http"),
+    (
+        "horahora_web",
+        &["node/crates/http/", "node/crates/api/", "node/crates/jellyfin/", "node/crates/pages/"],
+        "show it from http",
+    ),
     ("tokio::process", &["node/crates/system/src/process", "testnet/"], "start it through system::process"),
     (
         "std::process::Command",
@@ -210,15 +226,17 @@ fn every_route_is_documented() {
     let mut broken = vec![];
     // Jellyfin describes its own API. docs/JELLYFIN.md lists the parts that this node has.
     let ours = |file: &String| {
-        file.starts_with("node/crates/http/") && !file.starts_with("node/crates/http/src/jellyfin/")
+        ["node/crates/http/", "node/crates/api/", "node/crates/pages/", "node/src/"]
+            .iter()
+            .any(|folder| file.starts_with(folder))
     };
     for file in sources().into_iter().filter(ours) {
         let text = read(&file);
         for (at, _) in text.match_indices(".route(") {
             let line = text[..at].lines().count();
             let route = text[at..].split('"').nth(1).expect("a route is a literal");
-            if file != "node/crates/http/src/lib.rs" {
-                broken.push(format!("{file}:{line}: {route}: every route is in node/crates/http/src/lib.rs"));
+            if !file.ends_with("/src/routes.rs") {
+                broken.push(format!("{file}:{line}: {route}: every route is in the routes.rs of its crate"));
             } else if !stands_in(&api, route) {
                 broken.push(format!("{file}:{line}: {route} is not in docs/API.md; describe it there"));
             }

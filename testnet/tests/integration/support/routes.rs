@@ -148,8 +148,9 @@ pub(crate) fn minimum_role(route: &str) -> &'static str {
 
 /// Method and path of every route in the router.
 pub(crate) fn routes() -> Vec<String> {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates/http/src/lib.rs");
-    let text: String = fs::read_to_string(file).unwrap().split_whitespace().collect();
+    let crates = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates");
+    let read = |name: &str| fs::read_to_string(crates.join(name).join("src/routes.rs")).unwrap();
+    let text: String = ["pages", "api", "http"].map(read).concat().split_whitespace().collect();
     let mut all = Vec::new();
     for route in text.split(".route(\"").skip(1) {
         let (path, methods) = route.split_once('"').unwrap();

@@ -12,19 +12,19 @@ const LONGEST: usize = 500;
 
 /// An app on a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Device {
+pub struct Device {
     /// Name of the app.
-    pub(crate) app: String,
-    pub(crate) version: String,
+    pub app: String,
+    pub version: String,
     /// Name of the device.
-    pub(crate) name: String,
+    pub name: String,
     /// ID that the app chose for the device.
-    pub(crate) id: String,
+    pub id: String,
 }
 
 impl Device {
     /// Reads the description from the headers, and the ID also from the address.
-    pub(crate) fn of(headers: &HeaderMap, params: &Params) -> Self {
+    pub fn of(headers: &HeaderMap, params: &Params) -> Self {
         let mut found = headers.get(APP).map(fields).unwrap_or_default();
         let mut take = |name: &str| found.remove(name).filter(|value| !value.is_empty());
         let (app, name) = (take("client"), take("device"));

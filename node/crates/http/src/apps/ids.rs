@@ -11,21 +11,21 @@ const BYTES: usize = 16;
 
 /// ID of a video, a person or another item.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub(crate) struct ItemId([u8; BYTES]);
+pub struct ItemId([u8; BYTES]);
 
 impl ItemId {
     /// The ID of a video. Its first eight bytes are the video's key in the search index, which finds the video by its ID.
-    pub(crate) fn of_video(video: &VideoId) -> Self {
+    pub fn of_video(video: &VideoId) -> Self {
         Self::of_text(video.as_str().as_bytes())
     }
 
     /// The ID of an account or of a node.
-    pub(crate) fn of_key(key: &NodeId) -> Self {
+    pub fn of_key(key: &NodeId) -> Self {
         Self::of_text(key.public_key())
     }
 
     /// The ID of something else. Video IDs contain no NUL, so the kinds cannot be confused.
-    pub(crate) fn of(kind: &str, id: &str) -> Self {
+    pub fn of(kind: &str, id: &str) -> Self {
         Self::of_text(&[kind.as_bytes(), b"\0", id.as_bytes()].concat())
     }
 
@@ -36,7 +36,7 @@ impl ItemId {
     }
 
     /// Reads an ID with or without hyphens, in any case.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let mut bytes = [0; BYTES];
         let mut digits = text.bytes().filter(|letter| *letter != b'-');
         for byte in &mut bytes {
@@ -52,7 +52,7 @@ impl ItemId {
     }
 
     /// The key of the video, tag or creator in the search index.
-    pub(crate) fn search_key(self) -> u64 {
+    pub fn search_key(self) -> u64 {
         self.0.iter().take(8).fold(0, |key, byte| key << 8 | u64::from(*byte))
     }
 }

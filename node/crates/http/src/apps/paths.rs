@@ -75,7 +75,7 @@ pub(crate) const APP: HeaderName = HeaderName::from_static("x-emby-authorization
 const TOKENS: [&str; 2] = ["x-emby-token", "x-mediabrowser-token"];
 
 /// Changes a request of an app. Returns whether it is one.
-pub(crate) fn enter<B>(request: &mut Request<B>) -> bool {
+pub fn enter<B>(request: &mut Request<B>) -> bool {
     // Apps have a token. Without cookies, no page of another site can act for a user below `/jellyfin`.
     if request.uri().path().starts_with("/jellyfin") {
         request.headers_mut().remove(header::COOKIE);
@@ -141,7 +141,7 @@ fn take_token(headers: &mut HeaderMap, params: &Params) {
 }
 
 /// Lets web clients on other addresses read the answer. They have no cookies, only their token.
-pub(crate) fn leave(headers: &mut HeaderMap) {
+pub fn leave(headers: &mut HeaderMap) {
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
 }

@@ -12,33 +12,33 @@ const VALUES: usize = 1_000;
 
 /// The parameters of a request. Unknown and unreadable ones are ignored, as in Jellyfin.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Params(Vec<(String, String)>);
+pub struct Params(Vec<(String, String)>);
 
 impl Params {
     /// Reads the part of an address after the question mark.
-    pub(crate) fn read(query: Option<&str>) -> Self {
+    pub fn read(query: Option<&str>) -> Self {
         let pairs = form_urlencoded::parse(query.unwrap_or_default().as_bytes());
         Self(pairs.map(|(name, value)| (name.to_ascii_lowercase(), value.into_owned())).collect())
     }
 
     /// Adds a value, which counts if the address has none of that name.
-    pub(crate) fn with_default(mut self, name: &str, value: String) -> Self {
+    pub fn with_default(mut self, name: &str, value: String) -> Self {
         self.0.push((name.to_owned(), value));
         self
     }
 
     /// A text. None if it is missing or empty.
-    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+    pub fn text(&self, name: &str) -> Option<&str> {
         self.values(name).find(|value| !value.is_empty())
     }
 
     /// A number or another value with a simple form.
-    pub(crate) fn number<T: FromStr>(&self, name: &str) -> Option<T> {
+    pub fn number<T: FromStr>(&self, name: &str) -> Option<T> {
         self.text(name)?.parse().ok()
     }
 
     /// A choice between yes and no.
-    pub(crate) fn flag(&self, name: &str) -> Option<bool> {
+    pub fn flag(&self, name: &str) -> Option<bool> {
         match self.text(name)? {
             yes if yes.eq_ignore_ascii_case("true") => Some(true),
             no if no.eq_ignore_ascii_case("false") => Some(false),
@@ -47,22 +47,22 @@ impl Params {
     }
 
     /// A list of words in lower case.
-    pub(crate) fn list(&self, name: &str) -> Vec<String> {
+    pub fn list(&self, name: &str) -> Vec<String> {
         self.split(name, ',').map(str::to_ascii_lowercase).collect()
     }
 
     /// A list of names. They can contain commas, so apps put `|` between them.
-    pub(crate) fn names(&self, name: &str) -> Vec<String> {
+    pub fn names(&self, name: &str) -> Vec<String> {
         self.split(name, '|').map(str::to_owned).collect()
     }
 
     /// A list of IDs.
-    pub(crate) fn ids(&self, name: &str) -> Vec<ItemId> {
+    pub fn ids(&self, name: &str) -> Vec<ItemId> {
         self.split(name, ',').filter_map(ItemId::parse).collect()
     }
 
     /// An ID. Apps send zeros for none.
-    pub(crate) fn id(&self, name: &str) -> Option<ItemId> {
+    pub fn id(&self, name: &str) -> Option<ItemId> {
         self.text(name).and_then(ItemId::parse).filter(|id| !id.is_nothing())
     }
 
@@ -81,7 +81,7 @@ impl Params {
 
 /// The large parts of items that an app wants.
 #[derive(Debug, Clone, Default)]
-pub(crate) enum Fields {
+pub enum Fields {
     #[default]
     All,
     /// Names in lower case.
@@ -89,14 +89,14 @@ pub(crate) enum Fields {
 }
 
 impl Fields {
-    pub(crate) fn has(&self, name: &str) -> bool {
+    pub fn has(&self, name: &str) -> bool {
         match self {
             Self::All => true,
             Self::Only(names) => names.iter().any(|wanted| wanted == name),
         }
     }
 
-    pub(crate) fn need_manifest(&self) -> bool {
+    pub fn need_manifest(&self) -> bool {
         ["overview", "mediastreams", "mediasources", "chapters", "trickplay"]
             .iter()
             .any(|name| self.has(name))

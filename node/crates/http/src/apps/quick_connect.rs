@@ -18,27 +18,27 @@ const DIGITS: u32 = 6;
 
 /// Codes that wait for their users. They are lost when the node restarts; the app then shows a new one.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct QuickConnect(Arc<Mutex<Vec<Request>>>, Arc<Throttle>);
+pub struct QuickConnect(Arc<Mutex<Vec<Request>>>, Arc<Throttle>);
 
 #[derive(Debug, Clone)]
-pub(crate) struct Request {
+pub struct Request {
     /// Only the app knows it.
-    pub(crate) secret: String,
-    pub(crate) code: String,
-    pub(crate) device: Device,
-    pub(crate) at: Timestamp,
+    pub secret: String,
+    pub code: String,
+    pub device: Device,
+    pub at: Timestamp,
     began: Timestamp,
     /// The user who entered the code.
-    pub(crate) by: Option<NodeId>,
+    pub by: Option<NodeId>,
 }
 
 impl QuickConnect {
     /// Counts a request for a code. Returns an error if the client has requested too many.
-    pub(crate) fn check_rate_limit(&self, client: &str) -> Result<(), PeopleError> {
+    pub fn check_rate_limit(&self, client: &str) -> Result<(), PeopleError> {
         if self.1.allow(client, CODES_EACH, VALID_MS) { Ok(()) } else { Err(PeopleError::TooMany(VALID_MS)) }
     }
 
-    pub(crate) fn begin(&self, device: Device) -> Request {
+    pub fn begin(&self, device: Device) -> Request {
         let (secret, at, began) = (identity::token(), clock::now(), clock::steady());
         let mut waiting = self.waiting();
         let code = loop {
@@ -57,7 +57,7 @@ impl QuickConnect {
     }
 
     /// Logs the user in on the device that shows this code. Returns the names of the app and the device.
-    pub(crate) fn allow(&self, code: &str, person: &NodeId) -> Option<String> {
+    pub fn allow(&self, code: &str, person: &NodeId) -> Option<String> {
         let code: String = code.chars().filter(char::is_ascii_digit).collect();
         let mut waiting = self.waiting();
         let request = waiting.iter_mut().find(|request| request.code == code && request.by.is_none())?;
@@ -65,12 +65,12 @@ impl QuickConnect {
         Some(request.device.to_string())
     }
 
-    pub(crate) fn find(&self, secret: &str) -> Option<Request> {
+    pub fn find(&self, secret: &str) -> Option<Request> {
         self.waiting().iter().find(|request| request.secret == secret).cloned()
     }
 
     /// Ends a request that was allowed, so that it works only once.
-    pub(crate) fn take(&self, secret: &str) -> Option<(NodeId, Device)> {
+    pub fn take(&self, secret: &str) -> Option<(NodeId, Device)> {
         let mut waiting = self.waiting();
         let at = waiting.iter().position(|request| request.secret == secret && request.by.is_some())?;
         let request = waiting.remove(at);
@@ -85,7 +85,7 @@ impl QuickConnect {
 }
 
 /// The error for a code or secret that does not exist any more.
-pub(crate) fn expired() -> ApiError {
+pub fn expired() -> ApiError {
     ApiError::not_found("unknown-code", "This code is wrong or has expired. Check it in the app.")
 }
 

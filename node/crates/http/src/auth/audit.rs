@@ -23,12 +23,12 @@ use crate::{
 /// Stored name of an admin without an account.
 pub(crate) const OPERATOR: &str = "whoever runs the node";
 /// Stored name of the clean-up rules.
-pub(crate) const CLEANUP: &str = "the clean-up rules";
+pub const CLEANUP: &str = "the clean-up rules";
 /// Name under which `horahora rebuild` stores that a video has no data here.
-pub(crate) const REBUILD: &str = "rebuild";
+pub const REBUILD: &str = "rebuild";
 
 /// The name that pages show for a stored one.
-pub(crate) fn actor(stored: &str) -> String {
+pub fn actor(stored: &str) -> String {
     match stored {
         OPERATOR => tr("actor-operator").into(),
         CLEANUP => tr("cleanup-title").into(),
@@ -40,25 +40,25 @@ pub(crate) fn actor(stored: &str) -> String {
 /// Description of an action in all languages of the web interface. A handler attaches it to its answer. Without one, the log
 /// uses [`default_text`].
 #[derive(Debug, Clone)]
-pub(crate) struct ActionText(pub(crate) BTreeMap<String, String>);
+pub struct ActionText(pub BTreeMap<String, String>);
 
 impl ActionText {
-    pub(crate) fn new(words: impl Fn() -> Text) -> Self {
+    pub fn new(words: impl Fn() -> Text) -> Self {
         Self(Lang::ALL.map(|lang| (lang.code().to_owned(), scope(lang, || words().to_string()))).into())
     }
 }
 
 /// The reason at the end of a description, if one was given.
-pub(crate) fn why(reason: &str) -> String {
+pub fn why(reason: &str) -> String {
     if reason.is_empty() { String::new() } else { tr("did-why").with("reason", reason).to_string() }
 }
 
 /// Marks an answer after which the node restarts, once the log entry is saved.
 #[derive(Debug, Clone)]
-pub(crate) struct RestartAfterwards;
+pub struct RestartAfterwards;
 
 /// Logs successful changes that need at least the role `moderator`, and those that have a description.
-pub(crate) async fn record(State(state): Shared, request: Request, next: Next) -> Response {
+pub async fn record(State(state): Shared, request: Request, next: Next) -> Response {
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     if method.is_safe() {
         return next.run(request).await;

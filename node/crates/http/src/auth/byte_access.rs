@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Guard and gate in one middleware.
-pub(crate) async fn check_byte_access(
+pub async fn check_byte_access(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     request: Request,

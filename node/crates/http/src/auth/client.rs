@@ -9,7 +9,7 @@ const FORWARDED: &str = "x-forwarded-for";
 pub(crate) const PREFIX: &str = "x-forwarded-prefix";
 
 /// The client's IP address. Local proxies name the client in a header, so that it does not count as local.
-pub(crate) fn client(from: IpAddr, headers: &HeaderMap) -> IpAddr {
+pub fn client(from: IpAddr, headers: &HeaderMap) -> IpAddr {
     match headers.get_all(FORWARDED).iter().next_back() {
         Some(said) if from.is_loopback() => {
             let last = said.to_str().ok().and_then(|said| said.rsplit(',').next()?.trim().parse().ok());
@@ -26,7 +26,7 @@ pub(super) fn scheme(headers: &HeaderMap) -> &'static str {
 }
 
 /// The path to continue at, or `/` if it could lead to another site.
-pub(crate) fn local(next: Option<&str>) -> &str {
+pub fn local(next: Option<&str>) -> &str {
     let fine = |next: &&str| {
         next.starts_with('/') && !next[1..].starts_with(['/', '\\']) && !next.chars().any(char::is_control)
     };
@@ -39,7 +39,7 @@ pub(crate) fn prefix(headers: &HeaderMap) -> &str {
 }
 
 /// The URL of this node as the client sees it, without a slash at its end. The guard has already checked the host.
-pub(crate) fn base(headers: &HeaderMap) -> String {
+pub fn base(headers: &HeaderMap) -> String {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost");
     format!("{}://{host}{}", scheme(headers), prefix(headers))
 }

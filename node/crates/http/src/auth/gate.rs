@@ -110,7 +110,7 @@ pub(super) fn segments(path: &str) -> SmallVec<[Cow<'_, str>; PARTS]> {
 }
 
 /// Answers requests for private items like those for unknown ones, and keeps private answers out of shared caches.
-pub(crate) async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
+pub async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
     let visibility = match visibility_of(&state, request.uri().path()) {
         Ok(visibility) => visibility,
         Err(error) => return ApiError::from(error).into_response(),

@@ -33,7 +33,7 @@ const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self'
     frame-ancestors 'none'";
 
 /// Checks every request before its handler, and sets security headers on every answer.
-pub(crate) async fn guard(
+pub async fn guard(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     request: Request,
@@ -63,7 +63,7 @@ pub(crate) async fn guard(
 }
 
 /// Sets the security headers that every answer has.
-pub(crate) fn with_security_headers(mut response: Response) -> Response {
+pub fn with_security_headers(mut response: Response) -> Response {
     set_security_headers(response.headers_mut());
     response
 }

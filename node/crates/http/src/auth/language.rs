@@ -20,7 +20,7 @@ const COOKIE_S: u32 = 31_536_000;
 const SHOWN: &str = "x-horahora-language";
 
 /// Sets the language for everything that handles the request.
-pub(crate) async fn set_language(request: Request, next: Next) -> Response {
+pub async fn set_language(request: Request, next: Next) -> Response {
     let lang = language(request.uri().path(), request.headers());
     let mut response = horahora_web::scoped(lang, next.run(request)).await;
     let headers = response.headers_mut();

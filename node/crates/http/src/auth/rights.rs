@@ -6,7 +6,7 @@ use smallvec::SmallVec;
 
 /// Access that a request needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Need {
+pub enum Need {
     /// No permission. For login, sign-up, and files that every page needs.
     Nothing,
     /// Permission to watch: on this computer, with an account, or for everyone if the node allows it.
@@ -18,7 +18,7 @@ pub(crate) enum Need {
 }
 
 /// The access that a request needs. Routes that are not listed need `Watching` to read and the role `admin` to write.
-pub(crate) fn need(method: &Method, path: &str) -> Need {
+pub fn need(method: &Method, path: &str) -> Need {
     // Without a memory allocation, because players send many requests per second.
     let parts: SmallVec<[&str; 8]> = path.trim_matches('/').split('/').collect();
     let reads = method.is_safe();

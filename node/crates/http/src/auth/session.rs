@@ -11,7 +11,7 @@ pub(crate) fn agent(headers: &HeaderMap) -> &str {
 }
 
 /// The session cookie: not readable by scripts, not sent with forms of other sites, and only over TLS if the page uses it.
-pub(crate) fn session_cookie(secret: &str, headers: &HeaderMap) -> String {
+pub fn session_cookie(secret: &str, headers: &HeaderMap) -> String {
     // Some proxies do not report the scheme. A login comes from a page of this node, so its origin shows the scheme as well.
     let origin = headers.get(header::ORIGIN).is_some_and(|origin| origin.as_bytes().starts_with(b"https://"));
     let secure = if origin || scheme(headers) == "https" { "; Secure" } else { "" };

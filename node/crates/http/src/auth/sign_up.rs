@@ -17,18 +17,18 @@ use crate::{
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Credentials {
-    pub(crate) name: String,
-    pub(crate) password: String,
-    pub(crate) code: String,
-    pub(crate) next: String,
+pub struct Credentials {
+    pub name: String,
+    pub password: String,
+    pub code: String,
+    pub next: String,
     /// Account exported from another node.
-    pub(crate) account: Option<serde_json::Value>,
+    pub account: Option<serde_json::Value>,
 }
 
 impl Credentials {
     /// Data for the first account of the node.
-    pub(crate) fn of(name: &str, password: &str) -> Self {
+    pub fn of(name: &str, password: &str) -> Self {
         Self { name: name.to_owned(), password: password.to_owned(), ..Self::default() }
     }
 }

@@ -67,7 +67,7 @@ pub(crate) async fn answer(
 }
 
 /// The value of `Content-Disposition` for a download (RFC 6266). The second name has all characters; old programs read the first.
-pub(crate) fn attachment(name: &str) -> String {
+pub fn attachment(name: &str) -> String {
     let name = file_name::clean_with_extension(name, DOWNLOAD_NAME_BYTES);
     let plain = |c: char| if c.is_ascii() { c } else { '_' };
     let simple: String = name.chars().map(plain).collect();

@@ -102,7 +102,7 @@ async fn dag(
 
 /// Links to follow from a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Follow {
+pub enum Follow {
     Nothing,
     /// The blobs of a video's latest revision. They must be on this node.
     Manifest,
@@ -136,7 +136,7 @@ struct Walk {
 }
 
 /// Creates the parts of a CAR file: each root, followed by the blocks that it links, depth first and without duplicates.
-pub(crate) fn write(
+pub fn write(
     blobs: Blobs,
     roots: Vec<Cid>,
     follow: Follow,
@@ -180,7 +180,7 @@ impl Walk {
     }
 }
 
-pub(crate) fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
+pub fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
     let told = [
         (header::CONTENT_TYPE, format!("{}; version=1; order=dfs; dups=n", car::MEDIA_TYPE)),
         (header::CONTENT_DISPOSITION, attachment(name)),

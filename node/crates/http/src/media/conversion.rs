@@ -24,17 +24,19 @@ const VERSION: u32 = 1;
 const CHUNK_BYTES: usize = 64 << 10;
 
 /// A conversion of files of a video.
-pub(crate) struct Conversion<'a> {
-    pub(crate) cid: Cid,
-    pub(crate) manifest: &'a Manifest,
+#[derive(Debug)]
+pub struct Conversion<'a> {
+    pub cid: Cid,
+    pub manifest: &'a Manifest,
     /// The files that are read.
-    pub(crate) files: Vec<&'a File>,
+    pub files: Vec<&'a File>,
     /// Everything else on which the result depends.
-    pub(crate) options: String,
+    pub options: String,
 }
 
 /// The result of a conversion.
-pub(crate) enum Converted {
+#[derive(Debug)]
+pub enum Converted {
     Stored(std::fs::File),
     New(Vec<u8>),
 }
@@ -46,7 +48,7 @@ impl Conversion<'_> {
     }
 
     /// Returns the stored result, or else calls `convert` with the content of the files.
-    pub(crate) async fn run(
+    pub async fn run(
         &self,
         state: &Arc<AppState>,
         convert: impl FnOnce(Vec<Vec<u8>>) -> Result<Vec<u8>, ApiError> + Send + 'static,
@@ -83,7 +85,7 @@ impl Conversion<'_> {
     }
 
     /// The key does not depend on the manifest, because each new rendition makes a new one.
-    pub(crate) fn key(&self) -> blake3::Hash {
+    pub fn key(&self) -> blake3::Hash {
         let mut key = blake3::Hasher::new();
         key.update(
             format!("{VERSION} {READER} {:?} {:?}", self.manifest.video.as_str(), self.options).as_bytes(),
@@ -97,14 +99,14 @@ impl Conversion<'_> {
 }
 
 impl Converted {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         match self {
             Self::Stored(file) => file.metadata().is_ok_and(|metadata| metadata.len() == 0),
             Self::New(bytes) => bytes.is_empty(),
         }
     }
 
-    pub(crate) fn into_response(self, media_type: &'static str) -> Response {
+    pub fn into_response(self, media_type: &'static str) -> Response {
         let body = match self {
             Self::Stored(file) => {
                 Body::from_stream(ReaderStream::with_capacity(tokio::fs::File::from_std(file), CHUNK_BYTES))
@@ -115,7 +117,7 @@ impl Converted {
     }
 
     /// Returns the content. Blocks the thread.
-    pub(crate) fn into_bytes(self) -> std::io::Result<Vec<u8>> {
+    pub fn into_bytes(self) -> std::io::Result<Vec<u8>> {
         match self {
             Self::Stored(mut file) => {
                 let mut bytes = Vec::new();

@@ -73,14 +73,15 @@ pub(crate) async fn all_danmaku(State(state): Shared, Path(manifest): Path<Strin
 }
 
 /// The conversion of all danmaku tracks of a video to one list for players.
-pub(crate) struct MergedDanmaku<'a> {
-    pub(crate) conversion: Conversion<'a>,
+#[derive(Debug)]
+pub struct MergedDanmaku<'a> {
+    pub conversion: Conversion<'a>,
     /// Names of the files that exceed [`MERGED_BYTES`].
     too_large: Vec<String>,
 }
 
 impl<'a> MergedDanmaku<'a> {
-    pub(crate) fn new(cid: Cid, manifest: &'a Manifest) -> Self {
+    pub fn new(cid: Cid, manifest: &'a Manifest) -> Self {
         let all: Vec<_> = manifest.all_danmaku().map(|(_, track)| track).collect();
         let (mut left, mut files, mut too_large) = (MERGED_BYTES, Vec::new(), Vec::new());
         for TextTrack { lang, format, file } in all.into_iter().rev() {
@@ -102,7 +103,7 @@ impl<'a> MergedDanmaku<'a> {
     }
 
     /// Returns a [`Whole`] as JSON.
-    pub(crate) async fn json(self, state: &Arc<AppState>) -> Result<Converted, ApiError> {
+    pub async fn json(self, state: &Arc<AppState>) -> Result<Converted, ApiError> {
         let names: Vec<_> = self.conversion.files.iter().map(|file| file.name.clone()).collect();
         let mut not_shown = self.too_large;
         let convert = move |contents: Vec<Vec<u8>>| {

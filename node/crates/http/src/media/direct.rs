@@ -4,16 +4,18 @@
 //! All other requests for the same data pass the router: unusual ones, those for private or hidden videos, and those for data
 //! that is not in the memory of this computer.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, sync::Arc};
 
 use axum::http::{HeaderMap, Method};
 use horahora_ledger::groups::Visibility;
 use horahora_protocol::Codec;
-use horahora_server::OpenFile;
+use horahora_server::{Files, OpenFile};
+use horahora_system::clock;
 
 use crate::{
-    auth::{client::client, gate::visibility_of, guard::check},
+    auth::{self, client::client, gate::visibility_of, guard::check},
     media::{address, bytes::ANY_DATA, piece_of},
+    outside,
     state::AppState,
 };
 
@@ -64,6 +66,34 @@ pub(crate) fn find(
     };
     let found = state.blobs.find(cid).ok()?;
     Some(OpenFile { file: found.file?, bytes: found.bytes, tag: cid.to_string(), media_type })
+}
+
+/// Files for requests that need neither the router nor any waiting.
+#[derive(Debug)]
+pub struct DirectFiles {
+    state: Arc<AppState>,
+    outside: outside::ProxyPaths,
+}
+
+impl DirectFiles {
+    pub fn new(state: &Arc<AppState>, outside: &outside::ProxyPaths) -> Self {
+        Self { state: Arc::clone(state), outside: outside.clone() }
+    }
+}
+
+impl Files for DirectFiles {
+    fn version(&self) -> u64 {
+        // Sessions end with time. Everything else that decides about access is in the database.
+        self.state.store.writes() + clock::steady().0 / 1_000
+    }
+
+    fn find(&self, from: IpAddr, method: &Method, path: &str, headers: &HeaderMap) -> Option<OpenFile> {
+        if !is_direct(method, path) || headers.contains_key(auth::client::PREFIX) {
+            return None;
+        }
+        let headers = self.outside.with_common_cookie(headers);
+        find(&self.state, from, (method, path, &headers))
+    }
 }
 
 #[cfg(test)]

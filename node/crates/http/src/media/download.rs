@@ -36,7 +36,7 @@ use crate::{
 };
 
 /// Folder in the data folder. It also holds other temporary files.
-pub(crate) const FOLDER: &str = "downloads";
+pub const FOLDER: &str = "downloads";
 /// Seconds after which a file is old and can be deleted.
 const KEEP: i64 = 6 * 3600;
 /// Extensions that a file can have.
@@ -44,10 +44,10 @@ const EXTENSIONS: [&str; 3] = ["mp4", "m4a", "mkv"];
 
 /// Lets one file be written at a time, because each needs the disk at its full speed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Turn(Arc<Mutex<()>>);
+pub struct Turn(Arc<Mutex<()>>);
 
 /// `GET /media/{manifest}/download`
-pub(crate) async fn download(
+pub async fn download(
     State(state): Shared,
     Extension(turn): Extension<Turn>,
     Parts(manifest): Parts<String>,
@@ -192,13 +192,13 @@ fn failed(failure: &horahora_storage::tables::Failure) -> ApiError {
 
 /// The folder with the files that were made for downloads.
 #[derive(Debug, Clone)]
-pub(crate) struct DownloadFolder {
+pub struct DownloadFolder {
     config: Config,
     videos: Videos,
 }
 
 impl DownloadFolder {
-    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+    pub fn new(parts: &NodeParts, videos: &Videos) -> Self {
         Self { config: parts.config.clone(), videos: videos.clone() }
     }
 

@@ -19,11 +19,7 @@ use crate::{
 };
 
 /// `GET /media/{manifest}/poster.jpg`
-pub(crate) async fn poster(
-    State(state): Shared,
-    Path(manifest): Path<String>,
-    asked: HeaderMap,
-) -> MediaResult {
+pub async fn poster(State(state): Shared, Path(manifest): Path<String>, asked: HeaderMap) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
     state.media.file(manifest.poster.as_ref(), source, None, &asked).await
@@ -75,7 +71,7 @@ pub(crate) async fn info(
 }
 
 /// `GET /media/{manifest}/subtitles/{number}`
-pub(crate) async fn subtitles(
+pub async fn subtitles(
     State(state): Shared,
     Path((manifest, number)): Path<(String, usize)>,
     asked: HeaderMap,
@@ -86,7 +82,7 @@ pub(crate) async fn subtitles(
 }
 
 /// `GET /media/{manifest}/original/{number}`
-pub(crate) async fn original(
+pub async fn original(
     State(state): Shared,
     Path((manifest, number)): Path<(String, usize)>,
     asked: HeaderMap,

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// `GET /media/{manifest}/{rendition}/{file}`
-pub(crate) async fn segment(
+pub async fn segment(
     State(state): Shared,
     Path((manifest, rendition, file)): Path<(String, String, String)>,
     asked: HeaderMap,

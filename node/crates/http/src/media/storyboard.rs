@@ -47,7 +47,7 @@ pub(crate) async fn storyboard(State(state): Shared, Path(manifest): Path<String
 }
 
 /// `GET /media/{manifest}/storyboard/{sheet}`
-pub(crate) async fn sheet(
+pub async fn sheet(
     State(state): Shared,
     Path((manifest, sheet)): Path<(String, String)>,
     asked: HeaderMap,

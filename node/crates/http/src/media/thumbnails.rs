@@ -34,7 +34,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(8);
 
 /// Limits how many images are created at once.
 #[derive(Debug, Clone)]
-pub(crate) struct Turns(Arc<Semaphore>);
+pub struct Turns(Arc<Semaphore>);
 
 impl Default for Turns {
     fn default() -> Self {
@@ -43,7 +43,7 @@ impl Default for Turns {
 }
 
 /// `GET /media/{manifest}/poster/{file}`, with the width as the name of the file: `320.avif`
-pub(crate) async fn small(
+pub async fn small(
     State(state): Shared,
     Extension(turns): Extension<Turns>,
     Parts((manifest, file)): Parts<(String, String)>,

@@ -65,7 +65,7 @@ const BEFORE: [&str; 5] = [", ", "&#34;", "&quot;", "\"", "url="];
 const KEYS: [&str; 6] = ["id", "start_url", "scope", "src", "url", "action"];
 
 /// Changes the links of an answer.
-pub(crate) async fn rewrite(mut request: Request, next: Next) -> Response {
+pub async fn rewrite(mut request: Request, next: Next) -> Response {
     let base = prefix(request.headers()).to_owned();
     if base.is_empty() {
         return next.run(request).await;
@@ -197,7 +197,11 @@ mod tests {
 
     #[test]
     fn all_routes_are_known() {
-        let source = include_str!("../lib.rs");
+        let source = concat!(
+            include_str!("../../../http/src/routes.rs"),
+            include_str!("../../../api/src/routes.rs"),
+            include_str!("../../../pages/src/routes.rs")
+        );
         let quoted = source.split('"').skip(1).step_by(2).filter_map(|text| text.strip_prefix('/'));
         let first = |path: &str| path.split('/').next().unwrap_or_default().to_owned();
         let routes: BTreeSet<_> = quoted.map(first).filter(|part| !part.is_empty()).collect();

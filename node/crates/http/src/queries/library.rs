@@ -4,9 +4,9 @@ use serde::Deserialize;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct ShelfQuery {
+pub struct ShelfQuery {
     /// `history`, `later` or `unfinished`. Otherwise the favourites.
-    pub(crate) of: String,
+    pub of: String,
     /// Number of videos to skip.
-    pub(crate) from: usize,
+    pub from: usize,
 }

@@ -7,20 +7,20 @@ use tracing::Level;
 use crate::error::ApiError;
 
 /// Lines per page.
-pub(crate) const LINES_PER_PAGE: usize = 200;
+pub const LINES_PER_PAGE: usize = 200;
 const LEVELS: [&str; 5] = ["error", "warn", "info", "debug", "trace"];
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct LogQuery {
+pub struct LogQuery {
     /// Minimum severity. The default is `info`.
-    pub(crate) level: String,
-    pub(crate) q: String,
+    pub level: String,
+    pub q: String,
     before: Option<u64>,
 }
 
 impl LogQuery {
-    pub(crate) fn wanted(&self) -> Result<Wanted, ApiError> {
+    pub fn wanted(&self) -> Result<Wanted, ApiError> {
         let level = if self.level.is_empty() { "info" } else { &self.level };
         let level: Level = Some(level)
             .filter(|level| LEVELS.contains(level))

@@ -1,17 +1,15 @@
 //! The parameters of a search, as pages, the API and Jellyfin apps send them.
 
-use horahora_app::services::visibility::Viewer;
+use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_protocol::group::GroupId;
 use horahora_search::{Length, Page, Query, Sort, query};
 use url::form_urlencoded;
-
-use horahora_app::services::visibility::VisibilityRules;
 
 use crate::{error::ApiError, params::LARGEST_PAGE};
 
 const CARDS: usize = 20;
 /// Number of results that can be paged through. Beyond that, another keyword helps more.
-pub(crate) const DEEPEST: usize = 10_000;
+pub const DEEPEST: usize = 10_000;
 /// Maximum length of the search text in characters.
 const LONGEST: usize = 256;
 /// Maximum number of sites in the filter.
@@ -20,22 +18,22 @@ const DAY_MS: i64 = 86_400_000;
 
 /// Search parameters.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SearchQuery {
-    pub(crate) text: String,
-    pub(crate) sites: Vec<String>,
-    pub(crate) by: Option<(String, String)>,
-    pub(crate) group: Option<String>,
-    pub(crate) length: Option<Length>,
-    pub(crate) from: Option<i16>,
-    pub(crate) to: Option<i16>,
-    pub(crate) gone: bool,
-    pub(crate) sort: Sort,
-    pub(crate) page: usize,
-    pub(crate) limit: usize,
+pub struct SearchQuery {
+    pub text: String,
+    pub sites: Vec<String>,
+    pub by: Option<(String, String)>,
+    pub group: Option<String>,
+    pub length: Option<Length>,
+    pub from: Option<i16>,
+    pub to: Option<i16>,
+    pub gone: bool,
+    pub sort: Sort,
+    pub page: usize,
+    pub limit: usize,
 }
 
 impl SearchQuery {
-    pub(crate) fn read(raw: Option<&str>) -> Result<Self, ApiError> {
+    pub fn read(raw: Option<&str>) -> Result<Self, ApiError> {
         let mut asked = Self { page: 1, limit: CARDS, ..Self::default() };
         for (name, value) in form_urlencoded::parse(raw.unwrap_or_default().as_bytes()) {
             let value = value.trim();
@@ -70,7 +68,7 @@ impl SearchQuery {
     }
 
     /// Returns an error for a group that the viewer may not see. Search results would reveal its videos.
-    pub(crate) fn check_group(&self, rules: &VisibilityRules, viewer: Viewer) -> Result<(), ApiError> {
+    pub fn check_group(&self, rules: &VisibilityRules, viewer: Viewer) -> Result<(), ApiError> {
         let group = self.group.as_ref().map(|group| group.parse::<GroupId>());
         match group {
             None => Ok(()),
@@ -79,7 +77,7 @@ impl SearchQuery {
         }
     }
 
-    pub(crate) fn query(&self, viewer: Viewer) -> Query {
+    pub fn query(&self, viewer: Viewer) -> Query {
         Query {
             parts: query::parse(&self.text),
             sites: self.sites.clone(),
@@ -94,37 +92,37 @@ impl SearchQuery {
         }
     }
 
-    pub(crate) fn window(&self) -> Page {
+    pub fn window(&self) -> Page {
         Page { skip: (self.page - 1) * self.limit, limit: self.limit }
     }
 
     /// Address of the search page.
-    pub(crate) fn href(&self) -> String {
+    pub fn href(&self) -> String {
         self.at("/search")
     }
 
     /// Address of the Atom feed.
-    pub(crate) fn feed_href(&self) -> String {
+    pub fn feed_href(&self) -> String {
         Self { page: 1, ..self.clone() }.at("/feeds/search.atom")
     }
 
     /// The same search without page, limit and sort order.
-    pub(crate) fn whole(self) -> Self {
+    pub fn whole(self) -> Self {
         Self { page: 1, limit: CARDS, sort: Sort::default(), ..self }
     }
 
     /// The search as a query string, or none if it has no keywords or filters.
-    pub(crate) fn followable(&self) -> Option<String> {
+    pub fn followable(&self) -> Option<String> {
         self.at("").strip_prefix('?').map(str::to_owned)
     }
 
     /// Site and id of the creator in the filter.
-    pub(crate) fn creator(&self) -> Option<(&str, &str)> {
+    pub fn creator(&self) -> Option<(&str, &str)> {
         self.by.as_ref().map(|(site, id)| (site.as_str(), id.as_str()))
     }
 
     /// Search for all videos of a creator.
-    pub(crate) fn of_creator(site: &str, id: &str) -> Self {
+    pub fn of_creator(site: &str, id: &str) -> Self {
         Self { by: Some((site.to_owned(), id.to_owned())), ..Self::default() }.whole()
     }
 
@@ -162,7 +160,7 @@ impl SearchQuery {
         }
     }
 
-    pub(crate) fn filters(&self) -> usize {
+    pub fn filters(&self) -> usize {
         let set = [
             self.length.is_some(),
             self.from.is_some() || self.to.is_some(),

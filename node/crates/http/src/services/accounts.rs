@@ -24,35 +24,35 @@ use crate::{
 /// Maximum validity of an invitation in days, and maximum number of uses.
 const MAX_INVITATION_DAYS: u64 = 365;
 const MAX_INVITATION_USES: u32 = 1_000;
-pub(crate) const LOCK_REASON: &str = "The node's admin locked this account.";
+pub const LOCK_REASON: &str = "The node's admin locked this account.";
 
 /// Default validity of a token in days.
 const DEFAULT_TOKEN_DAYS: u64 = 365;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct NewToken {
-    pub(crate) name: String,
+pub struct NewToken {
+    pub name: String,
     /// `read` or a role.
-    pub(crate) may: String,
-    pub(crate) days: Option<u64>,
+    pub may: String,
+    pub days: Option<u64>,
 }
 
 /// Creates accounts and logs their users in and out.
 #[derive(Debug, Clone)]
-pub(crate) struct Accounts {
+pub struct Accounts {
     auth: Arc<Auth>,
     people: People,
     store: Store,
 }
 
 impl Accounts {
-    pub(crate) fn new(parts: &NodeParts) -> Self {
+    pub fn new(parts: &NodeParts) -> Self {
         Self { auth: Arc::clone(&parts.auth), people: parts.people.clone(), store: parts.store.clone() }
     }
 
     /// Creates an account and logs its owner in. Returns both the account and the session cookie.
-    pub(crate) async fn create(
+    pub async fn create(
         &self,
         typed: &Credentials,
         headers: &HeaderMap,
@@ -76,17 +76,12 @@ impl Accounts {
         Ok((person, cookie))
     }
 
-    pub(crate) async fn remove(
-        &self,
-        person: &PersonRow,
-        password: &str,
-        from: &str,
-    ) -> Result<(), PeopleError> {
+    pub async fn remove(&self, person: &PersonRow, password: &str, from: &str) -> Result<(), PeopleError> {
         self.people.log_in(&person.name, password, from).await?;
         self.people.remove(&person.id).await
     }
 
-    pub(crate) async fn log_in(
+    pub async fn log_in(
         &self,
         typed: &Credentials,
         from: &SocketAddr,
@@ -110,24 +105,20 @@ impl Accounts {
     }
 
     /// Starts a new session for a person who just changed their password.
-    pub(crate) async fn restart_session(
-        &self,
-        person: &PersonRow,
-        headers: &HeaderMap,
-    ) -> Result<String, ApiError> {
+    pub async fn restart_session(&self, person: &PersonRow, headers: &HeaderMap) -> Result<String, ApiError> {
         let person = self.people.get(&person.id)?.ok_or(PeopleError::Unknown)?;
         self.start_session(&person, headers).await
     }
 
     /// Ends the session and returns the cookie that removes it from the browser.
-    pub(crate) async fn end_session(&self, headers: &HeaderMap) -> Result<String, ApiError> {
+    pub async fn end_session(&self, headers: &HeaderMap) -> Result<String, ApiError> {
         if let Some(secret) = auth::cookie(headers, auth::COOKIE) {
             self.people.end_session(secret).await?;
         }
         Ok(session_cookie("", headers))
     }
 
-    pub(crate) async fn invite(
+    pub async fn invite(
         &self,
         headers: &HeaderMap,
         rank: &str,
@@ -143,11 +134,7 @@ impl Accounts {
         Ok(code)
     }
 
-    pub(crate) async fn make_token(
-        &self,
-        headers: &HeaderMap,
-        wanted: &NewToken,
-    ) -> Result<String, ApiError> {
+    pub async fn make_token(&self, headers: &HeaderMap, wanted: &NewToken) -> Result<String, ApiError> {
         let me = self.auth.in_person(headers)?;
         let scope = match wanted.may.as_str() {
             "read" => Scope { rank: me.rank, reads: true },
@@ -165,15 +152,15 @@ impl Accounts {
     }
 }
 
-pub(crate) fn person_id(text: &str) -> Result<NodeId, ApiError> {
+pub fn person_id(text: &str) -> Result<NodeId, ApiError> {
     text.parse().map_err(|_| PeopleError::Unknown.into())
 }
 
-pub(crate) fn read_rank(name: &str) -> Result<Rank, ApiError> {
+pub fn read_rank(name: &str) -> Result<Rank, ApiError> {
     Rank::of(name)
         .ok_or_else(|| ApiError::bad("bad-rank", "The role must be viewer, trusted, moderator or admin."))
 }
 
-pub(crate) fn bad_invitation() -> ApiError {
+pub fn bad_invitation() -> ApiError {
     ApiError::bad("bad-invitation", "An invitation can be valid for 1 to 365 days and for 1 to 1,000 people.")
 }

@@ -18,32 +18,32 @@ use crate::{
 };
 
 /// Default number of videos in the queue. One decision can cover twice as many.
-pub(crate) const SHOWN: usize = 100;
+pub const SHOWN: usize = 100;
 /// Maximum number of decisions returned.
-pub(crate) const STANDING: usize = 100;
+pub const STANDING: usize = 100;
 /// Number of subjects that an entry of the moderation log names.
 const NAMED: usize = 3;
 
 /// Filters for the queue.
 #[derive(Debug, Default, Deserialize)]
-pub(crate) struct ApprovalsQuery {
+pub struct ApprovalsQuery {
     #[serde(default)]
-    pub(crate) group: String,
-    pub(crate) category: Option<String>,
+    pub group: String,
+    pub category: Option<String>,
     #[serde(default)]
-    pub(crate) q: String,
-    pub(crate) limit: Option<usize>,
+    pub q: String,
+    pub limit: Option<usize>,
     /// Approval step: `fetch` or `show`.
     #[serde(default)]
-    pub(crate) step: String,
+    pub step: String,
 }
 
 impl ApprovalsQuery {
-    pub(crate) fn step(&self) -> Result<Step, ApiError> {
+    pub fn step(&self) -> Result<Step, ApiError> {
         step(&self.step)
     }
 
-    pub(crate) fn filter(&self) -> Filter {
+    pub fn filter(&self) -> Filter {
         let category = self.category.clone().filter(|category| category != "*");
         Filter { category, words: self.q.clone() }
     }
@@ -52,46 +52,42 @@ impl ApprovalsQuery {
 /// A decision about videos, creators or tags.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Judgement {
+pub struct Judgement {
     #[serde(default)]
-    pub(crate) group: String,
-    pub(crate) ruling: String,
+    pub group: String,
+    pub ruling: String,
     #[serde(default)]
-    pub(crate) videos: Vec<String>,
+    pub videos: Vec<String>,
     #[serde(default)]
-    pub(crate) creators: Vec<CreatorName>,
+    pub creators: Vec<CreatorName>,
     #[serde(default)]
-    pub(crate) tags: Vec<String>,
+    pub tags: Vec<String>,
     #[serde(default)]
-    pub(crate) reason: String,
+    pub reason: String,
     #[serde(default)]
-    pub(crate) step: String,
+    pub step: String,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct CreatorName {
-    pub(crate) site: String,
-    pub(crate) id: String,
+pub struct CreatorName {
+    pub site: String,
+    pub id: String,
 }
 
 /// Publishes approvals and refusals.
 #[derive(Debug, Clone)]
-pub(crate) struct Approvals {
+pub struct Approvals {
     requests: Requests,
     names: Names,
 }
 
 impl Approvals {
-    pub(crate) fn new(parts: &NodeParts, names: &Names) -> Self {
+    pub fn new(parts: &NodeParts, names: &Names) -> Self {
         Self { requests: parts.requests.clone(), names: names.clone() }
     }
 
-    pub(crate) async fn judge(
-        &self,
-        group: &GroupId,
-        said: Judgement,
-    ) -> Result<(usize, ActionText), ApiError> {
+    pub async fn judge(&self, group: &GroupId, said: Judgement) -> Result<(usize, ActionText), ApiError> {
         let Some(ruling) = ruling(&said.ruling) else {
             return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
         };
@@ -145,7 +141,7 @@ fn step(name: &str) -> Result<Step, ApiError> {
 }
 
 /// Parses exceptions from a group's number of copies, such as `3 tag:piano`.
-pub(crate) fn exceptions<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<Exception>, ApiError> {
+pub fn exceptions<'a>(texts: impl Iterator<Item = &'a str>) -> Result<Vec<Exception>, ApiError> {
     let texts = texts.filter(|text| !text.trim().is_empty());
     let read: Vec<Exception> = texts
         .map(|text| {

@@ -24,19 +24,19 @@ use crate::{error::ApiError, state::NodeParts};
 
 /// Submits and lists requests, and resumes paused sites.
 #[derive(Debug, Clone)]
-pub(crate) struct Archiving {
+pub struct Archiving {
     jobs: Jobs,
     requests: Requests,
     visibility: VisibilityRules,
 }
 
 impl Archiving {
-    pub(crate) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self { jobs: parts.jobs.clone(), requests: parts.requests.clone(), visibility: visibility.clone() }
     }
 
     /// Requests that the viewer may see, newest first, and the key of the next page.
-    pub(crate) fn requests_page(
+    pub fn requests_page(
         &self,
         viewer: Viewer,
         after: Option<&[u8]>,
@@ -60,7 +60,7 @@ impl Archiving {
     }
 
     /// Requests all links in a pasted text and returns the first request. A rejected link does not stop the others.
-    pub(crate) async fn request_pasted(
+    pub async fn request_pasted(
         &self,
         text: &str,
         group: Option<GroupId>,
@@ -88,7 +88,7 @@ impl Archiving {
         }
     }
 
-    pub(crate) fn save_cookies(&self, site: &str, text: &str) -> Result<(), ApiError> {
+    pub fn save_cookies(&self, site: &str, text: &str) -> Result<(), ApiError> {
         if text.len() > COOKIES_BYTES {
             let message = format!("A cookie file can have at most {} MiB.", COOKIES_BYTES >> 20);
             return Err(ApiError::bad("bad-cookies", message));
@@ -96,14 +96,14 @@ impl Archiving {
         Ok(self.requests.ingest().keep_cookies(site, text)?)
     }
 
-    pub(crate) fn resume_site(&self, site: &str) {
+    pub fn resume_site(&self, site: &str) {
         self.requests.ingest().reopen(&format!("https://{site}"));
         self.jobs.wake();
     }
 }
 
 /// Only admins see the secret in a link.
-pub(crate) fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestView {
+pub fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestView {
     if !viewer.is(Rank::Admin) {
         view.url = secrets::hide(&view.url).into_owned();
         view.title = view.title.map(|title| secrets::hide(&title).into_owned());
@@ -112,13 +112,13 @@ pub(crate) fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestV
 }
 
 /// The path of a file or folder on this computer, or None for other links.
-pub(crate) fn local_path(url: &str) -> Option<String> {
+pub fn local_path(url: &str) -> Option<String> {
     let path = Url::parse(url).ok().filter(|url| is_local(url.as_str()))?.to_file_path().ok()?;
     Some(read_text::path(&path))
 }
 
 /// The name of a file or folder without the folders above it. Other texts stay unchanged.
-pub(crate) fn without_path(text: &str) -> String {
+pub fn without_path(text: &str) -> String {
     if !is_local(text) {
         return secrets::hide(text).into_owned();
     }
@@ -127,16 +127,16 @@ pub(crate) fn without_path(text: &str) -> String {
     if name.is_empty() { "/".to_owned() } else { name.to_owned() }
 }
 
-pub(crate) fn unknown_request() -> ApiError {
+pub fn unknown_request() -> ApiError {
     ApiError::not_found("unknown-request", "There is no request with this ID on this node.")
 }
 
-pub(crate) fn request_id(id: &str) -> Result<Cid, ApiError> {
+pub fn request_id(id: &str) -> Result<Cid, ApiError> {
     Cid::from_str(id).map_err(|_| unknown_request())
 }
 
 /// Applies the options of a request body to existing ones.
-pub(crate) fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, ApiError> {
+pub fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, ApiError> {
     let bad =
         |key: &str, form: &str| ApiError::bad("bad-option", format!("The option `{key}` must be {form}."));
     // People type `1080p` and `2 GB` into the fields of the web interface.

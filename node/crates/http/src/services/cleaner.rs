@@ -48,19 +48,19 @@ const MEASURED: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Deletion {
-    pub(crate) reason: String,
+pub struct Deletion {
+    pub reason: String,
     /// Whether to delete the shown version even if no other member has it, or a user wants it.
-    pub(crate) last: bool,
+    pub last: bool,
     /// Captures whose versions are deleted even if no other member has them.
-    pub(crate) versions: Vec<String>,
+    pub versions: Vec<String>,
     /// Whether to delete the video even if a user wants it.
-    pub(crate) wanted: bool,
+    pub wanted: bool,
 }
 
 /// Deletes videos and files, and notes each deleted video in the moderation log.
 #[derive(Debug, Clone)]
-pub(crate) struct Cleaner {
+pub struct Cleaner {
     auth: Arc<Auth>,
     catalogue: Catalogue,
     config: Config,
@@ -75,7 +75,7 @@ pub(crate) struct Cleaner {
 }
 
 impl Cleaner {
-    pub(crate) fn new(
+    pub fn new(
         parts: &NodeParts,
         conversions: &Arc<Conversions>,
         download_folder: &DownloadFolder,
@@ -97,7 +97,7 @@ impl Cleaner {
     }
 
     /// Starts the clean-up tasks.
-    pub(crate) fn start(&self, tasks: &Tasks) {
+    pub fn start(&self, tasks: &Tasks) {
         let (cleaner, mut changes) = (self.clone(), self.config.tuned.changes());
         tasks.spawn("cleanup", async move {
             loop {
@@ -129,7 +129,7 @@ impl Cleaner {
         });
     }
 
-    pub(crate) async fn delete_video(
+    pub async fn delete_video(
         &self,
         row: &VideoRow,
         headers: &HeaderMap,
@@ -149,7 +149,7 @@ impl Cleaner {
         Ok((freed, done))
     }
 
-    pub(crate) fn cleanup(&self) -> Cleanup {
+    pub fn cleanup(&self) -> Cleanup {
         Cleanup {
             store: self.store.clone(),
             catalogue: self.catalogue.clone(),
@@ -159,14 +159,14 @@ impl Cleaner {
     }
 
     /// The videos that these rules would delete now.
-    pub(crate) async fn plan(&self, rules: Rules) -> Result<Plan, ApiError> {
+    pub async fn plan(&self, rules: Rules) -> Result<Plan, ApiError> {
         let cleanup = self.cleanup();
         let planned = tokio::task::spawn_blocking(move || cleanup.plan(rules, clock::now())).await;
         Ok(planned.map_err(ApiError::ours)??)
     }
 
     /// Stores the rules. They are applied at once.
-    pub(crate) async fn set_rules(&self, rules: Rules) -> Result<ActionText, ApiError> {
+    pub async fn set_rules(&self, rules: Rules) -> Result<ActionText, ApiError> {
         self.cleanup().set_rules(rules).await?;
         // This wakes all tasks that follow the settings.
         self.config.reload()?;
@@ -241,7 +241,7 @@ impl Cleaner {
 }
 
 /// The reason why a rule deletes a video.
-pub(crate) fn cleanup_reason(because: &Why) -> Text {
+pub fn cleanup_reason(because: &Why) -> Text {
     match because {
         Why::Watched(days) => tr("cleanup-why-watched").with("n", *days),
         Why::Older(newest, source) => tr("cleanup-why-older").with("n", *newest).with("source", source),

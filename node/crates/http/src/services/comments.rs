@@ -27,7 +27,7 @@ use crate::{
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Place {
+pub enum Place {
     /// It moves across the video.
     Scroll,
     /// At the top.
@@ -47,22 +47,22 @@ impl From<community::Place> for Place {
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Danmaku {
-    pub(crate) t_ms: u64,
-    pub(crate) text: String,
-    pub(crate) colour: String,
-    pub(crate) place: Place,
-    pub(crate) size: String,
-    pub(crate) user: String,
-    pub(crate) sent_at: u64,
-    pub(crate) commands: Vec<String>,
-    pub(crate) id: String,
-    pub(crate) name: String,
+pub struct Danmaku {
+    pub t_ms: u64,
+    pub text: String,
+    pub colour: String,
+    pub place: Place,
+    pub size: String,
+    pub user: String,
+    pub sent_at: u64,
+    pub commands: Vec<String>,
+    pub id: String,
+    pub name: String,
 }
 
 /// Acts on the posts of users.
 #[derive(Debug, Clone)]
-pub(crate) struct Comments {
+pub struct Comments {
     auth: Arc<Auth>,
     catalogue: Catalogue,
     community: Community,
@@ -71,7 +71,7 @@ pub(crate) struct Comments {
 }
 
 impl Comments {
-    pub(crate) fn new(parts: &NodeParts, videos: &Videos, visible_comments: &VisibleComments) -> Self {
+    pub fn new(parts: &NodeParts, videos: &Videos, visible_comments: &VisibleComments) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             catalogue: parts.catalogue.clone(),
@@ -81,17 +81,12 @@ impl Comments {
         }
     }
 
-    pub(crate) async fn post(
-        &self,
-        headers: &HeaderMap,
-        video: &VideoRow,
-        what: What,
-    ) -> Result<Cid, ApiError> {
+    pub async fn post(&self, headers: &HeaderMap, video: &VideoRow, what: What) -> Result<Cid, ApiError> {
         Ok(self.community.say(&self.auth.me(headers)?, video, what).await?)
     }
 
     /// Removes a comment. If a moderator did it, returns the entry for the moderation log.
-    pub(crate) async fn remove(
+    pub async fn remove(
         &self,
         headers: &HeaderMap,
         target: &Cid,
@@ -111,22 +106,18 @@ impl Comments {
     }
 
     /// The reason why a comment is hidden, if it is.
-    pub(crate) fn why_hidden(&self, row: &SaidRow) -> Option<String> {
+    pub fn why_hidden(&self, row: &SaidRow) -> Option<String> {
         let hidden = || self.catalogue.standings().of_said(row);
         row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|standing| self.videos.why_hidden(&standing)))
     }
 
     /// The danmaku comments that the viewer may see, in the form that players read.
-    pub(crate) fn danmaku_for_players(
-        &self,
-        viewer: Viewer,
-        video: &VideoRow,
-    ) -> Result<Vec<Danmaku>, ApiError> {
+    pub fn danmaku_for_players(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<Danmaku>, ApiError> {
         Ok(self.visible_comments.danmaku(viewer, video)?.iter().filter_map(for_player).collect())
     }
 }
 
-pub(crate) fn post_id(text: &str) -> Result<Cid, ApiError> {
+pub fn post_id(text: &str) -> Result<Cid, ApiError> {
     text.parse().map_err(|_| CommunityError::Unknown.into())
 }
 
@@ -153,7 +144,7 @@ fn for_player(row: &SaidRow) -> Option<Danmaku> {
     })
 }
 
-pub(crate) fn why_gone(gone: &Gone) -> String {
+pub fn why_gone(gone: &Gone) -> String {
     match gone {
         Gone::Erased => tr("talk-taken-back").into(),
         Gone::Removed(reason) if reason.is_empty() => tr("talk-removed").into(),

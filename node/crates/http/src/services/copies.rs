@@ -32,23 +32,24 @@ use crate::{
 const PATIENCE: Duration = Duration::from_millis(700);
 
 /// A node with a full or partial copy of a video.
-pub(crate) struct Holder {
-    pub(crate) node: NodeId,
-    pub(crate) name: String,
-    pub(crate) here: bool,
-    pub(crate) blobs: u64,
-    pub(crate) of: u64,
+#[derive(Debug)]
+pub struct Holder {
+    pub node: NodeId,
+    pub name: String,
+    pub here: bool,
+    pub blobs: u64,
+    pub of: u64,
 }
 
 impl Holder {
-    pub(crate) fn is_whole(&self) -> bool {
+    pub fn is_whole(&self) -> bool {
         self.blobs >= self.of
     }
 }
 
 /// Reports who stores a video, and which videos are at risk.
 #[derive(Debug, Clone)]
-pub(crate) struct Copies {
+pub struct Copies {
     catalogue: Catalogue,
     fetch: Fetch,
     groups: Groups,
@@ -63,7 +64,7 @@ pub(crate) struct Copies {
 }
 
 impl Copies {
-    pub(crate) fn new(
+    pub fn new(
         parts: &NodeParts,
         memberships: &Memberships,
         names: &Names,
@@ -86,7 +87,7 @@ impl Copies {
     }
 
     /// Nodes with a copy: this node first, then connected nodes that report one.
-    pub(crate) async fn holders(
+    pub async fn holders(
         &self,
         row: &VideoRow,
         manifest: Option<&Manifest>,
@@ -110,7 +111,7 @@ impl Copies {
     }
 
     /// The highest number of additional copies that the video's groups want.
-    pub(crate) fn wanted(&self, row: &VideoRow) -> Result<u32, ApiError> {
+    pub fn wanted(&self, row: &VideoRow) -> Result<u32, ApiError> {
         let groups = self.videos.groups_of(row)?;
         let views = groups.iter().filter_map(|group| self.groups.get(group));
         let wanted = views.map(|view| self.catalogue.copies_of(&view.group.rules, row));
@@ -118,7 +119,7 @@ impl Copies {
     }
 
     /// Explains why this node does or does not store a copy.
-    pub(crate) fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
+    pub fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
         Ok(match self.mirror.why(row)? {
             Why::NoPolicy | Why::NoHolder
                 if self.jobs.safety().assess(row)?.is_some_and(|found| !found.has_any_copy()) =>
@@ -140,13 +141,13 @@ impl Copies {
     }
 
     /// The totals of the archive.
-    pub(crate) async fn summary(&self) -> Result<Arc<Summary>, ApiError> {
+    pub async fn summary(&self) -> Result<Arc<Summary>, ApiError> {
         let safety = self.jobs.safety().clone();
         Ok(spawn_blocking(move || safety.summary()).await.map_err(ApiError::ours)??)
     }
 
     /// This node, then the other members of its groups.
-    pub(crate) async fn members(&self) -> Vec<NodeId> {
+    pub async fn members(&self) -> Vec<NodeId> {
         let (me, joined) = (self.key.node_id(), self.memberships.joined_groups().await);
         let of_group = |view: &Arc<View>| {
             view.group.members.keys().copied().filter(|node| view.group.counts(node)).collect::<Vec<_>>()
@@ -156,7 +157,7 @@ impl Copies {
     }
 
     /// Videos that the viewer may see and whose copies match, newest first, and the key of the next page.
-    pub(crate) async fn videos_where(
+    pub async fn videos_where(
         &self,
         viewer: Viewer,
         after: Option<Vec<u8>>,
@@ -177,7 +178,7 @@ impl Copies {
     }
 
     /// The sentence about lost videos, with the nodes that had them. `None` if nothing is lost.
-    pub(crate) fn loss(&self, summary: &Summary) -> Option<Text> {
+    pub fn loss(&self, summary: &Summary) -> Option<Text> {
         let lost = summary.count(SafetyState::Lost);
         let names: Vec<_> = summary.lost_with.iter().take(5).map(|node| self.names.node(node)).collect();
         let text = if names.is_empty() {
@@ -190,7 +191,7 @@ impl Copies {
 }
 
 /// Describes a version so that a user can tell it from the others.
-pub(crate) fn version_name(version: &Version) -> String {
+pub fn version_name(version: &Version) -> String {
     let name = if version.height > 0 { tr("version-name") } else { tr("version-name-audio") };
     let name = name.with("length", duration(version.duration_ms)).with("height", version.height.to_string());
     name.with("date", date(version.fetched_at().0)).into()

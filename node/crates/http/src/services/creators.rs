@@ -25,21 +25,23 @@ const MONTH_MS: f64 = 30.44 * DAY_MS as f64;
 const NEWEST: u32 = 10;
 
 /// An estimate from the archived videos of a creator. A value is `None` if there are too few videos.
-pub(crate) struct UploadEstimate {
-    pub(crate) per_month: Option<f64>,
-    pub(crate) mean_bytes: Option<u64>,
+#[derive(Debug)]
+pub struct UploadEstimate {
+    pub per_month: Option<f64>,
+    pub mean_bytes: Option<u64>,
 }
 
 /// A creator's names and videos, as far as the viewer may see them.
-pub(crate) struct CreatorVideos {
-    pub(crate) names: Vec<NameRow>,
-    pub(crate) videos: Vec<VideoRow>,
-    pub(crate) next: Option<Vec<u8>>,
+#[derive(Debug)]
+pub struct CreatorVideos {
+    pub names: Vec<NameRow>,
+    pub videos: Vec<VideoRow>,
+    pub next: Option<Vec<u8>>,
 }
 
 /// Lists and archives the videos of a creator.
 #[derive(Debug, Clone)]
-pub(crate) struct Creators {
+pub struct Creators {
     catalogue: Catalogue,
     feeds: Feeds,
     groups: Groups,
@@ -49,7 +51,7 @@ pub(crate) struct Creators {
 }
 
 impl Creators {
-    pub(crate) fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
             feeds: parts.feeds.clone(),
@@ -60,7 +62,7 @@ impl Creators {
         }
     }
 
-    pub(crate) fn get(
+    pub fn get(
         &self,
         viewer: Viewer,
         site: &str,
@@ -100,12 +102,7 @@ impl Creators {
     }
 
     /// Estimates how much a creator uploads.
-    pub(crate) fn estimate_uploads(
-        &self,
-        viewer: Viewer,
-        site: &str,
-        id: &str,
-    ) -> Result<UploadEstimate, ApiError> {
+    pub fn estimate_uploads(&self, viewer: Viewer, site: &str, id: &str) -> Result<UploadEstimate, ApiError> {
         let (videos, _) = self.shown_by(viewer, (site, id), None, SAMPLE)?;
         let published: Vec<_> = videos.iter().filter_map(|video| video.published_at).collect();
         let span = published.iter().max().zip(published.iter().min());
@@ -122,7 +119,7 @@ impl Creators {
     }
 
     /// Addresses of a creator's uploads on the original site, and the request for one of them that the viewer may see.
-    pub(crate) fn uploads_request(
+    pub fn uploads_request(
         &self,
         viewer: Viewer,
         site: &str,
@@ -137,7 +134,7 @@ impl Creators {
     }
 
     /// Archives the new uploads of a creator from now on, and the existing ones if they are wanted.
-    pub(crate) async fn archive_uploads(
+    pub async fn archive_uploads(
         &self,
         viewer: Viewer,
         site: &str,

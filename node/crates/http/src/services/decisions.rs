@@ -25,31 +25,31 @@ use crate::{
 /// A new measure, from a form or from JSON.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct NewMeasure {
+pub struct NewMeasure {
     /// Type of the target: `video`, `creator`, `person` or `node`.
-    pub(crate) kind: String,
+    pub kind: String,
     /// Id of the target: a video id, `site/id`, or a key.
-    pub(crate) id: String,
+    pub id: String,
     /// Action: `hide`, `take-down` or `lift`.
-    pub(crate) action: String,
-    pub(crate) reason: String,
-    pub(crate) tell: bool,
+    pub action: String,
+    pub reason: String,
+    pub tell: bool,
 }
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Hide {
+pub struct Hide {
     /// Action: `hide`, `take-down` or `show`.
     #[serde(rename = "do")]
-    pub(crate) what: String,
-    pub(crate) reason: String,
+    pub what: String,
+    pub reason: String,
     /// Not empty if the measure is shared with other nodes.
-    pub(crate) tell: String,
+    pub tell: String,
 }
 
 /// Applies a moderator's decision and describes it for the moderation log.
 #[derive(Debug, Clone)]
-pub(crate) struct Decisions {
+pub struct Decisions {
     auth: Arc<Auth>,
     catalogue: Catalogue,
     measures: Measures,
@@ -58,7 +58,7 @@ pub(crate) struct Decisions {
 }
 
 impl Decisions {
-    pub(crate) fn new(parts: &NodeParts, names: &Names, videos: &Videos) -> Self {
+    pub fn new(parts: &NodeParts, names: &Names, videos: &Videos) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             catalogue: parts.catalogue.clone(),
@@ -68,7 +68,7 @@ impl Decisions {
         }
     }
 
-    pub(crate) async fn decide(&self, headers: &HeaderMap, new: &NewMeasure) -> Result<ActionText, ApiError> {
+    pub async fn decide(&self, headers: &HeaderMap, new: &NewMeasure) -> Result<ActionText, ApiError> {
         let target = target_of(&new.kind, new.id.trim())?;
         let action = match new.action.as_str() {
             "hide" => Action::Hide,
@@ -96,7 +96,7 @@ impl Decisions {
         Ok(done)
     }
 
-    pub(crate) async fn weigh(&self, node: &str, weight: u32) -> Result<ActionText, ApiError> {
+    pub async fn weigh(&self, node: &str, weight: u32) -> Result<ActionText, ApiError> {
         let node = node_of(node)?;
         self.measures.set_weight(node, weight).await?;
         Ok(ActionText::new(|| {
@@ -104,7 +104,7 @@ impl Decisions {
         }))
     }
 
-    pub(crate) async fn retag(
+    pub async fn retag(
         &self,
         videos: &[String],
         add: Vec<String>,
@@ -124,7 +124,7 @@ impl Decisions {
         Ok(done)
     }
 
-    pub(crate) fn target_name(&self, target: &Target) -> String {
+    pub fn target_name(&self, target: &Target) -> String {
         match target {
             Target::Video(id) => match self.catalogue.video(id).ok().flatten() {
                 Some(row) if row.title != id.as_str() => format!("{} ({id})", row.title),
@@ -144,11 +144,11 @@ impl Decisions {
     }
 }
 
-pub(crate) fn threshold_text(threshold: u32) -> ActionText {
+pub fn threshold_text(threshold: u32) -> ActionText {
     ActionText::new(|| tr("did-threshold").with("n", threshold.to_string()))
 }
 
-pub(crate) fn node_of(text: &str) -> Result<NodeId, ApiError> {
+pub fn node_of(text: &str) -> Result<NodeId, ApiError> {
     NodeId::from_str(text.trim()).map_err(|_| {
         ApiError::bad("bad-node-id", "This is not the key of a node or user. Keys begin with 12D3KooW.")
     })
@@ -173,7 +173,7 @@ fn target_of(kind: &str, id: &str) -> Result<Target, ApiError> {
 }
 
 /// Type and id of a target, as in forms and JSON.
-pub(crate) fn spelled(target: &Target) -> (&'static str, String) {
+pub fn spelled(target: &Target) -> (&'static str, String) {
     match target {
         Target::Video(id) => ("video", id.to_string()),
         Target::Creator { site, id } => ("creator", format!("{site}/{id}")),

@@ -21,7 +21,7 @@ const SHOWN: usize = 48;
 
 /// Follows searches and finds their new videos.
 #[derive(Debug, Clone)]
-pub(crate) struct Following {
+pub struct Following {
     auth: Arc<Auth>,
     people: People,
     search: Search,
@@ -30,7 +30,7 @@ pub(crate) struct Following {
 }
 
 impl Following {
-    pub(crate) fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             people: parts.people.clone(),
@@ -40,7 +40,7 @@ impl Following {
         }
     }
 
-    pub(crate) fn set_followed(
+    pub fn set_followed(
         &self,
         headers: &HeaderMap,
         search: &str,
@@ -59,11 +59,7 @@ impl Following {
     }
 
     /// The latest videos from all searches that a user follows.
-    pub(crate) async fn new_videos(
-        &self,
-        person: &NodeId,
-        viewer: Viewer,
-    ) -> Result<Vec<VideoRow>, ApiError> {
+    pub async fn new_videos(&self, person: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
         let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
         for (search, _) in self.people.followed(person)? {
             let mut asked = SearchQuery::read(Some(&search))?;

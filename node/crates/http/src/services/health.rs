@@ -47,7 +47,7 @@ const SCARCE: u64 = 10_000_000_000;
 
 /// Runs the health checks.
 #[derive(Debug, Clone)]
-pub(crate) struct Health {
+pub struct Health {
     blobs: Blobs,
     config: Config,
     deposits: Deposits,
@@ -68,7 +68,7 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    pub(crate) fn new(parts: &NodeParts, copies: &Copies, names: &Names) -> Self {
+    pub fn new(parts: &NodeParts, copies: &Copies, names: &Names) -> Self {
         Self {
             blobs: parts.blobs.clone(),
             config: parts.config.clone(),
@@ -91,7 +91,7 @@ impl Health {
     }
 
     /// Current figures, and the results of all health checks.
-    pub(crate) async fn examine(&self) -> Result<(Sample, Vec<Finding>), ApiError> {
+    pub async fn examine(&self) -> Result<(Sample, Vec<Finding>), ApiError> {
         let health = self.clone();
         let now = tokio::task::spawn_blocking(move || health.figures()).await.map_err(ApiError::ours)??;
         let findings = self.findings(&self.copies.summary().await.unwrap_or_default())?;
@@ -99,7 +99,7 @@ impl Health {
     }
 
     /// Current figures. If the database is damaged, uses the latest saved ones, so that the health checks can still report it.
-    pub(crate) fn figures(&self) -> Result<Sample, StoreError> {
+    pub fn figures(&self) -> Result<Sample, StoreError> {
         match self.history.now() {
             Err(StoreError::Damaged { .. }) => Ok(self.history.latest().unwrap_or_default()),
             now => now,
@@ -107,7 +107,7 @@ impl Health {
     }
 
     /// The results of all health checks. The checks of copies use the figures in `summary`.
-    pub(crate) fn findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
+    pub fn findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
         let mut findings = vec![
             self.check_disk(),
             self.check_scrub()?,

@@ -18,7 +18,7 @@ use crate::{
 
 /// Lists open jobs and explains why they wait.
 #[derive(Debug, Clone)]
-pub(crate) struct JobStatus {
+pub struct JobStatus {
     catalogue: Catalogue,
     jobs: Jobs,
     key: Arc<NodeKey>,
@@ -26,7 +26,7 @@ pub(crate) struct JobStatus {
 }
 
 impl JobStatus {
-    pub(crate) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
             jobs: parts.jobs.clone(),
@@ -36,21 +36,21 @@ impl JobStatus {
     }
 
     /// Open jobs that the viewer may see.
-    pub(crate) fn open(&self, viewer: Viewer, limit: usize) -> Result<Vec<JobRow>, ApiError> {
+    pub fn open(&self, viewer: Viewer, limit: usize) -> Result<Vec<JobRow>, ApiError> {
         let mut jobs = self.jobs.open_jobs(limit)?;
         jobs.retain(|job| self.visibility.shows_job(viewer, job).unwrap_or(false));
         Ok(jobs)
     }
 
     /// The reason why this node cannot start a queued job now: its site is paused.
-    pub(crate) fn why_paused(&self, job: &JobRow) -> Option<String> {
+    pub fn why_paused(&self, job: &JobRow) -> Option<String> {
         let asks = matches!(job.key, JobKey::List { .. } | JobKey::Capture { .. } | JobKey::Look { .. });
         let closed = (asks && job.state == Stand::Queued).then(|| self.jobs.closed(&job.url)).flatten()?;
         Some(translated(&without_folders(&closed.why.reason)))
     }
 
     /// Explains the state of a job for users: who works on it, and which members failed.
-    pub(crate) fn explain(&self, view: &Claimed) -> Option<String> {
+    pub fn explain(&self, view: &Claimed) -> Option<String> {
         let name = |node: &NodeId| {
             let known = self.catalogue.name(node).ok().flatten();
             if *node == self.key.node_id() {
@@ -80,7 +80,7 @@ impl JobStatus {
     }
 }
 
-pub(crate) fn job_keys(jobs: &[JobRow]) -> Vec<String> {
+pub fn job_keys(jobs: &[JobRow]) -> Vec<String> {
     jobs.iter().map(|job| job.key.text()).collect()
 }
 

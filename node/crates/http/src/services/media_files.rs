@@ -28,7 +28,7 @@ use crate::{
 
 /// Loads manifests and files, and responds with their data.
 #[derive(Debug, Clone)]
-pub(crate) struct MediaFiles {
+pub struct MediaFiles {
     blobs: Blobs,
     catalogue: Catalogue,
     fetch: Fetch,
@@ -39,7 +39,7 @@ pub(crate) struct MediaFiles {
 }
 
 impl MediaFiles {
-    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+    pub fn new(parts: &NodeParts, videos: &Videos) -> Self {
         Self {
             blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
@@ -52,12 +52,12 @@ impl MediaFiles {
     }
 
     /// Loads a manifest, from other nodes if necessary.
-    pub(crate) async fn manifest(&self, cid: &str) -> Result<Arc<Manifest>, ApiError> {
+    pub async fn manifest(&self, cid: &str) -> Result<Arc<Manifest>, ApiError> {
         Ok(self.fetch.manifest(media::address(cid)?).await?)
     }
 
     /// The nodes to ask for the blobs of a manifest.
-    pub(crate) fn source(&self, cid: &str) -> Result<Source, ApiError> {
+    pub fn source(&self, cid: &str) -> Result<Source, ApiError> {
         let cid = media::address(cid)?;
         let made = self.catalogue.manifest(&cid)?;
         if let Some(made) = &made
@@ -71,7 +71,7 @@ impl MediaFiles {
     }
 
     /// The draft of an unfinished capture, or else its first manifest.
-    pub(crate) async fn draft(&self, capture: &str) -> Result<Manifest, ApiError> {
+    pub async fn draft(&self, capture: &str) -> Result<Manifest, ApiError> {
         let row = self.store.get(&CAPTURES, &media::address(capture)?.to_bytes())?;
         let unknown =
             || ApiError::not_found("unknown-capture", "There is no capture with this ID on this node.");
@@ -111,7 +111,7 @@ impl MediaFiles {
         Ok(PlayableCapture { renditions: self.jobs.growing(&cid)?, presentation, source: Source::default() })
     }
 
-    pub(crate) async fn segment(
+    pub async fn segment(
         &self,
         renditions: &[Rendition],
         source: Source,
@@ -125,7 +125,7 @@ impl MediaFiles {
     }
 
     /// Reads a whole file, unless it is too large.
-    pub(crate) async fn read(&self, file: &File, source: Source) -> Result<Vec<u8>, ApiError> {
+    pub async fn read(&self, file: &File, source: Source) -> Result<Vec<u8>, ApiError> {
         if file.bytes > LARGEST_READ {
             return Err(ApiError::new(
                 StatusCode::UNPROCESSABLE_ENTITY,
@@ -141,7 +141,7 @@ impl MediaFiles {
         Ok(bytes)
     }
 
-    pub(crate) async fn file(
+    pub async fn file(
         &self,
         file: Option<&File>,
         source: Source,

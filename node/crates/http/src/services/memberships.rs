@@ -36,25 +36,25 @@ use crate::{error::ApiError, params::node_id, state::NodeParts};
 const MORE_NODES: usize = 3;
 
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct TicketPreview {
-    pub(crate) name: String,
-    pub(crate) group: Option<GroupSize>,
+pub struct TicketPreview {
+    pub name: String,
+    pub group: Option<GroupSize>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct GroupSize {
-    pub(crate) private: bool,
-    pub(crate) members: u64,
-    pub(crate) videos: u64,
-    pub(crate) bytes: u64,
-    pub(crate) copies: u64,
-    pub(crate) share_bytes: u64,
-    pub(crate) free_bytes: u64,
+pub struct GroupSize {
+    pub private: bool,
+    pub members: u64,
+    pub videos: u64,
+    pub bytes: u64,
+    pub copies: u64,
+    pub share_bytes: u64,
+    pub free_bytes: u64,
 }
 
 /// Finds and changes the groups of this node.
 #[derive(Debug, Clone)]
-pub(crate) struct Memberships {
+pub struct Memberships {
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
@@ -70,7 +70,7 @@ pub(crate) struct Memberships {
 }
 
 impl Memberships {
-    pub(crate) fn new(parts: &NodeParts) -> Self {
+    pub fn new(parts: &NodeParts) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
@@ -87,19 +87,19 @@ impl Memberships {
         }
     }
 
-    pub(crate) fn group(&self, id: &str) -> Result<Arc<View>, ApiError> {
+    pub fn group(&self, id: &str) -> Result<Arc<View>, ApiError> {
         let found = Cid::from_str(id).ok().and_then(|id| self.groups.get(&id));
         found.ok_or_else(|| MembershipError::UnknownGroup.into())
     }
 
     /// The group with this id, or the node's own group if the id is empty.
-    pub(crate) fn group_or_own(&self, id: &str) -> Result<Arc<View>, ApiError> {
+    pub fn group_or_own(&self, id: &str) -> Result<Arc<View>, ApiError> {
         if id.is_empty() { self.group(&self.feeds.home().to_string()) } else { self.group(id) }
     }
 
     /// The group for new videos that a user named: an id, `private` for only this node, or `public` for the node's own public group.
     /// An empty text leaves it to the setting `publish`.
-    pub(crate) fn destination(&self, named: &str) -> Result<Option<GroupId>, ApiError> {
+    pub fn destination(&self, named: &str) -> Result<Option<GroupId>, ApiError> {
         Ok(match named {
             "" => None,
             "private" => Some(self.groups.local()),
@@ -109,14 +109,14 @@ impl Memberships {
     }
 
     /// The time at which this node joined a group.
-    pub(crate) fn joined_at(&self, group: &GroupId) -> Option<Timestamp> {
+    pub fn joined_at(&self, group: &GroupId) -> Option<Timestamp> {
         let row: Option<GroupRow> = self.store.get(&GROUPS, &group.to_bytes()).ok().flatten();
         row.map(|row| row.since)
     }
 
     /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
     /// videos, because people who join a group want to archive with it.
-    pub(crate) async fn joined_groups(&self) -> Vec<Arc<View>> {
+    pub async fn joined_groups(&self) -> Vec<Arc<View>> {
         let own = [self.feeds.home(), self.groups.local()];
         let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
         let mut groups: Vec<_> = writable.filter_map(|id| self.groups.get(&id)).collect();
@@ -126,7 +126,7 @@ impl Memberships {
 
     /// This node's role in a group: `admin`, `member`, `follower`, `left` or `removed`. Public groups without a role count as
     /// `follower`.
-    pub(crate) fn role_in(&self, view: &View) -> &'static str {
+    pub fn role_in(&self, view: &View) -> &'static str {
         let me = self.key.node_id();
         match (view.group.role(&me), view.group.gone.get(&me)) {
             (Some(role), _) => role.name(),
@@ -136,7 +136,7 @@ impl Memberships {
         }
     }
 
-    pub(crate) fn ticket(
+    pub fn ticket(
         &self,
         group: &GroupId,
         role: Role,
@@ -162,7 +162,7 @@ impl Memberships {
     }
 
     /// The group of a ticket, without joining it.
-    pub(crate) async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
+    pub async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
         let (ticket, preview) = self.sync.preview(ticket).await?;
         let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
         let group = preview.map(|preview| GroupSize {
@@ -177,30 +177,30 @@ impl Memberships {
         Ok(TicketPreview { name: ticket.name, group })
     }
 
-    pub(crate) async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
+    pub async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
         let (mirror, view) = (self.mirror.clone(), view.clone());
         let looked = tokio::task::spawn_blocking(move || mirror.outlook(&view, copies)).await;
         Ok(looked.map_err(ApiError::ours)??)
     }
 
     /// Moves this node's own videos, follows and open requests to a group.
-    pub(crate) async fn add_own_videos(&self, view: &View, keep_public: bool) -> Result<Added, ApiError> {
+    pub async fn add_own_videos(&self, view: &View, keep_public: bool) -> Result<Added, ApiError> {
         Ok(self.sharing.add_all(view.id, keep_public).await.map_err(MembershipError::Feeds)?)
     }
 
     /// Sets the role of a node in a group.
-    pub(crate) async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
+    pub async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
         let (view, node) = (self.group(group)?, node_id(node)?);
         Ok(self.feeds.rule(&view.id, &node, Some(role)).await?)
     }
 
     /// Sets whether members can invite nodes.
-    pub(crate) async fn set_policy(&self, group: &str, members_invite: bool) -> Result<(), ApiError> {
+    pub async fn set_policy(&self, group: &str, members_invite: bool) -> Result<(), ApiError> {
         Ok(self.feeds.set_policy(&self.group(group)?.id, members_invite).await?)
     }
 
     /// Removes a group that this node is not in.
-    pub(crate) async fn forget_group(&self, group: &str) -> Result<(), ApiError> {
+    pub async fn forget_group(&self, group: &str) -> Result<(), ApiError> {
         let view = self.group(group)?;
         if self.groups.role(&view.id).is_some() {
             let message = "This node is a member of the group. Leave the group first.";
@@ -211,7 +211,7 @@ impl Memberships {
         Ok(())
     }
 
-    pub(crate) async fn forget_node(&self, node: &str) -> Result<(), ApiError> {
+    pub async fn forget_node(&self, node: &str) -> Result<(), ApiError> {
         let unknown = || ApiError::not_found("unknown-node", "There is no known node with this ID.");
         let node: NodeId = node.parse().map_err(|_| unknown())?;
         self.net.book().get(&node).ok_or_else(unknown)?;
@@ -223,7 +223,7 @@ impl Memberships {
     }
 
     /// A member that is to be removed.
-    pub(crate) fn other_member(&self, group: &str, node: &str) -> Result<Membership, ApiError> {
+    pub fn other_member(&self, group: &str, node: &str) -> Result<Membership, ApiError> {
         let member = (self.group(group)?.id, node_id(node)?);
         let own = MembershipError::NotAllowed(
             "only an admin who is closer to the group's founder than that node can change its role",
@@ -232,7 +232,7 @@ impl Memberships {
     }
 
     /// Starts to take a member out of its group, and waits for the end up to `limit`.
-    pub(crate) async fn begin_handover(
+    pub async fn begin_handover(
         &self,
         member: Membership,
         force: bool,
@@ -259,7 +259,7 @@ fn for_others(all: Vec<String>) -> Vec<String> {
 }
 
 /// The reason why a handover failed, if it did.
-pub(crate) fn handover_failure(progress: &Progress) -> Option<Text> {
+pub fn handover_failure(progress: &Progress) -> Option<Text> {
     let reason = match progress.stage {
         Stage::Offline => tr("handover-offline"),
         Stage::Stalled => tr("handover-stalled"),

@@ -16,14 +16,14 @@ use crate::state::AppState;
 
 /// The missing parts of the capture that plays.
 #[derive(Debug)]
-pub(crate) struct Missing {
-    pub(crate) parts: Vec<MissingPart>,
+pub struct Missing {
+    pub parts: Vec<MissingPart>,
     /// Time of this node's next attempt, if one is scheduled.
-    pub(crate) retry_at: Option<Timestamp>,
+    pub retry_at: Option<Timestamp>,
 }
 
 impl Missing {
-    pub(crate) fn of(state: &AppState, video: &VideoRow) -> Result<Self, StoreError> {
+    pub fn of(state: &AppState, video: &VideoRow) -> Result<Self, StoreError> {
         let parts = missing_parts::of_video(&state.store, video, &state.key.node_id())?;
         let job = if parts.is_empty() {
             None
@@ -35,13 +35,13 @@ impl Missing {
     }
 
     /// Why the video is not in the site's best quality, if it is not.
-    pub(crate) fn about_formats(&self) -> Option<String> {
+    pub fn about_formats(&self) -> Option<String> {
         self.parts.iter().find(|part| part.part == Part::Formats).map(reason)
     }
 }
 
 /// Names a missing part and the cause.
-pub(crate) fn reason(part: &MissingPart) -> String {
+pub fn reason(part: &MissingPart) -> String {
     let name = tr_find(&format!("missing-part-{}", part.part.name())).unwrap_or_default();
     let name = part.language.as_ref().map_or_else(|| name.clone(), |language| format!("{name} ({language})"));
     let cause = match (part.part, part.code.as_deref()) {

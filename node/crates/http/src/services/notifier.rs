@@ -27,7 +27,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Result of a test notification.
 #[derive(Debug, Clone)]
-pub(crate) struct TestResult {
+pub struct TestResult {
     /// Notification address.
     pub to: String,
     /// Reason why the notification was not sent.
@@ -36,7 +36,7 @@ pub(crate) struct TestResult {
 
 /// Notifies the admin about the health of the node.
 #[derive(Debug, Clone)]
-pub(crate) struct Notifier {
+pub struct Notifier {
     config: Config,
     lost: tokio::sync::watch::Receiver<u64>,
     name: String,
@@ -47,7 +47,7 @@ pub(crate) struct Notifier {
 }
 
 impl Notifier {
-    pub(crate) fn new(parts: &NodeParts, health: &Health) -> Self {
+    pub fn new(parts: &NodeParts, health: &Health) -> Self {
         Self {
             config: parts.config.clone(),
             lost: parts.lost.clone(),
@@ -60,7 +60,7 @@ impl Notifier {
     }
 
     /// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
-    pub(crate) fn start(&self, tasks: &Tasks) {
+    pub fn start(&self, tasks: &Tasks) {
         let (notifier, mut changes, mut lost) =
             (self.clone(), self.config.tuned.changes(), self.lost.clone());
         tasks.spawn("notices", async move {
@@ -83,7 +83,7 @@ impl Notifier {
     }
 
     /// Sends a test notification to each address, which does not have to be in the settings.
-    pub(crate) async fn send_test(&self, to: &[String]) -> Vec<TestResult> {
+    pub async fn send_test(&self, to: &[String]) -> Vec<TestResult> {
         let results = join_all(to.iter().map(|address| self.send_one_test(address))).await;
         self.notify.keep(&self.config.tuned.now().notify);
         results
@@ -103,7 +103,7 @@ impl Notifier {
     }
 
     /// Waits for the welcome messages to new addresses.
-    pub(crate) async fn test_results(&self, to: &[String]) -> Vec<TestResult> {
+    pub async fn test_results(&self, to: &[String]) -> Vec<TestResult> {
         join_all(to.iter().map(|address| self.test_result(address, TEST_TIMEOUT))).await
     }
 

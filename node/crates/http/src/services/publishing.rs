@@ -17,13 +17,13 @@ use crate::{
 };
 
 #[derive(Debug, Deserialize, ToSchema)]
-pub(crate) struct NewAudience {
-    pub(crate) group: String,
+pub struct NewAudience {
+    pub group: String,
 }
 
 /// Adds videos to groups and withdraws them.
 #[derive(Debug, Clone)]
-pub(crate) struct Publishing {
+pub struct Publishing {
     catalogue: Catalogue,
     config: Config,
     groups: Groups,
@@ -34,12 +34,7 @@ pub(crate) struct Publishing {
 }
 
 impl Publishing {
-    pub(crate) fn new(
-        parts: &NodeParts,
-        memberships: &Memberships,
-        settings: &Settings,
-        videos: &Videos,
-    ) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships, settings: &Settings, videos: &Videos) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
@@ -52,7 +47,7 @@ impl Publishing {
     }
 
     /// Withdraws a video from the public with `private`. Otherwise adds it to the named group.
-    pub(crate) async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<(), ApiError> {
+    pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<(), ApiError> {
         if self.catalogue.own_captures(video)?.is_empty() {
             let message =
                 "This node did not archive this video. Only the node that did can change who sees it.";
@@ -70,7 +65,7 @@ impl Publishing {
     }
 
     /// Withdraws the node's public videos. Without `only_personal`, new videos stay private as well, unless the setting is fixed.
-    pub(crate) async fn withdraw_all(&self, only_personal: bool) -> Result<usize, ApiError> {
+    pub async fn withdraw_all(&self, only_personal: bool) -> Result<usize, ApiError> {
         if !only_personal && !self.config.given.sets("publish") {
             self.settings.set(&BTreeMap::from([("publish".to_owned(), "nothing".to_owned())]))?;
         }

@@ -12,7 +12,7 @@ use crate::{error::ApiError, state::AppState};
 
 /// The action that makes a video safer.
 #[derive(Debug, Clone)]
-pub(crate) enum Remedy {
+pub enum Remedy {
     /// Its site may still offer it.
     Download,
     /// Only a file or a former member can bring it back.
@@ -35,7 +35,7 @@ pub(crate) enum Remedy {
 
 impl Remedy {
     /// Chooses the action for a video that is not safe.
-    pub(crate) async fn of(state: &AppState, video: &VideoRow, assessment: &Assessment) -> Self {
+    pub async fn of(state: &AppState, video: &VideoRow, assessment: &Assessment) -> Self {
         let (copies, joined) = (assessment.worst(), state.memberships.joined_groups().await);
         let group = joined.iter().find(|view| copies.version.groups.contains(&view.id)).cloned();
         let census = state.jobs.safety().census();
@@ -65,7 +65,7 @@ impl Remedy {
     }
 
     /// The action for the videos in a state, judged by the first of them.
-    pub(crate) async fn for_state(
+    pub async fn for_state(
         state: &AppState,
         summary: &Summary,
         safety: SafetyState,
@@ -83,7 +83,7 @@ impl Remedy {
     }
 
     /// The advice as a sentence.
-    pub(crate) fn advice(&self) -> Text {
+    pub fn advice(&self) -> Text {
         match self {
             Self::Download => tr("remedy-download"),
             Self::FindFile => tr("remedy-find-file"),

@@ -24,7 +24,7 @@ use crate::{
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Reported {
+pub struct Reported {
     /// Type of the report.
     kind: String,
     text: String,
@@ -34,15 +34,15 @@ pub(crate) struct Reported {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct GivenAnswer {
+pub struct GivenAnswer {
     /// Id of the report, from a form.
-    pub(crate) report: String,
-    pub(crate) text: String,
+    pub report: String,
+    pub text: String,
 }
 
 /// Submits and answers reports.
 #[derive(Debug, Clone)]
-pub(crate) struct Reports {
+pub struct Reports {
     auth: Arc<Auth>,
     community: Community,
     live: Events,
@@ -51,7 +51,7 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
-    pub(crate) fn new(parts: &NodeParts, videos: &Videos) -> Self {
+    pub fn new(parts: &NodeParts, videos: &Videos) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             community: parts.community.clone(),
@@ -61,7 +61,7 @@ impl Reports {
         }
     }
 
-    pub(crate) async fn submit(
+    pub async fn submit(
         &self,
         headers: &HeaderMap,
         id: &str,
@@ -89,7 +89,7 @@ impl Reports {
         Ok(id)
     }
 
-    pub(crate) async fn answer(
+    pub async fn answer(
         &self,
         headers: &HeaderMap,
         id: &str,
@@ -102,7 +102,7 @@ impl Reports {
         Ok((row, done))
     }
 
-    pub(crate) fn of_user(&self, person: &PersonRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
+    pub fn of_user(&self, person: &PersonRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
         let mut all = self.moderation.reports()?;
         all.retain(|(_, row)| row.by == person.id);
         Ok(all)

@@ -22,13 +22,13 @@ const LONGEST_H: f64 = 24.0 * 365.0;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct PageText {
-    pub(crate) text: String,
+pub struct PageText {
+    pub text: String,
 }
 
 /// Validates and applies an admin's changes.
 #[derive(Debug, Clone)]
-pub(crate) struct Settings {
+pub struct Settings {
     config: Config,
     jobs: Jobs,
     live: Events,
@@ -38,7 +38,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn new(parts: &NodeParts) -> Self {
+    pub fn new(parts: &NodeParts) -> Self {
         Self {
             config: parts.config.clone(),
             jobs: parts.jobs.clone(),
@@ -49,7 +49,7 @@ impl Settings {
         }
     }
 
-    pub(crate) fn set(&self, new: &BTreeMap<String, String>) -> Result<Option<ActionText>, ApiError> {
+    pub fn set(&self, new: &BTreeMap<String, String>) -> Result<Option<ActionText>, ApiError> {
         if let Some(fixed) = new.keys().find(|key| self.config.given.sets(key)) {
             let message =
                 format!("{fixed} was set on the command line or in the environment. Change it there.");
@@ -69,7 +69,7 @@ impl Settings {
         Ok(Some(ActionText::new(|| tr("did-settings").with("keys", changed.join(", ")))))
     }
 
-    pub(crate) async fn set_page(&self, name: &str, text: &str) -> Result<ActionText, ApiError> {
+    pub async fn set_page(&self, name: &str, text: &str) -> Result<ActionText, ApiError> {
         if text.len() > MAX_PAGE_BYTES {
             return Err(ApiError::bad(
                 "bad-text",
@@ -81,7 +81,7 @@ impl Settings {
     }
 
     /// The default text of a page.
-    pub(crate) fn default_page(&self, name: &str) -> String {
+    pub fn default_page(&self, name: &str) -> String {
         match name {
             "about" => format!("**{}** {}\n\n{}", self.name, tr("house-about"), tr("house-about-more")),
             "terms" => format!("{}\n\n{}", tr("house-terms"), tr("house-terms-more")),
@@ -96,7 +96,7 @@ impl Settings {
         }
     }
 
-    pub(crate) fn pause(&self, hours: Option<f64>) -> Result<ActionText, ApiError> {
+    pub fn pause(&self, hours: Option<f64>) -> Result<ActionText, ApiError> {
         if hours.is_some_and(|hours| !(hours > 0.0 && hours <= LONGEST_H)) {
             return Err(ApiError::bad("bad-change", "`hours` must be more than 0 and at most a year."));
         }
@@ -105,7 +105,7 @@ impl Settings {
         Ok(ActionText::new(|| tr("did-rest")))
     }
 
-    pub(crate) fn resume(&self) -> Result<ActionText, ApiError> {
+    pub fn resume(&self) -> Result<ActionText, ApiError> {
         self.rest.end()?;
         self.jobs.wake();
         self.live.tell("job", json!({}));
@@ -113,7 +113,7 @@ impl Settings {
     }
 }
 
-pub(crate) fn known_page(name: &str) -> Result<(&'static str, &'static str), ApiError> {
+pub fn known_page(name: &str) -> Result<(&'static str, &'static str), ApiError> {
     let found = HOUSE_PAGES.into_iter().find(|(known, _)| *known == name);
     found.ok_or_else(|| ApiError::not_found("unknown-path", "The pages are about, terms and privacy."))
 }

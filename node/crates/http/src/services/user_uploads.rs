@@ -17,7 +17,7 @@ use crate::{
 
 /// Checks who may see an upload, and approves or refuses it.
 #[derive(Debug, Clone)]
-pub(crate) struct UserUploads {
+pub struct UserUploads {
     auth: Arc<Auth>,
     name: String,
     uploads: Uploads,
@@ -25,7 +25,7 @@ pub(crate) struct UserUploads {
 }
 
 impl UserUploads {
-    pub(crate) fn new(parts: &NodeParts, memberships: &Memberships) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             name: parts.name.clone(),
@@ -35,7 +35,7 @@ impl UserUploads {
     }
 
     /// The sender of this request, with the permissions for uploads.
-    pub(crate) fn sender(&self, headers: &HeaderMap) -> Result<Sender, ApiError> {
+    pub fn sender(&self, headers: &HeaderMap) -> Result<Sender, ApiError> {
         let who = self.auth.who(headers);
         let rank = who
             .rank
@@ -45,12 +45,12 @@ impl UserUploads {
         Ok(Sender { id: who.person.map(|person| person.id), name, rank })
     }
 
-    pub(crate) fn own(&self, headers: &HeaderMap) -> Result<Vec<Upload>, ApiError> {
+    pub fn own(&self, headers: &HeaderMap) -> Result<Vec<Upload>, ApiError> {
         Ok(self.uploads.of(self.sender(headers)?.id.as_ref())?)
     }
 
     /// An upload that the sender may see: their own, or any for moderators. Others are reported as unknown.
-    pub(crate) fn get(&self, headers: &HeaderMap, id: &str) -> Result<Upload, ApiError> {
+    pub fn get(&self, headers: &HeaderMap, id: &str) -> Result<Upload, ApiError> {
         let (upload, who) = (self.uploads.get(id)?, self.sender(headers)?);
         if upload.row.by == who.id || who.rank >= Rank::Moderator {
             return Ok(upload);
@@ -58,12 +58,12 @@ impl UserUploads {
         Err(UploadError::Unknown.into())
     }
 
-    pub(crate) fn in_group(&self, words: Words, group: &str) -> Result<Words, ApiError> {
+    pub fn in_group(&self, words: Words, group: &str) -> Result<Words, ApiError> {
         let group = self.memberships.destination(group)?;
         Ok(Words { group, ..words })
     }
 
-    pub(crate) async fn judge(
+    pub async fn judge(
         &self,
         id: &str,
         approved: bool,
@@ -86,7 +86,7 @@ impl UserUploads {
 }
 
 /// Details from the text fields of a form. Tags are separated by commas.
-pub(crate) fn metadata_from_form(title: &str, description: &str, tags: &str) -> Words {
+pub fn metadata_from_form(title: &str, description: &str, tags: &str) -> Words {
     let tags = tags.split([',', '、', '\n']).map(str::to_owned).collect();
     Words { title: title.to_owned(), description: description.to_owned(), tags, group: None }
 }

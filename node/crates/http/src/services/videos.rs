@@ -25,14 +25,14 @@ use crate::{
 };
 
 /// Videos per page.
-pub(crate) const VIDEOS_PER_PAGE: usize = 48;
+pub const VIDEOS_PER_PAGE: usize = 48;
 
 /// Time limit for a manifest from another node, so that the page does not wait longer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Finds videos and the captures to play.
 #[derive(Debug, Clone)]
-pub(crate) struct Videos {
+pub struct Videos {
     auth: Arc<Auth>,
     blobs: Blobs,
     catalogue: Catalogue,
@@ -45,7 +45,7 @@ pub(crate) struct Videos {
 }
 
 impl Videos {
-    pub(crate) fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
             blobs: parts.blobs.clone(),
@@ -60,24 +60,24 @@ impl Videos {
     }
 
     /// Finds a video by the id in a path.
-    pub(crate) fn get(&self, id: &str) -> Result<VideoRow, ApiError> {
+    pub fn get(&self, id: &str) -> Result<VideoRow, ApiError> {
         let id: VideoId = id.parse().map_err(|_| unknown_video())?;
         self.store.get(&VIDEOS, id.as_str().as_bytes())?.ok_or_else(unknown_video)
     }
 
     /// A video that the sender may see. Others are reported as unknown, so that nobody learns that they are here.
-    pub(crate) fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
+    pub fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
         let row = self.get(id)?;
         if self.visibility.shows(self.auth.viewer(headers), &row)? { Ok(row) } else { Err(unknown_video()) }
     }
 
     /// The groups that have a video.
-    pub(crate) fn groups_of(&self, row: &VideoRow) -> Result<Vec<Cid>, ApiError> {
+    pub fn groups_of(&self, row: &VideoRow) -> Result<Vec<Cid>, ApiError> {
         Ok(self.catalogue.groups_of_video(row)?)
     }
 
     /// The record of a deletion, if this node's copy of the video was deleted.
-    pub(crate) fn deleted(&self, video: &VideoId) -> Result<Option<DroppedRow>, ApiError> {
+    pub fn deleted(&self, video: &VideoId) -> Result<Option<DroppedRow>, ApiError> {
         Ok(self.store.get(&DROPPED, video.as_str().as_bytes())?)
     }
 
@@ -89,7 +89,7 @@ impl Videos {
     }
 
     /// Videos that the viewer may see, newest first, and the key of the next page.
-    pub(crate) fn page(
+    pub fn page(
         &self,
         viewer: Viewer,
         after: Option<&[u8]>,
@@ -126,7 +126,7 @@ impl Videos {
     }
 
     /// The number of videos that the viewer may see, and those of one page. Each has a value, such as a time.
-    pub(crate) fn page_of<T>(
+    pub fn page_of<T>(
         &self,
         viewer: Viewer,
         all: Vec<(VideoId, T)>,
@@ -146,7 +146,7 @@ impl Videos {
     }
 
     /// Current data of the videos found.
-    pub(crate) fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VideoRow>, ApiError> {
+    pub fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VideoRow>, ApiError> {
         let mut rows = Vec::new();
         for id in &found.ids {
             let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
@@ -160,14 +160,14 @@ impl Videos {
         Ok(rows)
     }
 
-    pub(crate) fn selected(&self, videos: &[String]) -> Result<Vec<VideoId>, ApiError> {
+    pub fn selected(&self, videos: &[String]) -> Result<Vec<VideoId>, ApiError> {
         if videos.is_empty() || videos.len() > limits::SUBJECTS {
             return Err(ApiError::bad("bad-choice", "Select 1 to 200 videos first."));
         }
         videos.iter().map(|id| Ok(self.get(id)?.id)).collect()
     }
 
-    pub(crate) fn describe_selection(&self, ids: &[VideoId]) -> String {
+    pub fn describe_selection(&self, ids: &[VideoId]) -> String {
         match ids {
             [one] => self.names.video(one),
             several => tr("did-videos").with("n", several.len() as u64).to_string(),
@@ -175,7 +175,7 @@ impl Videos {
     }
 
     /// The capture that is played, and its latest available manifest.
-    pub(crate) async fn capture(
+    pub async fn capture(
         &self,
         video: &VideoRow,
     ) -> Result<(Option<(Cid, CaptureRow)>, Option<(Cid, Arc<Manifest>)>), ApiError> {
@@ -195,17 +195,13 @@ impl Videos {
     }
 
     /// The video with a capture that can be played now, if the usual one is unavailable.
-    pub(crate) async fn available_version(
-        &self,
-        viewer: Viewer,
-        video: VideoRow,
-    ) -> Result<VideoRow, ApiError> {
+    pub async fn available_version(&self, viewer: Viewer, video: VideoRow) -> Result<VideoRow, ApiError> {
         let others = self.visibility.further_captures(viewer, &video)?;
         Ok(self.jobs.available_version(video, others).await?)
     }
 
     /// Keeps a full copy of a video on this node, unless it was taken down.
-    pub(crate) async fn keep(&self, id: &str) -> Result<VideoRow, ApiError> {
+    pub async fn keep(&self, id: &str) -> Result<VideoRow, ApiError> {
         let row = self.get(id)?;
         self.check_taken_down(&row)?;
         self.jobs.keep(&row).await?;
@@ -213,7 +209,7 @@ impl Videos {
     }
 
     /// Returns an error if the video was taken down. Such videos must not be copied or passed on.
-    pub(crate) fn check_taken_down(&self, video: &VideoRow) -> Result<(), ApiError> {
+    pub fn check_taken_down(&self, video: &VideoRow) -> Result<(), ApiError> {
         match self.visibility.held_back(video)? {
             Some(HiddenReason::Hidden(standing)) if standing.action == Action::TakeDown => {
                 let status = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
@@ -224,7 +220,7 @@ impl Videos {
     }
 
     /// The explanation that viewers see for a hidden video.
-    pub(crate) fn why_hidden(&self, standing: &EffectiveMeasure) -> String {
+    pub fn why_hidden(&self, standing: &EffectiveMeasure) -> String {
         if standing.nodes == [self.key.node_id()] {
             return tr("message-hidden-why").with("reason", &standing.reason).to_string();
         }
@@ -233,7 +229,7 @@ impl Videos {
     }
 
     /// Joins the names of nodes: `a`, `a and b`, or `a, b and c`.
-    pub(crate) fn deciding_nodes(&self, standing: &EffectiveMeasure) -> String {
+    pub fn deciding_nodes(&self, standing: &EffectiveMeasure) -> String {
         let names: Vec<_> = standing.nodes.iter().map(|node| self.names.node(node)).collect();
         match names.as_slice() {
             [] => String::new(),
@@ -244,10 +240,10 @@ impl Videos {
 }
 
 /// Start of the next page, if there is one. `from` comes from the client, so the sum could overflow.
-pub(crate) fn next_page(from: usize, total: usize) -> Option<usize> {
+pub fn next_page(from: usize, total: usize) -> Option<usize> {
     from.checked_add(VIDEOS_PER_PAGE).filter(|next| *next < total)
 }
 
-pub(crate) fn unknown_video() -> ApiError {
+pub fn unknown_video() -> ApiError {
     ApiError::not_found("unknown-video", "This node does not have this video.")
 }

@@ -14,7 +14,7 @@ use subtle::ConstantTimeEq;
 
 use crate::{auth::audit::OPERATOR, error::ApiError};
 
-pub(crate) const COOKIE: &str = "horahora_session";
+pub const COOKIE: &str = "horahora_session";
 /// Maximum number of unused login links. Each start and each `horahora login` creates one.
 const LINKS: usize = 100;
 
@@ -23,42 +23,42 @@ const LINKS: usize = 100;
 pub struct Auth {
     token: String,
     hosts: Vec<String>,
-    pub(crate) people: People,
+    pub people: People,
     links: Mutex<BTreeSet<String>>,
 }
 
 /// The sender of a request.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Who {
+pub struct Who {
     /// Role. None without an account, or if the account is locked.
-    pub(crate) rank: Option<Rank>,
+    pub rank: Option<Rank>,
     /// Account. An admin with the node's token or a login link may have none.
-    pub(crate) person: Option<PersonRow>,
+    pub person: Option<PersonRow>,
     /// Whether the request has a token, either the node's or a user's.
-    pub(crate) by_token: bool,
+    pub by_token: bool,
     /// Whether the token is read-only.
-    pub(crate) reads: bool,
+    pub reads: bool,
     /// The session or token.
     login: Option<LoginId>,
 }
 
 /// The session or token that a pass or an open connection belongs to. It is valid only while the account has the same role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Owner {
-    pub(crate) login: LoginId,
+pub struct Owner {
+    pub login: LoginId,
     /// Role of the account. A token can have fewer rights.
-    pub(crate) role: Rank,
+    pub role: Rank,
 }
 
 impl Who {
     /// None if the sender has no rights.
-    pub(crate) fn owner(&self) -> Option<Owner> {
+    pub fn owner(&self) -> Option<Owner> {
         let rights = self.rank?;
         Some(Owner { login: self.login?, role: self.person.as_ref().map_or(rights, |person| person.rank) })
     }
 
     /// The account, if the request comes from a browser session. Some actions are too dangerous for a stolen token.
-    pub(crate) fn in_person(&self) -> Option<&PersonRow> {
+    pub fn in_person(&self) -> Option<&PersonRow> {
         self.person.as_ref().filter(|_| !self.by_token)
     }
 }
@@ -87,7 +87,7 @@ impl Auth {
     }
 
     /// Identifies the sender of a request from its headers.
-    pub(crate) fn who(&self, headers: &HeaderMap) -> Who {
+    pub fn who(&self, headers: &HeaderMap) -> Who {
         if self.has_token(headers) {
             return self.node_admin();
         }
@@ -148,12 +148,12 @@ impl Auth {
             || self.hosts.iter().any(|known| known.eq_ignore_ascii_case(name))
     }
 
-    pub(crate) fn viewer(&self, headers: &HeaderMap) -> Viewer {
+    pub fn viewer(&self, headers: &HeaderMap) -> Viewer {
         Viewer(self.who(headers).rank)
     }
 
     /// The account of the sender.
-    pub(crate) fn me(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+    pub fn me(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
         let message = "You need an account to do this. Create one at /sign-up.";
         self.who(headers)
             .person
@@ -162,7 +162,7 @@ impl Auth {
 
     /// The account of the sender, if the request comes from a browser session. A stolen token must not be able to create more
     /// tokens.
-    pub(crate) fn in_person(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+    pub fn in_person(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
         let message = "Log in with a browser to do this. A token is not enough.";
         let refused = || ApiError::new(StatusCode::FORBIDDEN, "session-needed", message);
         self.me(headers)?;
@@ -170,7 +170,7 @@ impl Auth {
     }
 
     /// The name of the sender in the moderation log.
-    pub(crate) fn sender_name(&self, headers: &HeaderMap) -> String {
+    pub fn sender_name(&self, headers: &HeaderMap) -> String {
         self.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |person| person.name)
     }
 }
@@ -182,7 +182,7 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The value of a cookie.
-pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     let all = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
     all.flat_map(|value| value.split(';')).find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
 }

@@ -25,7 +25,7 @@ const SMALL_BYTES: u64 = 2 << 20;
 
 /// The stored conversions. A file is named `KEY.MANIFEST`.
 #[derive(Debug)]
-pub(crate) struct Conversions {
+pub struct Conversions {
     folder: PathBuf,
     files: Mutex<LruCache<blake3::Hash, Stored>>,
     /// One conversion of small input and one of large input run at a time.
@@ -41,7 +41,7 @@ struct Stored {
 
 impl Conversions {
     /// Finds the files of earlier runs, and deletes unfinished ones.
-    pub(crate) fn open(folder: PathBuf) -> Self {
+    pub fn open(folder: PathBuf) -> Self {
         let mut found = Vec::new();
         for path in entries(&folder) {
             let read = || {
@@ -62,7 +62,7 @@ impl Conversions {
     }
 
     /// Opens a stored conversion.
-    pub(crate) fn get(&self, key: &blake3::Hash) -> Option<File> {
+    pub fn get(&self, key: &blake3::Hash) -> Option<File> {
         let stored = *self.files().get(key)?;
         File::open(self.path(key, &stored)).ok()
     }
@@ -73,7 +73,7 @@ impl Conversions {
     }
 
     /// Stores a conversion if `fits` finds disk space for it.
-    pub(crate) fn store(
+    pub fn store(
         &self,
         key: blake3::Hash,
         manifest: Cid,
@@ -102,7 +102,7 @@ impl Conversions {
     }
 
     /// Deletes the conversions for some manifests, and returns their number. Transfers that are under way continue.
-    pub(crate) fn delete(&self, is_unwanted: impl Fn(&Cid) -> bool) -> usize {
+    pub fn delete(&self, is_unwanted: impl Fn(&Cid) -> bool) -> usize {
         let mut unwanted: Vec<_> = self.files().iter().map(|(key, stored)| (*key, *stored)).collect();
         unwanted.retain(|(_, stored)| is_unwanted(&stored.manifest));
         for (key, stored) in &unwanted {

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// A page with a single message.
-pub(crate) fn message_page(
+pub fn message_page(
     state: &AppState,
     headers: &HeaderMap,
     status: StatusCode,
@@ -34,12 +34,12 @@ pub(crate) fn message_page(
 }
 
 /// Page for an unknown video. Videos that the viewer may not see get the same page, so that it does not reveal them.
-pub(crate) fn no_such_video(state: &AppState, headers: &HeaderMap) -> Response {
+pub fn no_such_video(state: &AppState, headers: &HeaderMap) -> Response {
     let (title, message) = (tr("message-no-video").to_string(), tr("message-no-video-do").to_string());
     message_page(state, headers, StatusCode::NOT_FOUND, &title, &message, "gone")
 }
 
-pub(crate) fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
+pub fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
     let who = state.auth.who(headers);
     let theme = auth::cookie(headers, "theme").filter(|theme| matches!(*theme, "light" | "dark"));
     let status = state.tools.status().borrow().clone();

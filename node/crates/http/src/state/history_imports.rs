@@ -7,10 +7,10 @@ const MAX_IMPORTS: usize = 4;
 
 /// The places of imports.
 #[derive(Debug)]
-pub(crate) struct HistoryImports {
-    pub(crate) places: Semaphore,
+pub struct HistoryImports {
+    pub places: Semaphore,
     /// Only one file is read at a time, so that all imports together need the memory of one.
-    pub(crate) reading: Mutex<()>,
+    pub reading: Mutex<()>,
 }
 
 impl Default for HistoryImports {

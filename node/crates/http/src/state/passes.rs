@@ -11,7 +11,7 @@ use horahora_protocol::{NodeKey, VideoId};
 use horahora_system::clock;
 use subtle::ConstantTimeEq as _;
 
-use super::{
+use crate::state::{
     AppState,
     auth::{Auth, Owner, Who},
 };
@@ -26,7 +26,7 @@ const PASS_BYTES: usize = 8 + 8 + 4 + SIGNATURE_BYTES;
 
 /// The files that a pass opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// The thumbnail. This pass lasts as long as its owner, because Kodi stores the address in its library.
     Image,
     /// Streams, downloads, subtitles and preview images.
@@ -35,9 +35,9 @@ pub(crate) enum Purpose {
 
 /// The claims of a pass, before its signature is checked.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Pass {
+pub struct Pass {
     /// Key of the video in the search index.
-    pub(crate) video_key: u64,
+    pub video_key: u64,
     login: LoginId,
     /// In days since 1970.
     last_day: u32,
@@ -46,7 +46,7 @@ pub(crate) struct Pass {
 
 impl Pass {
     /// Reads the pass at the start of a text.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let bytes = HEXLOWER.decode(text.as_bytes().get(..2 * PASS_BYTES)?).ok()?;
         let (video_key, rest) = bytes.split_first_chunk()?;
         let (login, rest) = rest.split_first_chunk()?;
@@ -68,7 +68,7 @@ impl std::fmt::Display for Pass {
 }
 
 /// Issues and checks passes.
-pub(crate) struct Passes([u8; 32]);
+pub struct Passes([u8; 32]);
 
 impl std::fmt::Debug for Passes {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -77,11 +77,11 @@ impl std::fmt::Debug for Passes {
 }
 
 impl Passes {
-    pub(crate) fn new(key: &NodeKey) -> Self {
+    pub fn new(key: &NodeKey) -> Self {
         Self(blake3::derive_key("horahora 2026-12 passes in addresses", &key.secret()))
     }
 
-    pub(crate) fn issue(&self, owner: Owner, purpose: Purpose, video: &VideoId) -> Pass {
+    pub fn issue(&self, owner: Owner, purpose: Purpose, video: &VideoId) -> Pass {
         let last_day = match purpose {
             Purpose::Image => u32::MAX,
             Purpose::Playback => day_after(PLAYBACK_DAYS),
@@ -90,7 +90,7 @@ impl Passes {
     }
 
     /// The owner's current rights, if the pass is valid for this purpose and video.
-    pub(crate) fn check(&self, auth: &Auth, pass: Pass, purpose: Purpose, video: &VideoId) -> Option<Who> {
+    pub fn check(&self, auth: &Auth, pass: Pass, purpose: Purpose, video: &VideoId) -> Option<Who> {
         let who = auth.who_has(pass.login);
         let expected = self.sign(who.owner()?, purpose, video, pass.last_day);
         let is_genuine = bool::from(expected.signature.ct_eq(&pass.signature));
@@ -115,7 +115,7 @@ fn day_after(days: u64) -> u32 {
 }
 
 /// Waits until an owner is no longer valid. Answers that stay open must end then. Without an owner, it waits for ever.
-pub(crate) async fn revoked(state: Arc<AppState>, owner: Option<Owner>) {
+pub async fn revoked(state: Arc<AppState>, owner: Option<Owner>) {
     let Some(owner) = owner else { return std::future::pending().await };
     let mut changes = state.store.changed_access();
     while state.auth.who_has(owner.login).owner() == Some(owner) {

@@ -18,19 +18,19 @@ type Found = Option<(Timestamp, Vec<VideoId>)>;
 #[derive(Debug, Default)]
 pub struct Popular {
     /// Most watched on all nodes.
-    pub(crate) watched: RecentVideos,
+    pub watched: RecentVideos,
     /// Most watched on this node.
-    pub(crate) here: RecentVideos,
+    pub here: RecentVideos,
 }
 
 /// One row, cached separately for each kind of access.
 #[derive(Debug, Default)]
-pub(crate) struct RecentVideos(Mutex<[Found; 3]>);
+pub struct RecentVideos(Mutex<[Found; 3]>);
 
 impl RecentVideos {
     /// Returns the cached row, or searches again if it is too old. Only one visitor waits for the search. The others get the
     /// old row, which is empty just after a start.
-    pub(crate) async fn get(
+    pub async fn get(
         &self,
         viewer: Viewer,
         find: impl AsyncFnOnce() -> Result<Vec<VideoId>, ApiError>,

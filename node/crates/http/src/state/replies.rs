@@ -24,13 +24,13 @@ pub struct Replies(Mutex<VecDeque<(Cid, Arc<Vec<Reply>>)>>);
 
 impl Replies {
     /// The cached comments for a manifest.
-    pub(crate) fn get(&self, manifest: &Cid) -> Option<Arc<Vec<Reply>>> {
+    pub fn get(&self, manifest: &Cid) -> Option<Arc<Vec<Reply>>> {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kept.iter().find(|(known, _)| known == manifest).map(|(_, replies)| Arc::clone(replies))
     }
 
     /// Adds comments to the cache and removes the oldest entries if it is full.
-    pub(crate) fn keep(&self, manifest: Cid, replies: Arc<Vec<Reply>>) {
+    pub fn keep(&self, manifest: Cid, replies: Arc<Vec<Reply>>) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kept.retain(|(known, _)| *known != manifest);
         kept.push_front((manifest, replies));
@@ -38,13 +38,13 @@ impl Replies {
     }
 }
 
-pub(crate) fn reply_files(manifest: &Manifest) -> Vec<&File> {
+pub fn reply_files(manifest: &Manifest) -> Vec<&File> {
     let looks = manifest.looks.iter().rev().filter_map(|look| look.info.as_ref());
     looks.take(FILES).chain(&manifest.info).collect()
 }
 
 /// Reads the comments from these files and caches them.
-pub(crate) async fn read_replies(
+pub async fn read_replies(
     state: &AppState,
     manifest: Cid,
     infos: Vec<Vec<u8>>,

@@ -9,7 +9,7 @@ use crate::state::AppState;
 
 /// Extracts the viewer from the session or token of a request.
 #[derive(Debug)]
-pub(crate) struct CurrentViewer(pub(crate) Viewer);
+pub struct CurrentViewer(pub Viewer);
 
 impl FromRequestParts<Arc<AppState>> for CurrentViewer {
     type Rejection = std::convert::Infallible;

@@ -1,0 +1,140 @@
+//! The user's own account: login, sessions, password, export and deletion.
+
+use std::net::SocketAddr;
+
+use axum::{
+    Json,
+    extract::{ConnectInfo, Path, State},
+    http::{HeaderMap, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use horahora_accounts::{PersonRow, SessionView};
+use horahora_http::{
+    auth::{client, session::session_cookie, sign_up::Credentials},
+    error::ApiError,
+    state::Shared,
+};
+use serde::Deserialize;
+
+use crate::{
+    library::shelves,
+    lists::lists_of,
+    types::people::{Account, Export, LoginLink, Person, Session},
+};
+
+/// `POST /api/v1/session`
+pub(crate) async fn api_log_in(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Json(typed): Json<Credentials>,
+) -> Result<Response, ApiError> {
+    let (person, cookie) = state.accounts.log_in(&typed, &from, &headers).await?;
+    Ok(([(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
+}
+
+/// `DELETE /api/v1/account/session`
+pub(crate) async fn api_log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    let cookie = state.accounts.end_session(&headers).await?;
+    Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
+}
+
+/// `POST /api/v1/people`
+pub(crate) async fn api_sign_up(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(typed): Json<Credentials>,
+) -> Result<Response, ApiError> {
+    let (person, cookie) = state.accounts.create(&typed, &headers).await?;
+    Ok((StatusCode::CREATED, [(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
+}
+
+/// `GET /api/v1/account`
+pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Account>, ApiError> {
+    let person = state.auth.me(&headers)?;
+    let sessions = state.people.sessions_of(&person.id)?;
+    let Person { id, name, rank, since, locked } = Person::from(&person);
+    let session = |view: SessionView| Session {
+        id: view.id,
+        agent: view.row.agent,
+        since: view.row.made.0,
+        seen: view.row.seen.0,
+    };
+    let sessions = sessions.into_iter().map(session).collect();
+    Ok(Json(Account { id, name, rank, since, locked, sessions }))
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Passwords {
+    old: String,
+    new: String,
+    password: String,
+}
+
+/// `POST /api/v1/account/password` `{"old", "new"}`
+pub(crate) async fn api_password(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Json(typed): Json<Passwords>,
+) -> Result<Response, ApiError> {
+    let person = state.auth.me(&headers)?;
+    state
+        .people
+        .change_password(&person.id, &typed.old, &typed.new, &client::client(from.ip(), &headers).to_string())
+        .await?;
+    let cookie = state.accounts.restart_session(&person, &headers).await?;
+    Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
+}
+
+/// `DELETE /api/v1/account/sessions/{session}`
+pub(crate) async fn end_session(
+    State(state): Shared,
+    Path(session): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    state.people.end_session_of(&state.auth.me(&headers)?.id, &session).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `GET /api/v1/account/export`
+pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<Json<Export>, ApiError> {
+    let person = state.auth.in_person(&headers)?;
+    let secret_key =
+        person.key().map(|key| key.secret().iter().map(|byte| format!("{byte:02x}")).collect::<String>());
+    let (shelves, lists) = (shelves(&state, &person)?, lists_of(&state, &person)?);
+    let app_settings = state.people.all_app_settings(&person.id)?;
+    let Person { id, name, rank, since, locked } = Person::from(&person);
+    Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings }))
+}
+
+/// `DELETE /api/v1/account` `{"password"}`
+pub(crate) async fn remove(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    Json(typed): Json<Passwords>,
+) -> Result<Response, ApiError> {
+    let person = state.auth.me(&headers)?;
+    state.accounts.remove(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
+    Ok(([(header::SET_COOKIE, session_cookie("", &headers))], StatusCode::NO_CONTENT).into_response())
+}
+
+impl From<&PersonRow> for Person {
+    /// Converts an account to the form that its owner and admins see.
+    fn from(row: &PersonRow) -> Self {
+        Self {
+            id: row.id.to_string(),
+            name: row.name.clone(),
+            rank: row.rank.into(),
+            since: row.since.0,
+            locked: row.banned.clone(),
+        }
+    }
+}
+
+/// `POST /api/v1/login-links`: creates a login link.
+pub(crate) async fn login_link(State(state): Shared) -> Json<LoginLink> {
+    Json(LoginLink { path: format!("/login?key={}", state.auth.login_key()) })
+}

@@ -1,0 +1,85 @@
+//! Export and import of videos as a CAR file, for offline transfer.
+
+use std::{io, sync::Arc};
+
+use axum::{
+    Json,
+    body::Body,
+    extract::{Query, RawQuery, State},
+    response::Response,
+};
+use futures::StreamExt;
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    format,
+    media::car::{Follow, file, write},
+    queries::search::SearchQuery,
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_protocol::Cid;
+use horahora_search::Page;
+use horahora_storage::tables::VIDEOS;
+use horahora_system::clock;
+use serde::Deserialize;
+
+use crate::types::videos::Imported;
+
+/// `GET /api/v1/archive.car`: exports the complete videos on this node, or those that a search finds.
+pub(crate) async fn export(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    RawQuery(raw): RawQuery,
+) -> Result<Response, ApiError> {
+    let roots = roots(&state, viewer, raw.as_deref()).await?;
+    let name = format!("horahora-{}.car", format::date(clock::now().0));
+    Ok(file(&name, write(state.blobs.clone(), roots, Follow::Manifest, Arc::default())))
+}
+
+/// `POST /api/v1/archive.car`: imports the videos of a CAR file.
+pub(crate) async fn import(
+    State(state): Shared,
+    Query(into): Query<ImportQuery>,
+    body: Body,
+) -> Result<Json<Imported>, ApiError> {
+    let group = state.memberships.destination(into.group.as_deref().unwrap_or_default())?;
+    let pieces = body.into_data_stream().map(|piece| piece.map_err(io::Error::other));
+    let taken = state.jobs.take_car(pieces, group).await?;
+    Ok(Json(Imported {
+        videos: taken.videos,
+        others: taken.others,
+        incomplete: taken.incomplete.iter().map(ToString::to_string).collect(),
+        damaged: taken.damaged,
+        bytes: taken.bytes,
+    }))
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ImportQuery {
+    group: Option<String>,
+}
+
+/// The manifests of all copies of videos that are complete on this node, without videos that were taken down.
+async fn roots(state: &AppState, viewer: Viewer, raw: Option<&str>) -> Result<Vec<Cid>, ApiError> {
+    let videos = if raw.unwrap_or_default().is_empty() {
+        state.store.scan(&VIDEOS, b"", None, usize::MAX)?.into_iter().map(|(_, video)| video).collect()
+    } else {
+        let asked = SearchQuery::read(raw)?;
+        asked.check_group(&state.visibility, viewer)?;
+        let all = usize::try_from(state.search.total(horahora_ledger::groups::Visibility::Trusted)?)
+            .unwrap_or(usize::MAX)
+            .max(1);
+        let found = state.search.find(asked.query(viewer), Page { skip: 0, limit: all }).await?;
+        let rows = found.ids.iter().map(|id| state.catalogue.video(id)).collect::<Result<Vec<_>, _>>()?;
+        rows.into_iter().flatten().collect::<Vec<_>>()
+    };
+    let mut roots = Vec::new();
+    for video in videos.iter().filter(|video| state.videos.check_taken_down(video).is_ok()) {
+        for manifest in state.catalogue.different_copies(video)? {
+            if state.catalogue.holding(&manifest)?.is_whole() {
+                roots.push(manifest);
+            }
+        }
+    }
+    Ok(roots)
+}

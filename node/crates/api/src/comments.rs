@@ -1,0 +1,168 @@
+//! Comments, danmaku, votes and views of a video.
+
+use std::net::SocketAddr;
+
+use axum::{
+    Json,
+    extract::{ConnectInfo, Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
+use horahora_accounts::Shelf;
+use horahora_http::{
+    auth::client::client,
+    error::ApiError,
+    services::comments::post_id,
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_protocol::community::{Place, Vote, What};
+use horahora_storage::tables::SaidRow;
+use serde::Deserialize;
+
+use crate::types::{
+    Id,
+    talk::{AllDanmaku, Comment, Comments, Views, Voted, Votes},
+};
+
+const WHITE: u32 = 0xff_ffff;
+
+/// `GET /api/v1/videos/{video}/comments`
+pub(crate) async fn comments(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<Json<Comments>, ApiError> {
+    let video = state.videos.get(&id)?;
+    let rows = state.visible_comments.comments(viewer, &video)?;
+    let tally = state.visible_comments.tally(&video)?;
+    Ok(Json(Comments {
+        items: rows.iter().map(|row| comment_for(&state, row)).collect(),
+        count: state.visible_comments.count(viewer, &video, tally.comments, &rows)?,
+        votes: Votes { up: tally.up, down: tally.down },
+        views: Views { here: tally.viewed_on(&state.key.node_id()), everywhere: tally.viewed() },
+        off: state.visible_comments.disabled_features(&video)?,
+    }))
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct NewComment {
+    #[serde(default)]
+    text: String,
+    reply_to: Option<String>,
+}
+
+/// `POST /api/v1/videos/{video}/comments`
+pub(crate) async fn comment(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(new): Json<NewComment>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let video = state.videos.get(&id)?;
+    let reply_to = new.reply_to.as_deref().map(post_id).transpose()?;
+    let said = state.comments.post(&headers, &video, What::Comment { text: new.text, reply_to }).await?;
+    Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Removed {
+    reason: String,
+}
+
+/// `DELETE /api/v1/comments/{act}`: removes your own comment, or any as a moderator.
+pub(crate) async fn remove_comment(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(removed): Json<Removed>,
+) -> Result<Response, ApiError> {
+    let done = state.comments.remove(&headers, &post_id(&id)?, &removed.reason).await?;
+    Ok((StatusCode::NO_CONTENT, done.map(axum::Extension), ()).into_response())
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct NewVote {
+    vote: Vote,
+}
+
+/// `POST /api/v1/videos/{video}/vote`
+pub(crate) async fn vote(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(new): Json<NewVote>,
+) -> Result<Json<Voted>, ApiError> {
+    let video = state.videos.get(&id)?;
+    state.comments.post(&headers, &video, What::Vote(new.vote)).await?;
+    let tally = state.community.tally(&video.id)?;
+    Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote.into() }))
+}
+
+/// `GET /api/v1/videos/{video}/danmaku`: danmaku comments by users, in the form that players read.
+pub(crate) async fn danmaku(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<Json<AllDanmaku>, ApiError> {
+    let video = state.videos.get(&id)?;
+    let comments = state.comments.danmaku_for_players(viewer, &video)?;
+    Ok(Json(AllDanmaku { form: "plain".to_owned(), comments }))
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct NewDanmaku {
+    at_ms: u64,
+    #[serde(default)]
+    text: String,
+    colour: Option<u32>,
+    place: Option<Place>,
+}
+
+/// `POST /api/v1/videos/{video}/danmaku`
+pub(crate) async fn add_danmaku(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(new): Json<NewDanmaku>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let video = state.videos.get(&id)?;
+    let (colour, place) = (new.colour.unwrap_or(WHITE).min(WHITE), new.place.unwrap_or(Place::Scroll));
+    let what = What::Danmaku { at_ms: new.at_ms, text: new.text, colour, place };
+    let said = state.comments.post(&headers, &video, what).await?;
+    Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
+}
+
+/// `POST /api/v1/videos/{video}/view`: counts a view.
+pub(crate) async fn view(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    let video = state.videos.get(&id)?;
+    state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
+    if let Some(person) = state.auth.who(&headers).person {
+        state.people.put_on(&person.id, Shelf::History, &video.id)?;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn comment_for(state: &AppState, row: &SaidRow) -> Comment {
+    let (text, reply_to) = match &row.what {
+        What::Comment { text, reply_to } => (text.as_str(), reply_to.map(|to| to.to_string())),
+        What::Danmaku { text, .. } => (text.as_str(), None),
+        What::Vote(_) | What::Erase { .. } => ("", None),
+    };
+    let gone = state.comments.why_hidden(row);
+    Comment {
+        id: row.id.to_string(),
+        who: row.who.to_string(),
+        name: row.name.clone(),
+        node: row.home.to_string(),
+        at: row.at.0,
+        text: gone.is_none().then(|| text.to_owned()),
+        reply_to,
+        gone,
+    }
+}

@@ -1,0 +1,132 @@
+//! Health checks, backups and scrubs. For admins and `horahora doctor`.
+
+use axum::{
+    Json,
+    body::Body,
+    extract::State,
+    http::{HeaderMap, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    auth::audit::ActionText,
+    error::ApiError,
+    format::date,
+    state::{AppState, Shared},
+};
+use horahora_replication::{backup, scrub::Round, statistics::Sample};
+use horahora_storage::{
+    db::Batch,
+    tables::{BACKUP_AT, BACKUP_KEY},
+};
+use horahora_system::clock;
+use horahora_web::{Finding, tr};
+use tokio_util::io::ReaderStream;
+
+use crate::types::measures::{self, Health, LeftWith, LostParts, Scrubbed};
+
+/// `GET /api/v1/health`
+pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> {
+    state.tools.test().await;
+    let (now, findings) = state.health.examine().await?;
+    Ok(Json(Health {
+        findings: findings.into_iter().map(Into::into).collect(),
+        now: now.into(),
+        history: state.history.all()?.into_iter().map(Into::into).collect(),
+    }))
+}
+
+impl From<Finding> for measures::Finding {
+    fn from(finding: Finding) -> Self {
+        // Programs find a check by its fixed name.
+        let Finding { name, state, said, todo, .. } = finding;
+        Self { state, title: name.to_owned(), said, todo }
+    }
+}
+
+impl From<Sample> for measures::Sample {
+    fn from(sample: Sample) -> Self {
+        Self {
+            at: sample.at.0,
+            held: sample.held,
+            free: sample.free,
+            videos: sample.videos,
+            ours: sample.ours,
+            single: sample.single,
+            lost: sample.lost,
+            received: sample.received,
+            sent: sample.sent,
+        }
+    }
+}
+
+/// `GET /api/v1/backup`
+pub(crate) async fn download(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    // A backup contains the node's key, so a stolen access token must not be enough. The node's own token belongs to no user.
+    if state.auth.who(&headers).person.is_some() {
+        state.auth.in_person(&headers)?;
+    }
+    let (dir, store) = (state.config.data_dir.clone(), state.store.clone());
+    let made = tokio::task::spawn_blocking(move || backup::make(&dir, &store)).await;
+    let file = made.map_err(ApiError::ours)?.map_err(ApiError::ours)?;
+    let bytes = file.metadata().map_err(ApiError::ours)?.len();
+    let mut batch = Batch::default();
+    batch.put(&BACKUP_AT, BACKUP_KEY, &clock::now());
+    state.store.write(batch)?;
+    let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
+    let name: String = state.name.chars().map(plain).collect();
+    let by = state.auth.sender_name(&headers);
+    let told = [
+        (header::CONTENT_TYPE, "application/gzip".to_owned()),
+        (header::CONTENT_LENGTH, bytes.to_string()),
+        (header::CACHE_CONTROL, "no-store".to_owned()),
+        (
+            header::CONTENT_DISPOSITION,
+            format!("attachment; filename=\"horahora-{name}-{}.tar.gz\"", date(clock::now().0)),
+        ),
+    ];
+    let body = Body::from_stream(ReaderStream::new(tokio::fs::File::from_std(file)));
+    // Reads are not logged automatically.
+    state.moderation.note(&by, ActionText::new(|| tr("did-backup")).0)?;
+    Ok((told, body).into_response())
+}
+
+/// `POST /api/v1/backup`: stores a small backup on other members.
+pub(crate) async fn leave(
+    State(state): Shared,
+) -> Result<(axum::Extension<ActionText>, Json<LeftWith>), ApiError> {
+    let left = state.deposits.renew().await;
+    let left = left.map_err(|error| {
+        ApiError::new(
+            StatusCode::CONFLICT,
+            "no-keeper",
+            format!("No member could store the backup: {error:#}."),
+        )
+    })?;
+    let left = LeftWith { at: left.at.0, with: left.with.iter().map(ToString::to_string).collect() };
+    let done = axum::Extension(ActionText::new(|| tr("did-backup-left")));
+    Ok((done, Json(left)))
+}
+
+/// `GET /api/v1/scrub`
+pub(crate) async fn scrub(State(state): Shared) -> Result<Json<Scrubbed>, ApiError> {
+    Ok(Json(scrubbed(&state, &state.scrub.round()?.unwrap_or_default())))
+}
+
+/// `POST /api/v1/scrub`
+pub(crate) async fn scrub_now(State(state): Shared) -> Result<(StatusCode, Json<Scrubbed>), ApiError> {
+    Ok((StatusCode::ACCEPTED, Json(scrubbed(&state, &state.scrub.now()?))))
+}
+
+fn scrubbed(state: &AppState, round: &Round) -> Scrubbed {
+    let lost = round.lost.iter().map(|(video, blobs)| LostParts { video: video.to_string(), blobs: *blobs });
+    Scrubbed {
+        begun: round.begun.0,
+        ended: round.ended.map(|at| at.0),
+        blobs: round.blobs,
+        bytes: round.bytes,
+        of_bytes: state.catalogue.totals().bytes,
+        healed: round.healed,
+        swept: round.swept,
+        lost: lost.collect(),
+    }
+}

@@ -1,0 +1,91 @@
+//! Import of folders on the node's host.
+
+use axum::{
+    Json,
+    body::Bytes,
+    extract::{Query, State},
+    http::StatusCode,
+};
+use horahora_archive::jobs::{Preview, PreviewedVideo, Standing};
+use horahora_http::{error::ApiError, state::Shared};
+use horahora_sources::to_path;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::{
+    requests::{group_of, read},
+    types::{
+        Id,
+        imports::{Archived, FoundVideo, ImportPreview},
+        requests::LeftOutPart,
+    },
+};
+
+/// `POST /api/v1/imports`
+pub(crate) async fn import(State(state): Shared, body: Bytes) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let body = read(&body)?;
+    let Some(dir) = body["dir"].as_str() else {
+        let message = "Send {\"dir\": \"/path\"} with a folder or file on the node's host.";
+        return Err(ApiError::bad("no-such-folder", message));
+    };
+    let group = group_of(&state, &body).await?;
+    let id = state.requests.import(&to_path(dir.to_owned()), group).await?;
+    Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
+}
+
+/// Folder or file to preview.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Asked {
+    dir: Option<String>,
+    group: Option<String>,
+}
+
+/// `GET /api/v1/imports`
+pub(crate) async fn preview(
+    State(state): Shared,
+    Query(asked): Query<Asked>,
+) -> Result<Json<ImportPreview>, ApiError> {
+    let Some(dir) = asked.dir else {
+        let message = "Add ?dir=/path with a folder or file on the node's host.";
+        return Err(ApiError::bad("no-such-folder", message));
+    };
+    let group = group_of(&state, &json!({ "group": asked.group })).await?;
+    Ok(Json(state.requests.preview_import(&to_path(dir), group).await?.into()))
+}
+
+impl From<Preview> for ImportPreview {
+    fn from(preview: Preview) -> Self {
+        let parts = |parts: Vec<(String, String)>| parts.into_iter().map(Into::into).collect();
+        Self {
+            videos: preview.videos.into_iter().map(Into::into).collect(),
+            left_out: parts(preview.left),
+            ignored: parts(preview.ignored),
+            reason: preview.reason,
+        }
+    }
+}
+
+impl From<PreviewedVideo> for FoundVideo {
+    fn from(video: PreviewedVideo) -> Self {
+        Self {
+            id: video.id.map(|id| id.to_string()),
+            title: video.title,
+            files: video.files,
+            beside: video.beside,
+            bytes: video.bytes,
+            archived: match video.standing {
+                Standing::New => Archived::No,
+                Standing::Same => Archived::Same,
+                Standing::Incomplete => Archived::Incomplete,
+                Standing::Worse => Archived::Worse,
+                Standing::Better => Archived::Better,
+            },
+        }
+    }
+}
+
+impl From<(String, String)> for LeftOutPart {
+    fn from((name, reason): (String, String)) -> Self {
+        Self { name, reason }
+    }
+}

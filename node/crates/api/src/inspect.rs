@@ -1,0 +1,144 @@
+//! Information about a URL before it is archived.
+
+use axum::{
+    Json,
+    extract::{Query, State},
+    http::StatusCode,
+};
+use horahora_http::{
+    error::ApiError,
+    format::{size, time},
+    state::{AppState, Shared},
+};
+use horahora_sources::{Kind, LinkInfo};
+use horahora_system::source_url::pasted_one;
+use horahora_web::tr;
+use serde::Deserialize;
+
+use crate::types::requests::{Estimate, First, Inspected};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct InspectQuery {
+    #[serde(default)]
+    url: String,
+    /// Whether to skip asking the site.
+    #[serde(default)]
+    offline: bool,
+}
+
+/// `GET /api/v1/inspect?url=…&offline=true`
+pub(crate) async fn inspect(
+    State(state): Shared,
+    Query(InspectQuery { url, offline }): Query<InspectQuery>,
+) -> Result<Json<Inspected>, ApiError> {
+    let url = pasted_one(&url)?;
+    let found = state.requests.inspect(&url, offline).await?;
+    let not_ready = || {
+        let message = "yt-dlp is being installed. Try again in a minute.";
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", message)
+    };
+    let found = found.ok_or_else(not_ready)?;
+    inspected(&state, url, found).map(Json)
+}
+
+fn inspected(state: &AppState, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
+    let video = found.id.as_ref().and_then(|id| id.parse().ok());
+    let here = match video.filter(|_| found.kind == Kind::Video) {
+        Some(video) => state.catalogue.video(&video)?.filter(|row| row.manifest.is_some()),
+        None => None,
+    };
+    let (first, estimate) = (first_of(state, &found)?, estimate(state, &url, &found));
+    Ok(Inspected {
+        says: summary(&found, here.is_some(), first, estimate.as_ref()),
+        url,
+        extractor: found.extractor,
+        kind: found.kind,
+        id: found.id,
+        title: found.title,
+        count: found.count,
+        archived: here.is_some(),
+        first,
+        estimate,
+    })
+}
+
+/// The number of archived videos among the first ones of a list.
+fn first_of(state: &AppState, found: &LinkInfo) -> Result<Option<First>, ApiError> {
+    if found.kind != Kind::Playlist || found.first.is_empty() {
+        return Ok(None);
+    }
+    let mut archived = 0;
+    for item in &found.first {
+        let row = state.catalogue.video(&item.id)?;
+        archived += u64::from(row.is_some_and(|row| row.manifest.is_some()));
+    }
+    Ok(Some(First { listed: found.first.len() as u64, archived }))
+}
+
+/// Estimates the disk space and time to archive a URL, from the video lengths in the listing or from the videos on this
+/// node.
+fn estimate(state: &AppState, url: &str, found: &LinkInfo) -> Option<Estimate> {
+    let count = match found.kind {
+        Kind::Playlist => found.count.unwrap_or(found.first.len() as u64),
+        Kind::Video => 1,
+        Kind::Unsupported => 0,
+    };
+    if count == 0 || found.first.is_empty() {
+        return None;
+    }
+    let lengths: Vec<f64> = found.first.iter().filter_map(|item| item.duration_s).collect();
+    let held = state.catalogue.totals();
+    let each = if lengths.is_empty() {
+        if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO }
+    } else {
+        (lengths.iter().sum::<f64>() / lengths.len() as f64 * BYTES_A_SECOND) as u64
+    };
+    let pace = state.requests.ingest().requests_per_minute(url);
+    let asking = pace.map_or(0, |pace| count * REQUESTS_A_VIDEO * 60 / u64::from(pace.max(1)));
+    let bytes = count * each;
+    Some(Estimate { bytes, seconds: asking.max(bytes / LINE_BYTES_A_SECOND) })
+}
+
+/// Number of stored videos from which their average size is used.
+const MANY: u64 = 10;
+/// Assumed size of a video with its lower resolutions if nothing is known.
+const BYTES_A_VIDEO: u64 = 150_000_000;
+/// Assumed size per second of a video: 5 Mbit/s for all resolutions.
+const BYTES_A_SECOND: f64 = 600_000.0;
+/// Requests that one video from Niconico takes. Other sites take 3 to 8.
+const REQUESTS_A_VIDEO: u64 = 4;
+/// Assumed download speed: 40 Mbit/s, a typical home connection.
+const LINE_BYTES_A_SECOND: u64 = 5_000_000;
+
+/// Summary of the result for users.
+fn summary(found: &LinkInfo, here: bool, first: Option<First>, estimate: Option<&Estimate>) -> String {
+    let site = found.site.as_deref().unwrap_or("generic");
+    let what = match (found.kind, site) {
+        (Kind::Unsupported, _) => {
+            return tr("says-nothing").into();
+        }
+        (_, "generic") => tr("says-page"),
+        (Kind::Video, site) => tr("says-video").with("site", site),
+        (Kind::Playlist, site) => match found.count {
+            Some(count) => tr("says-list-about").with("n", count).with("site", site),
+            None => tr("says-list").with("site", site),
+        },
+    };
+    let title = found.title.as_ref().map(|title| format!(" \u{201c}{title}\u{201d}")).unwrap_or_default();
+    let here = match first {
+        _ if here => Some(tr("says-here")),
+        Some(First { listed, archived }) if archived > 0 && found.count == Some(listed) => {
+            Some(tr("says-known").with("known", archived))
+        }
+        Some(First { listed, archived }) if archived > 0 => {
+            Some(tr("says-known-first").with("known", archived).with("listed", listed))
+        }
+        _ => None,
+    };
+    let here = here.map(|here| format!(" {here}")).unwrap_or_default();
+    let takes = estimate.filter(|_| found.kind == Kind::Playlist).map_or_else(String::new, |estimate| {
+        let takes = tr("says-takes").with("size", size(estimate.bytes)).with("time", time(estimate.seconds));
+        format!(" {takes}")
+    });
+    format!("{what}{title}{here}{takes}")
+}

@@ -1,0 +1,102 @@
+//! Jobs of this node, and jobs of other members of its groups.
+
+use axum::{Json, extract::State};
+use horahora_http::{
+    error::ApiError,
+    format::without_folders,
+    params::LARGEST_PAGE,
+    services::{archiving::without_path, job_status::job_keys},
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_net::claims::JobView as Claimed;
+use horahora_protocol::NodeId;
+use horahora_storage::tables::{JobKey, JobRow, State as Stand};
+
+use crate::types::{
+    Items,
+    requests::{self, Job, JobFailure, JobStanding, OwnJob, SharedJob},
+};
+
+/// `GET /api/v1/jobs`: open jobs.
+pub(crate) async fn jobs(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+) -> Result<Json<Items<Job>>, ApiError> {
+    let open = state.job_status.open(viewer, LARGEST_PAGE)?;
+    let mut views = state.claims.views(job_keys(&open)).await;
+    let mut item = |row: &JobRow| {
+        let mut job = listed_job(&state, job_response(&state, row), views.remove(&row.key.text()).as_ref());
+        if job.standing.state == Some(requests::State::Queued)
+            && let Some(why) = state.job_status.why_paused(row)
+        {
+            job.standing.reason = Some(why);
+        }
+        job
+    };
+    let mut items: Vec<_> = open.iter().map(&mut item).collect();
+    // Jobs that only other members have.
+    views.retain(|_, view| view.claimant.is_some() && state.visibility.shows_group(viewer, &view.group));
+    items.extend(views.values().map(|view| {
+        let standing = JobStanding { id: view.job.clone(), ..JobStanding::default() };
+        listed_job(&state, Job { standing, own: None, shared: None }, Some(view))
+    }));
+    Ok(Json(Items { items }))
+}
+
+/// Adds the parts of the job's id, and its assignment in the group.
+fn listed_job(state: &AppState, mut job: Job, view: Option<&Claimed>) -> Job {
+    let standing = &mut job.standing;
+    let (kind, subject) = standing.id.split_once('/').unwrap_or((&standing.id, ""));
+    (standing.kind, standing.subject) = (kind.to_owned(), Some(subject.to_owned()));
+    standing.job = Some(standing.id.clone());
+    let Some(view) = view else { return job };
+    if view.claimant.is_some_and(|node| node != state.key.node_id()) {
+        (standing.state, standing.progress) = (Some(requests::State::Running), Some(view.progress));
+    }
+    if standing.reason.is_none() {
+        standing.reason = state.job_status.explain(view);
+    }
+    let failure = |(node, code, reason): &(NodeId, String, String)| JobFailure {
+        node: node.to_string(),
+        code: code.clone(),
+        reason: without_folders(reason),
+    };
+    job.shared = Some(SharedJob {
+        group: view.group.to_string(),
+        claimant: view.claimant.map(|node| node.to_string()),
+        epoch: view.epoch.into(),
+        witnessed: view.witnessed,
+        next: view.next.map(|node| node.to_string()),
+        failures: view.failures.iter().map(failure).collect(),
+    });
+    job
+}
+
+/// Converts a job of this node.
+pub(super) fn job_response(state: &AppState, job: &JobRow) -> Job {
+    let now = state.live.of(&job.key.text());
+    let kind = match job.key {
+        JobKey::List { .. } => "list",
+        JobKey::Capture { .. } => "capture",
+        JobKey::Rendition { .. } => "rendition",
+        JobKey::Keep { .. } => "keep",
+        JobKey::Look { .. } => "look",
+    };
+    let standing = JobStanding {
+        id: job.key.text(),
+        kind: kind.to_owned(),
+        state: Some(job.state.into()),
+        reason: job.reason.as_deref().map(without_folders),
+        progress: Some(now.as_ref().map_or(0.0, |now| now.fraction)),
+        ..JobStanding::default()
+    };
+    let own = OwnJob {
+        title: without_path(&job.title),
+        video: job.video.as_ref().map(ToString::to_string),
+        code: job.code,
+        attempts: job.attempts.into(),
+        not_before: (job.state == Stand::Waiting).then_some(job.not_before.0),
+        doing: now.map(|now| now.doing),
+    };
+    Job { standing, own: Some(own), shared: None }
+}

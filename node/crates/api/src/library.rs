@@ -1,0 +1,175 @@
+//! Favourites, videos to watch later, and watch history.
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_accounts::{PersonRow, Progress, Shelf};
+use horahora_http::{
+    error::ApiError,
+    queries::library::ShelfQuery,
+    services::videos::{next_page, unknown_video},
+    state::{AppState, Shared},
+};
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::tables::VideoRow;
+use serde::Deserialize;
+
+use crate::types::{
+    people::{self, Kept, OnShelf, Shelves},
+    progress::Played,
+};
+
+/// `GET /api/v1/account/favourites?from`
+pub(crate) async fn favourites(
+    State(state): Shared,
+    Query(view): Query<ShelfQuery>,
+    headers: HeaderMap,
+) -> Result<Json<people::Shelf>, ApiError> {
+    shelf(&state, &headers, Shelf::Favourites, view.from)
+}
+
+/// `PUT /api/v1/account/favourites/{video}`
+pub(crate) async fn keep_favourite(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    let (me, video) = (state.auth.me(&headers)?.id, state.videos.visible(&headers, &id)?.id);
+    state.people.put_on(&me, Shelf::Favourites, &video)?;
+    state.people.tell_apps(&me, &video);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/account/favourites/{video}`
+pub(crate) async fn drop_favourite(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    off_shelf(&state, &headers, Shelf::Favourites, &id)
+}
+
+/// `GET /api/v1/account/later?from`
+pub(crate) async fn later(
+    State(state): Shared,
+    Query(view): Query<ShelfQuery>,
+    headers: HeaderMap,
+) -> Result<Json<people::Shelf>, ApiError> {
+    shelf(&state, &headers, Shelf::Later, view.from)
+}
+
+/// `PUT /api/v1/account/later/{video}`
+pub(crate) async fn keep_for_later(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    let me = state.auth.me(&headers)?.id;
+    state.people.put_on(&me, Shelf::Later, &state.videos.visible(&headers, &id)?.id)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/account/later/{video}`
+pub(crate) async fn drop_later(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    off_shelf(&state, &headers, Shelf::Later, &id)
+}
+
+/// `GET /api/v1/account/history?from`
+pub(crate) async fn history(
+    State(state): Shared,
+    Query(view): Query<ShelfQuery>,
+    headers: HeaderMap,
+) -> Result<Json<people::Shelf>, ApiError> {
+    shelf(&state, &headers, Shelf::History, view.from)
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Rest {
+    paused: bool,
+}
+
+/// `POST /api/v1/account/history` `{"paused"}`
+pub(crate) async fn rest(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(rest): Json<Rest>,
+) -> Result<StatusCode, ApiError> {
+    state.people.set_paused(&state.auth.me(&headers)?.id, rest.paused)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/account/history`
+pub(crate) async fn clear_history(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
+    state.people.take_off(&state.auth.me(&headers)?.id, Shelf::History, None)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/account/history/{video}`
+pub(crate) async fn forget(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    off_shelf(&state, &headers, Shelf::History, &id)
+}
+
+fn off_shelf(state: &AppState, headers: &HeaderMap, shelf: Shelf, id: &str) -> Result<StatusCode, ApiError> {
+    let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
+    let me = state.auth.me(headers)?.id;
+    state.people.take_off(&me, shelf, Some(&video))?;
+    state.people.tell_apps(&me, &video);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn shelf(
+    state: &AppState,
+    headers: &HeaderMap,
+    shelf: Shelf,
+    from: usize,
+) -> Result<Json<people::Shelf>, ApiError> {
+    let person = state.auth.me(headers)?;
+    let all = state.people.shelf(&person.id, shelf)?;
+    let (total, rows) = state.videos.page_of(state.auth.viewer(headers), all, from)?;
+    let item = |(video, at): (VideoRow, Timestamp)| Kept {
+        video: video.id.to_string(),
+        title: video.title,
+        at: at.0,
+    };
+    Ok(Json(people::Shelf {
+        items: rows.into_iter().map(item).collect(),
+        total: total as u64,
+        next: next_page(from, total).map(|next| next as u64),
+        paused: (shelf == Shelf::History).then(|| state.people.is_paused(&person.id)).transpose()?,
+    }))
+}
+
+/// Personal lists, playback positions and followed searches for an account export.
+pub(super) fn shelves(state: &AppState, person: &PersonRow) -> Result<Shelves, ApiError> {
+    let all = |shelf| {
+        let rows = state.people.shelf(&person.id, shelf)?;
+        let item = |(video, at): (VideoId, Timestamp)| OnShelf { video: video.to_string(), at: at.0 };
+        Ok::<_, ApiError>(rows.into_iter().map(item).collect())
+    };
+    let searches = state.people.followed(&person.id)?;
+    let played = |(video, row): (VideoId, Progress)| Played {
+        video: video.to_string(),
+        position_ms: row.position_ms,
+        duration_ms: row.duration_ms,
+        watched: row.watched,
+        at: row.at.0,
+    };
+    Ok(Shelves {
+        favourites: all(Shelf::Favourites)?,
+        later: all(Shelf::Later)?,
+        history: all(Shelf::History)?,
+        history_paused: state.people.is_paused(&person.id)?,
+        progress: state.people.all_progress(&person.id)?.into_iter().map(played).collect(),
+        searches: searches.into_iter().map(|(search, _)| search).collect(),
+    })
+}

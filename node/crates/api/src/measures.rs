@@ -1,0 +1,149 @@
+//! Moderation measures: those in force, the blocklists of other nodes, and their weights.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    services::decisions::{Hide, NewMeasure, node_of, spelled, threshold_text},
+    state::Shared,
+};
+use horahora_ledger::measures::EffectiveMeasure;
+use horahora_protocol::moderation::{Action, Target};
+use horahora_storage::tables::MeasureRow;
+
+use crate::types::{
+    Items,
+    measures::{Against, MeasureAction, MeasureStanding, Measures, ModerationList, Threshold, Weight, Word},
+};
+
+/// `GET /api/v1/measures`
+pub(crate) async fn list(State(state): Shared) -> Result<Json<Measures>, ApiError> {
+    let mut lists = Vec::new();
+    for list in state.measures.lists()? {
+        lists.push(ModerationList {
+            node: list.node.to_string(),
+            name: state.names.node(&list.node),
+            here: list.node == state.key.node_id(),
+            weight: list.weight,
+            words: list.words as u64,
+        });
+    }
+    let standings = state.catalogue.standings();
+    let standing = standings.all().into_iter().map(Into::into).collect();
+    Ok(Json(Measures { threshold: standings.threshold()?, lists, standing }))
+}
+
+/// `POST /api/v1/measures`
+pub(crate) async fn decide(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(new): Json<NewMeasure>,
+) -> Result<Response, ApiError> {
+    let done = state.decisions.decide(&headers, &new).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+/// `GET /api/v1/measures/lists/{node}`
+pub(crate) async fn words(
+    State(state): Shared,
+    Path(node): Path<String>,
+) -> Result<Json<Items<Word>>, ApiError> {
+    let words = state.measures.words(&node_of(&node)?, usize::MAX)?;
+    let word = |row: MeasureRow| Word {
+        kind: (&row.target).into(),
+        id: spelled(&row.target).1,
+        action: row.action.into(),
+        reason: row.reason,
+        at: row.at.0,
+    };
+    Ok(Json(Items { items: words.into_iter().map(word).collect() }))
+}
+
+/// `PUT /api/v1/measures/lists/{node}` `{"weight"}`
+pub(crate) async fn weigh(
+    State(state): Shared,
+    Path(node): Path<String>,
+    Json(Weight { weight }): Json<Weight>,
+) -> Result<Response, ApiError> {
+    let done = state.decisions.weigh(&node, weight).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+/// `PUT /api/v1/measures/threshold` `{"threshold"}`
+pub(crate) async fn threshold(
+    State(state): Shared,
+    Json(Threshold { threshold }): Json<Threshold>,
+) -> Result<Response, ApiError> {
+    state.measures.set_threshold(threshold).await?;
+    let done = threshold_text(threshold);
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+/// `POST /api/v1/videos/{video}/hidden` `{"reason"}`
+pub(crate) async fn hide(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(form): Json<Hide>,
+) -> Result<Response, ApiError> {
+    let new = NewMeasure {
+        kind: "video".to_owned(),
+        id,
+        action: "hide".to_owned(),
+        reason: form.reason,
+        ..NewMeasure::default()
+    };
+    let done = state.decisions.decide(&headers, &new).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+/// `DELETE /api/v1/videos/{video}/hidden`
+pub(crate) async fn show(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let new = NewMeasure { kind: "video".to_owned(), id, action: "lift".to_owned(), ..NewMeasure::default() };
+    let done = state.decisions.decide(&headers, &new).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+impl From<EffectiveMeasure> for MeasureStanding {
+    fn from(measure: EffectiveMeasure) -> Self {
+        Self {
+            kind: (&measure.target).into(),
+            id: spelled(&measure.target).1,
+            action: measure.action.into(),
+            reason: measure.reason,
+            at: measure.at.0,
+            nodes: measure.nodes.iter().map(ToString::to_string).collect(),
+            by: measure.by,
+            told: measure.told,
+        }
+    }
+}
+
+impl From<&Target> for Against {
+    fn from(target: &Target) -> Self {
+        match target {
+            Target::Video(_) => Self::Video,
+            Target::Creator { .. } => Self::Creator,
+            Target::Person(_) => Self::Person,
+            Target::Node(_) => Self::Node,
+        }
+    }
+}
+
+impl From<Action> for MeasureAction {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Lift => Self::Lift,
+            Action::Hide => Self::Hide,
+            Action::TakeDown => Self::TakeDown,
+        }
+    }
+}

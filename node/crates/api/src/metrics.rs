@@ -1,0 +1,178 @@
+//! Metrics for Prometheus (OpenMetrics 1.0). Open to programs on this computer, and to admins from elsewhere.
+
+use std::{collections::BTreeMap, fs};
+
+use axum::{
+    extract::State,
+    http::header,
+    response::{IntoResponse, Response},
+};
+use horahora_archive::safety::SafetyState;
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_net::Flow;
+use horahora_storage::tables;
+use horahora_system::clock;
+use prometheus_client::{
+    encoding::text::encode,
+    metrics::{
+        counter::ConstCounter,
+        family::Family,
+        gauge::{ConstGauge, Gauge},
+        info::Info,
+    },
+    registry::{Registry, Unit},
+};
+
+const FORM: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+type Labelled = Family<Vec<(String, String)>, Gauge>;
+
+/// `GET /metrics`
+pub(crate) async fn metrics(State(state): Shared) -> Result<Response, ApiError> {
+    let read = tokio::task::spawn_blocking(move || measure(&state)).await;
+    let text = read.map_err(ApiError::ours)??;
+    Ok(([(header::CONTENT_TYPE, FORM)], text).into_response())
+}
+
+/// Collects metrics.
+struct Measured(Registry);
+
+impl Measured {
+    fn put(&mut self, name: &str, help: &str, unit: Option<Unit>, value: f64) {
+        let gauge = ConstGauge::new(value);
+        match unit {
+            Some(unit) => self.0.register_with_unit(name, help, unit, gauge),
+            None => self.0.register(name, help, gauge),
+        }
+    }
+
+    /// Adds a metric with one value per label.
+    fn put_each(&mut self, name: &str, help: &str, label: &str, values: BTreeMap<String, i64>) {
+        let family = Labelled::default();
+        for (value, number) in values {
+            family.get_or_create(&vec![(label.to_owned(), value)]).set(number);
+        }
+        self.0.register(name, help, family);
+    }
+}
+
+fn measure(state: &AppState) -> Result<String, ApiError> {
+    let mut all = Measured(Registry::with_prefix("horahora"));
+    let version = env!("CARGO_PKG_VERSION").to_owned();
+    all.0.register("build", "Version of the program", Info::new(vec![("version".to_owned(), version)]));
+    let now = state.health.figures()?;
+    all.put("videos", "Videos that can be watched, here or on other nodes", None, now.videos as f64);
+    all.put(
+        "videos_single_copy",
+        "Videos of the node's groups with only one complete copy",
+        None,
+        now.single as f64,
+    );
+    all.put(
+        "videos_without_copy",
+        "Videos of the node's groups without a complete copy",
+        None,
+        now.lost as f64,
+    );
+    all.put("held", "Data stored on this node", Some(Unit::Bytes), now.held as f64);
+    if let Some(room) = state.blobs.room() {
+        all.put("disk_free", "Free disk space", Some(Unit::Bytes), room.free as f64);
+        all.put(
+            "disk_kept_free",
+            "Disk space that the node leaves free",
+            Some(Unit::Bytes),
+            room.keep_free as f64,
+        );
+        all.put("disk_size", "Size of the disk", Some(Unit::Bytes), room.total as f64);
+    }
+    let connected = state.net.peers().values().filter(|peer| peer.is_compatible).count();
+    all.put("peers", "Connected nodes", None, connected as f64);
+    let flows = state.net.traffic().flows();
+    for (name, help, of) in [
+        ("received", "Video data received from other nodes", (|flow| flow.bytes_in) as fn(&Flow) -> u64),
+        ("sent", "Video data sent to other nodes", |flow| flow.bytes_out),
+    ] {
+        let sum = ConstCounter::new(flows.values().map(of).sum::<u64>());
+        all.0.register_with_unit(name, help, Unit::Bytes, sum);
+    }
+    let refused = state.net.refusals().counts();
+    let refused = refused.into_iter().map(|(reason, count)| (reason.name().to_owned(), count.cast_signed()));
+    all.put_each(
+        "refusals",
+        "Refused messages and connections from other nodes since the start",
+        "reason",
+        refused.collect(),
+    );
+    let level = |state: &str| ["ok", "warn"].iter().position(|known| *known == state).unwrap_or(2) as i64;
+    let summary = state.jobs.safety().summary().unwrap_or_default();
+    let states = SafetyState::ALL.map(|state| (state.name().to_owned(), summary.count(state).cast_signed()));
+    all.put_each(
+        "videos_by_safety",
+        "Videos of the node's archive in each safety state",
+        "state",
+        states.into(),
+    );
+    let findings = state.health.findings(&summary)?.into_iter();
+    let findings = findings.map(|finding| (finding.name.to_owned(), level(&finding.state))).collect();
+    all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
+    measure_work(state, &mut all)?;
+    let (memory, files) = own_process();
+    all.put("resident_memory", "Memory used by the process", Some(Unit::Bytes), memory);
+    all.put("open_files", "Open files and connections", None, files);
+    let mut text = String::new();
+    encode(&mut text, &all.0).map_err(ApiError::ours)?;
+    Ok(text)
+}
+
+fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
+    // Start each state at 0, so that charts have a value from the beginning.
+    let states = [tables::State::Queued, tables::State::Running, tables::State::Waiting];
+    let mut jobs: BTreeMap<_, i64> = states.map(|state| (state.name().to_owned(), 0)).into();
+    for job in state.jobs.open_jobs(usize::MAX)? {
+        *jobs.entry(job.state.name().to_owned()).or_default() += 1;
+    }
+    all.put_each("jobs", "Open jobs", "state", jobs);
+    all.put("resting", "1 while the node is paused", None, f64::from(u8::from(state.rest.now().is_some())));
+    let (month, _) = state.rest.meter().used(clock::now());
+    all.put("line_month", "Data sent and received this month", Some(Unit::Bytes), month as f64);
+    if let Some(round) = state.scrub.round()? {
+        all.put(
+            "scrub_lost_videos",
+            "Videos with damaged parts that no connected node has",
+            None,
+            round.lost.len() as f64,
+        );
+        all.put(
+            "scrub_healed_blobs",
+            "Damaged or missing blobs repaired by the last scrub",
+            None,
+            round.healed as f64,
+        );
+    }
+    if let Some(bucket) = state.blobs.bucket() {
+        all.put(
+            "bucket_waiting_blobs",
+            "Blobs waiting for the upload to the S3 bucket",
+            None,
+            bucket.waiting as f64,
+        );
+        all.put(
+            "bucket_up",
+            "Whether the S3 bucket answers",
+            None,
+            f64::from(u8::from(bucket.trouble.is_none())),
+        );
+    }
+    Ok(())
+}
+
+/// Memory in bytes and number of open files of this process (proc(5)).
+fn own_process() -> (f64, f64) {
+    let pages = fs::read_to_string("/proc/self/statm").unwrap_or_default();
+    let pages = pages.split(' ').nth(1).and_then(|pages| pages.parse::<f64>().ok()).unwrap_or_default();
+    let files = fs::read_dir("/proc/self/fd").map_or(0, Iterator::count);
+    (pages * rustix::param::page_size() as f64, files as f64)
+}

@@ -1,0 +1,85 @@
+//! This node: health endpoint, general information, and verification of its data.
+
+use std::sync::LazyLock;
+
+use axum::{
+    Json,
+    body::Bytes,
+    extract::State,
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    state::{Shared, viewer::CurrentViewer},
+};
+use horahora_protocol::VideoId;
+use horahora_replication::verify as check;
+use horahora_system::{
+    identity,
+    process::Strength,
+    tools::{self, hardware::Hardware},
+};
+use serde_json::Value;
+
+use crate::{
+    groups::group_in_short,
+    types::{
+        groups::{Announced, Disk, NodeInfo, ToolStatus},
+        requests::Report,
+    },
+};
+
+/// `GET /healthz`. The header `x-horahora-life` has a random value that changes at each start.
+pub(crate) async fn healthz() -> Response {
+    static LIFE: LazyLock<String> = LazyLock::new(|| identity::token()[..16].to_owned());
+    ([("x-horahora-life", LIFE.as_str())], "ok\n").into_response()
+}
+
+/// `GET /api/v1/node`
+pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentViewer) -> Json<NodeInfo> {
+    let found = state.tools.now();
+    let version = |name: &&str| found.as_ref().and_then(|tools| tools.versions.get(*name).cloned());
+    let (told, keys) = state.announcer.told();
+    let disk = state.blobs.room();
+    let encoder = found.as_ref().and_then(|tools| tools.hardware).map_or("x264", Hardware::key);
+    let status = |tool: &tools::ToolStatus| ToolStatus {
+        name: tool.name.to_owned(),
+        state: tool.state.to_owned(),
+        progress: tool.progress,
+        message: tool.message.clone(),
+    };
+    Json(NodeInfo {
+        node_id: state.key.node_id().to_string(),
+        name: state.name.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        addresses: state.net.addresses(),
+        connected: state.net.peers().len() as u64,
+        announced: Announced { keys: keys as u64, told: told as u64 },
+        groups: state.visibility.groups_for(viewer).iter().map(|view| group_in_short(&state, view)).collect(),
+        disk: disk.map(|disk| Disk { free: disk.free, total: disk.total, keep_free: disk.keep_free }),
+        confined: match Strength::here() {
+            Strength::Whole => "whole",
+            Strength::Files => "files",
+            Strength::Limits => "limits",
+        }
+        .to_owned(),
+        encoder: encoder.to_owned(),
+        tools: tools::NAMES.iter().map(|name| ((*name).to_owned(), version(name))).collect(),
+        tools_status: state.tools.status().borrow().iter().map(status).collect(),
+    })
+}
+
+/// `POST /api/v1/verify {"video"?}`
+pub(crate) async fn verify(State(state): Shared, body: Bytes) -> Result<Json<Report>, ApiError> {
+    let body: Value = serde_json::from_slice(&body)
+        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
+    let only = body["video"].as_str().map(video_id).transpose()?;
+    let check::Report { entries, manifests, blobs, bytes, strays, problems } =
+        check::verify(&state.store, &state.blobs, &state.feeds, only.as_ref()).await?;
+    Ok(Json(Report { entries, manifests, blobs, bytes, strays, problems }))
+}
+
+fn video_id(text: &str) -> Result<VideoId, ApiError> {
+    text.parse()
+        .map_err(|error: horahora_protocol::id::IdError| ApiError::bad("bad-video-id", error.to_string()))
+}

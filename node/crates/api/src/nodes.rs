@@ -1,0 +1,77 @@
+//! Other nodes, connected or offline.
+
+use axum::{
+    Json,
+    body::Bytes,
+    extract::{Path, State},
+    http::StatusCode,
+};
+use horahora_app::services::{peers::KnownNode, visibility::Viewer};
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_net::Offence;
+use serde_json::Value;
+
+use crate::types::{
+    Nothing,
+    groups::{self, AddedNode, Holds, Nodes},
+};
+
+/// `GET /api/v1/nodes`
+pub(crate) async fn list(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+) -> Result<Json<Nodes>, ApiError> {
+    let items = state.peers.known_nodes().iter().map(|known| peer_shown_to(&state, known, viewer)).collect();
+    let refused = state.net.refusals().counts();
+    let count = |offence: &Offence| refused.get(offence).copied().unwrap_or(0);
+    let refusals = Offence::ALL.iter().map(|offence| (offence.name().to_owned(), count(offence))).collect();
+    Ok(Json(Nodes { items, refusals }))
+}
+
+/// `POST /api/v1/nodes {"address"}`
+pub(crate) async fn add(
+    State(state): Shared,
+    body: Bytes,
+) -> Result<(StatusCode, Json<AddedNode>), ApiError> {
+    let body: Value = serde_json::from_slice(&body)
+        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
+    let node = state.net.add(body["address"].as_str().unwrap_or_default()).await?;
+    Ok((StatusCode::ACCEPTED, Json(AddedNode { node_id: node.to_string() })))
+}
+
+/// `DELETE /api/v1/nodes/{node}`
+pub(crate) async fn forget(
+    State(state): Shared,
+    Path(node): Path<String>,
+) -> Result<Json<Nothing>, ApiError> {
+    state.memberships.forget_node(&node).await?;
+    Ok(Json(Nothing {}))
+}
+
+/// Converts a node for a viewer. Only trusted users see its address.
+fn peer_shown_to(state: &AppState, known: &KnownNode, viewer: Viewer) -> groups::Peer {
+    let holds = state.peers.stored_by(&known.id, viewer);
+    let (peer, flow) = (known.peer.as_ref(), known.flow);
+    groups::Peer {
+        node_id: known.id.to_string(),
+        name: state.names.node(&known.id),
+        connected: peer.is_some(),
+        connected_since: peer.map(|peer| peer.since.0),
+        last_seen: known.row.seen.0,
+        followed: peer.map_or(known.row.followed, |peer| peer.follow),
+        address: peer.filter(|_| viewer.is_insider()).map(|peer| peer.address.clone()),
+        link: peer.map(|peer| peer.kind().to_owned()),
+        outgoing: peer.map(|peer| peer.outgoing),
+        software: peer.map(|peer| peer.software.clone()),
+        holds: holds.map(|all| Holds { videos: all.whole, parts: all.part, bytes: all.bytes }),
+        bytes_in: flow.bytes_in,
+        bytes_out: flow.bytes_out,
+        blobs_in: flow.blobs_in,
+        blobs_out: flow.blobs_out,
+        rate_in: flow.rate_in.round(),
+        rate_out: flow.rate_out.round(),
+    }
+}

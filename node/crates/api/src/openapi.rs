@@ -1,0 +1,286 @@
+//! The OpenAPI 3.1 document of the API, and its web page. Access rights come from `rights`. Parameters and answers are in
+//! tables, one for each tag. A test compares the tables with the router, and another one compares them with real answers.
+//! The descriptions are in `web/locales/api`.
+
+use std::sync::{Arc, LazyLock};
+
+use axum::{
+    extract::State,
+    http::{HeaderMap, header},
+    response::{Html, IntoResponse, Response},
+};
+use horahora_http::{
+    error::Problem,
+    state::{AppState, auth::COOKIE, frame::page_frame},
+};
+use horahora_web::{Lang, api_text, scope, tr};
+use utoipa::{
+    PartialSchema, ToSchema,
+    openapi::{
+        ComponentsBuilder, InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, PathItem, PathsBuilder,
+        RefOr, Schema, Server,
+        security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
+        tag::TagBuilder,
+    },
+};
+
+use crate::{
+    openapi::{
+        operation::{Op, SESSION, TOKEN},
+        texts::Texts,
+    },
+    types::SOMETIMES,
+};
+
+mod archive;
+mod groups;
+mod house;
+mod measures;
+mod operation;
+mod page;
+mod progress;
+mod texts;
+
+/// A tag with its operations, and the keys of its title and description in the locale files.
+struct Part {
+    tag: &'static str,
+    title: &'static str,
+    about: &'static str,
+    operations: fn() -> Vec<Op>,
+}
+
+const fn part(
+    tag: &'static str,
+    title: &'static str,
+    about: &'static str,
+    operations: fn() -> Vec<Op>,
+) -> Part {
+    Part { tag, title, about, operations }
+}
+
+/// The tags, in the order in which the web page shows them.
+const PARTS: [Part; 12] = [
+    part("Videos", "api-videos", "api-videos-about", archive::videos),
+    part("Requests", "api-requests", "api-requests-about", archive::requests),
+    part("Approvals and sites", "api-approvals", "api-approvals-about", archive::approvals),
+    part("Talk", "api-talk", "api-talk-about", archive::talk),
+    part("Measures", "api-measures", "api-measures-about", measures::measures),
+    part("Uploads", "api-uploads", "api-uploads-about", house::uploads),
+    part("Account", "api-account", "api-account-about", house::account),
+    part("Shelves and lists", "api-shelves", "api-shelves-about", house::shelves),
+    part("Playback", "api-playback", "api-playback-about", progress::progress),
+    part("House", "api-house", "api-house-about", house::house),
+    part("Groups", "api-groups", "api-groups-about", groups::groups),
+    part("Node", "api-node", "api-node-about", house::node),
+];
+
+/// The introduction in the current language, in Markdown.
+fn introduction() -> String {
+    ["api-about", "api-about-errors", "api-about-access"].map(|key| tr(key).to_string()).join("\n\n")
+}
+
+/// Built once, in English. It does not depend on the node.
+static TEXT: LazyLock<String> = LazyLock::new(|| {
+    scope(Lang::En, || document(Texts(&api_text))).to_json().expect("the document only has texts and numbers")
+});
+
+/// `GET /api/v1/openapi.json`: the document.
+pub(crate) async fn json() -> Response {
+    ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str()).into_response()
+}
+
+/// `GET /api`: the document as a web page, in the viewer's language.
+pub(crate) async fn page(State(state): State<Arc<AppState>>, headers: HeaderMap) -> Html<String> {
+    Html(horahora_web::api(&page::view(&document(Texts(&api_text)), page_frame(&state, &headers))))
+}
+
+fn document(texts: Texts<'_>) -> OpenApi {
+    let (mut paths, mut components) = (PathsBuilder::new(), ComponentsBuilder::new());
+    let (mut asked, mut given) = (Vec::new(), vec![(Problem::name().into_owned(), Problem::schema())]);
+    for Part { tag, operations, .. } in PARTS {
+        for mut op in operations() {
+            asked.append(&mut op.asked);
+            given.append(&mut op.given);
+            let path = op.path;
+            let (method, operation) = op.build(tag);
+            let operation = texts.operation(operation);
+            paths = paths.path(path, PathItem::new(method, operation));
+        }
+    }
+    for (name, schema) in asked {
+        let schema = texts.schema(&name, schema);
+        components = components.schema(name, schema);
+    }
+    for (name, schema) in given {
+        let schema = texts.schema(&name, whole(&name, schema));
+        components = components.schema(name, schema);
+    }
+    for (name, answer) in operation::shared() {
+        components = components.response(name, texts.error(name, answer));
+    }
+    for (name, scheme) in schemes(texts) {
+        components = components.security_scheme(name, scheme);
+    }
+    let tags = PARTS
+        .map(|part| TagBuilder::new().name(part.tag).description(Some(tr(part.about).to_string())).build());
+    let info = InfoBuilder::new()
+        .title("Horahora")
+        .version(env!("CARGO_PKG_VERSION"))
+        .description(Some(introduction()))
+        .license(Some(
+            LicenseBuilder::new().name("MIT OR Apache-2.0").identifier(Some("MIT OR Apache-2.0")).build(),
+        ));
+    OpenApiBuilder::new()
+        .info(info.build())
+        .servers(Some([Server::new("/")]))
+        .paths(paths.build())
+        .components(Some(components.build()))
+        .tags(Some(tags))
+        .build()
+}
+
+/// Marks all properties as required, except those in `SOMETIMES`. Unknown values are null.
+fn whole(name: &str, mut schema: RefOr<Schema>) -> RefOr<Schema> {
+    if let RefOr::T(Schema::Object(object)) = &mut schema {
+        let always = |property: &&String| !SOMETIMES.contains(&(name, property.as_str()));
+        object.required = object.properties.keys().filter(always).cloned().collect();
+    }
+    schema
+}
+
+/// The two ways to authenticate.
+fn schemes(texts: Texts<'_>) -> [(&'static str, SecurityScheme); 2] {
+    let [session, token] = [SESSION, TOKEN].map(|name| texts.scheme(name));
+    [
+        (
+            SESSION,
+            SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::with_description(COOKIE, session.as_str()))),
+        ),
+        (
+            TOKEN,
+            SecurityScheme::Http(
+                HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(token)).build(),
+            ),
+        ),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use axum::http::Method;
+    use horahora_accounts::Rank;
+    use serde_json::Value;
+
+    use super::*;
+    use horahora_http::auth::rights::{Need, need};
+
+    fn value() -> Value {
+        serde_json::from_str(&TEXT).unwrap()
+    }
+
+    fn operations(document: &Value) -> BTreeMap<(String, String), Value> {
+        let mut all = BTreeMap::new();
+        for (path, item) in document["paths"].as_object().unwrap() {
+            for (method, operation) in item.as_object().unwrap() {
+                all.insert((method.to_uppercase(), path.clone()), operation.clone());
+            }
+        }
+        all
+    }
+
+    #[test]
+    fn the_document_has_every_route() {
+        let routes: String = concat!(
+            include_str!("../../http/src/routes.rs"),
+            include_str!("../../api/src/routes.rs"),
+            include_str!("../../pages/src/routes.rs")
+        )
+        .split_whitespace()
+        .collect();
+        let mut routed = BTreeSet::new();
+        for line in routes.split(&["route", "("].concat()).skip(1).filter_map(|line| line.strip_prefix('"')) {
+            let (path, methods) = line.split_once('"').unwrap();
+            for method in ["get", "post", "put", "delete", "patch", "head", "options"] {
+                if [format!(",{method}("), format!(").{method}(")].iter().any(|call| methods.contains(call)) {
+                    routed.insert((method.to_uppercase(), path.to_owned()));
+                }
+            }
+        }
+        assert!(routed.len() > 150, "{routed:?}");
+        let beside = ["/healthz", "/oembed"];
+        routed.retain(|(_, path)| path.starts_with("/api/v1/") || beside.contains(&path.as_str()));
+        let told: BTreeSet<_> = operations(&value()).into_keys().collect();
+        assert_eq!(
+            routed.difference(&told).collect::<Vec<_>>(),
+            Vec::<&(String, String)>::new(),
+            "missing in the document"
+        );
+        assert_eq!(
+            told.difference(&routed).collect::<Vec<_>>(),
+            Vec::<&(String, String)>::new(),
+            "missing in the router"
+        );
+        let rows: usize = PARTS.iter().map(|part| (part.operations)().len()).sum();
+        assert_eq!(rows, told.len(), "an operation is in two tables");
+    }
+
+    #[test]
+    fn documented_access_matches_the_guard() {
+        for ((method, path), operation) in operations(&value()) {
+            let method: Method = method.parse().unwrap();
+            let lines: Vec<_> = operation["security"].as_array().into_iter().flatten().cloned().collect();
+            let open = lines.iter().any(|line| line.as_object().unwrap().is_empty());
+            let roles: BTreeSet<_> = lines
+                .iter()
+                .flat_map(|line| line.as_object().unwrap().values())
+                .flat_map(|roles| roles.as_array().unwrap())
+                .map(|role| role.as_str().unwrap().to_owned())
+                .collect();
+            let told = match (lines.is_empty(), open, roles.first()) {
+                (true, _, None) => Need::Nothing,
+                (false, true, None) => Need::Watching,
+                (false, false, Some(role)) if roles.len() == 1 => Need::Rank(Rank::of(role).unwrap()),
+                _ => panic!("{method} {path}: {lines:?}"),
+            };
+            assert_eq!(told, need(&method, &path), "{method} {path}");
+        }
+    }
+
+    #[test]
+    fn schema_names_are_unique() {
+        let mut known = BTreeMap::new();
+        for op in PARTS.iter().flat_map(|part| (part.operations)()) {
+            for (name, schema) in op.asked.into_iter().chain(op.given) {
+                let schema = serde_json::to_value(&schema).unwrap();
+                let before = known.insert(name.clone(), schema.clone());
+                assert!(before.is_none_or(|before| before == schema), "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn references_resolve_and_schemas_are_used() {
+        let document = value();
+        let text = TEXT.as_str();
+        let mut named = BTreeSet::new();
+        for (_, rest) in text.match_indices("\"$ref\":\"").map(|(at, found)| text.split_at(at + found.len()))
+        {
+            let place = rest.split('"').next().unwrap().strip_prefix('#').unwrap();
+            assert!(document.pointer(place).is_some(), "{place}");
+            named.insert(place.to_owned());
+        }
+        for kind in ["schemas", "responses"] {
+            for name in document["components"][kind].as_object().unwrap().keys() {
+                assert!(named.contains(&format!("/components/{kind}/{name}")), "{name} is used nowhere");
+            }
+        }
+        for (shape, property) in SOMETIMES {
+            assert!(
+                document["components"]["schemas"][shape]["properties"].get(property).is_some(),
+                "{shape} {property}"
+            );
+        }
+    }
+}

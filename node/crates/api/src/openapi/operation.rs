@@ -1,0 +1,334 @@
+//! Builder for one operation of the OpenAPI document. It adds everything that follows from method and path, so that the tables
+//! cannot omit it: access rights, path parameters and the errors of the guard. `texts` adds the descriptions.
+
+use std::collections::BTreeMap;
+
+use axum::http::Method;
+use horahora_accounts::Rank;
+use horahora_http::{
+    auth::rights::{Need, need},
+    error::Problem,
+};
+use utoipa::{
+    PartialSchema, ToSchema,
+    openapi::{
+        Content, HttpMethod, Ref, RefOr, Required, Response, ResponseBuilder, Schema,
+        header::HeaderBuilder,
+        path::{Operation, OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
+        request_body::RequestBodyBuilder,
+        security::SecurityRequirement,
+    },
+};
+
+use crate::types::Nothing;
+
+pub(super) const SESSION: &str = "session";
+pub(super) const TOKEN: &str = "token";
+pub(super) const JSON: &str = "application/json";
+/// Errors that several operations share: status and name.
+pub(super) const SHARED: [(u16, &str); 18] = [
+    (400, "BadRequest"),
+    (401, "LoginNeeded"),
+    (403, "NotAllowed"),
+    (404, "NotFound"),
+    (409, "Conflict"),
+    (412, "OtherVersion"),
+    (413, "TooLarge"),
+    (415, "OtherType"),
+    (421, "UnknownHost"),
+    (422, "Unreadable"),
+    (423, "Busy"),
+    (429, "TooMuch"),
+    (451, "TakenDown"),
+    (500, "NodeFailed"),
+    (501, "JsonOnly"),
+    (502, "SiteFailed"),
+    (503, "NotReady"),
+    (507, "DiskFull"),
+];
+
+/// Schemas by name.
+pub(super) type Shapes = Vec<(String, RefOr<Schema>)>;
+
+/// Builder for an operation.
+pub(super) struct Op {
+    pub(super) method: Method,
+    pub(super) path: &'static str,
+    operation: OperationBuilder,
+    body: Option<RequestBodyBuilder>,
+    answers: BTreeMap<u16, RefOr<Response>>,
+    /// Schemas of the request body.
+    pub(super) asked: Shapes,
+    /// Schemas of the answers.
+    pub(super) given: Shapes,
+}
+
+pub(super) fn get(path: &'static str) -> Op {
+    Op::new(Method::GET, path)
+}
+
+pub(super) fn post(path: &'static str) -> Op {
+    Op::new(Method::POST, path)
+}
+
+pub(super) fn put(path: &'static str) -> Op {
+    Op::new(Method::PUT, path)
+}
+
+pub(super) fn delete(path: &'static str) -> Op {
+    Op::new(Method::DELETE, path)
+}
+
+impl Op {
+    pub(super) fn new(method: Method, path: &'static str) -> Self {
+        let need = need(&method, path);
+        let operation =
+            OperationBuilder::new().operation_id(Some(id(&method, path))).securities(Some(security(need)));
+        let mut op = Self {
+            method,
+            path,
+            operation,
+            body: None,
+            answers: BTreeMap::new(),
+            asked: Shapes::new(),
+            given: Shapes::new(),
+        };
+        op = op.fails(421, "unknown-host").fails(500, "node-failed").fails(507, "disk-full");
+        if need != Need::Nothing {
+            op = op.fails(401, "login-needed").fails(403, "rank-needed, locked");
+        }
+        if path.starts_with("/api/v1/videos/{video}") {
+            op = op.fails(403, "hidden").fails(451, "taken-down");
+        }
+        let named: Vec<_> =
+            path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')).collect();
+        for name in &named {
+            op = op.parameter(name, ParameterIn::Path, &text());
+        }
+        if !named.is_empty() {
+            op = op.fails(400, "bad-request");
+        }
+        if !op.method.is_safe() {
+            op = op.fails(403, "rank-needed, locked, other-origin, token-reads");
+            if !path.starts_with("/api/v1/uploads") && path != "/api/v1/archive.car" {
+                op = op.fails(415, "json-needed");
+            }
+        }
+        op
+    }
+
+    /// Adds a JSON body that is parsed as a whole. Wrong fields are answered with 422.
+    pub(super) fn takes<T: ToSchema>(self) -> Self {
+        self.looks_into::<T>().fails(422, "bad-body")
+    }
+
+    /// Adds a JSON body whose fields are read one by one.
+    pub(super) fn looks_into<T: ToSchema>(mut self) -> Self {
+        let (name, all) = shapes::<T>();
+        self.asked.extend(all);
+        self = self.body(JSON, Ref::from_schema_name(name).into());
+        self.fails(400, "invalid-json").fails(413, "too-large")
+    }
+
+    /// Adds an empty JSON object as body. The guard needs a JSON content type even without content.
+    pub(super) fn takes_nothing(mut self) -> Self {
+        let (name, all) = shapes::<Nothing>();
+        self.asked.extend(all);
+        self.body(JSON, Ref::from_schema_name(name).into())
+    }
+
+    /// Adds a required body with this media type.
+    pub(super) fn body(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
+        let body =
+            self.body.take().unwrap_or_else(|| RequestBodyBuilder::new().required(Some(Required::True)));
+        self.body = Some(body.content(kind, Content::new(Some(schema))));
+        self
+    }
+
+    /// Adds an optional body with this media type.
+    pub(super) fn may_take(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
+        let body = RequestBodyBuilder::new().required(Some(Required::False));
+        self.body = Some(body.content(kind, Content::new(Some(schema))));
+        self
+    }
+
+    /// Adds an optional query parameter.
+    pub(super) fn query(self, name: &str, schema: RefOr<Schema>) -> Self {
+        self.parameter(name, ParameterIn::Query, &schema)
+    }
+
+    /// Adds a required query parameter.
+    pub(super) fn asks(self, name: &str, schema: RefOr<Schema>) -> Self {
+        let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Query);
+        self.with(parameter.required(Required::True).schema(Some(schema)).build())
+    }
+
+    /// Adds an optional header.
+    pub(super) fn reads(self, name: &str, schema: RefOr<Schema>) -> Self {
+        self.parameter(name, ParameterIn::Header, &schema)
+    }
+
+    /// Adds a required header.
+    pub(super) fn needs(self, name: &str, schema: RefOr<Schema>) -> Self {
+        let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Header);
+        self.with(parameter.required(Required::True).schema(Some(schema)).build())
+    }
+
+    /// Adds the parameters for paging.
+    pub(super) fn paged(self) -> Self {
+        let size = number(1, Some(200));
+        self.query("after", text()).query("limit", size).fails(400, "bad-cursor, bad-request")
+    }
+
+    /// Adds a JSON answer.
+    pub(super) fn gives<T: ToSchema>(mut self, status: u16) -> Self {
+        let (name, all) = shapes::<T>();
+        self.given.extend(all);
+        self.gives_a(status, JSON, Ref::from_schema_name(name).into())
+    }
+
+    /// Adds an answer with a JSON array.
+    pub(super) fn gives_list<T: ToSchema>(mut self) -> Self {
+        let (name, all) = shapes::<T>();
+        self.given.extend(all);
+        let list = utoipa::openapi::ArrayBuilder::new().items(Ref::from_schema_name(name)).build();
+        self.gives_a(200, JSON, Schema::Array(list).into())
+    }
+
+    /// Adds an answer with this media type.
+    pub(super) fn gives_a(self, status: u16, kind: &str, schema: RefOr<Schema>) -> Self {
+        let response = ResponseBuilder::new().content(kind, Content::new(Some(schema)));
+        self.answers_with(status, response.build())
+    }
+
+    /// Adds an answer without content.
+    pub(super) fn done(self) -> Self {
+        self.answers_with(204, Response::default())
+    }
+
+    /// Adds an answer with headers.
+    pub(super) fn tells(self, status: u16, headers: &[(&str, RefOr<Schema>)]) -> Self {
+        let told = headers.iter().fold(ResponseBuilder::new(), |response, (name, schema)| {
+            let header = HeaderBuilder::new().schema(Some(schema.clone()));
+            response.header(*name, header.build())
+        });
+        self.answers_with(status, told.build())
+    }
+
+    pub(super) fn answers_with(mut self, status: u16, response: Response) -> Self {
+        self.answers.insert(status, response.into());
+        self
+    }
+
+    /// Adds an error with these codes. Several calls with the same status add up.
+    pub(super) fn fails(mut self, status: u16, codes: &str) -> Self {
+        let name = SHARED.iter().find(|(known, _)| *known == status).map_or("Problem", |(_, name)| name);
+        let mut all: Vec<String> = match self.answers.get(&status) {
+            Some(RefOr::Ref(known)) => known.description.split(", ").map(str::to_owned).collect(),
+            _ => Vec::new(),
+        };
+        for code in codes.split(", ").map(|code| format!("`{code}`")) {
+            if !all.contains(&code) {
+                all.push(code);
+            }
+        }
+        let mut answer = Ref::from_response_name(name);
+        answer.description = all.join(", ");
+        self.answers.insert(status, answer.into());
+        self
+    }
+
+    fn parameter(self, name: &str, place: ParameterIn, schema: &RefOr<Schema>) -> Self {
+        let needed = if place == ParameterIn::Path { Required::True } else { Required::False };
+        let parameter = ParameterBuilder::new().name(name).parameter_in(place).required(needed);
+        self.with(parameter.schema(Some(schema.clone())).build())
+    }
+
+    fn with(mut self, parameter: Parameter) -> Self {
+        self.operation = self.operation.parameter(parameter);
+        self
+    }
+
+    /// Builds the operation under a tag.
+    pub(super) fn build(self, tag: &str) -> (HttpMethod, Operation) {
+        let method = match self.method {
+            Method::POST => HttpMethod::Post,
+            Method::PUT => HttpMethod::Put,
+            Method::DELETE => HttpMethod::Delete,
+            Method::PATCH => HttpMethod::Patch,
+            Method::HEAD => HttpMethod::Head,
+            Method::OPTIONS => HttpMethod::Options,
+            _ => HttpMethod::Get,
+        };
+        let operation = self.operation.tag(tag).request_body(self.body.map(RequestBodyBuilder::build));
+        let answers = self.answers.into_iter();
+        let operation = answers
+            .fold(operation, |operation, (status, answer)| operation.response(status.to_string(), answer));
+        (method, operation.build())
+    }
+}
+
+/// The name of a schema, and the schema with all schemas that it uses.
+fn shapes<T: ToSchema>() -> (String, Shapes) {
+    let name = T::name().into_owned();
+    let mut all = vec![(name.clone(), T::schema())];
+    T::schemas(&mut all);
+    (name, all)
+}
+
+/// The shared error answers by name.
+pub(super) fn shared() -> Vec<(&'static str, Response)> {
+    let problem = || Content::new(Some(Ref::from_schema_name(Problem::name())));
+    let one =
+        |(_, name): (u16, &'static str)| (name, ResponseBuilder::new().content(JSON, problem()).build());
+    SHARED.into_iter().map(one).collect()
+}
+
+pub(super) fn text() -> RefOr<Schema> {
+    String::schema()
+}
+
+/// Schema for one of these strings.
+pub(super) fn one_of(words: &[&str]) -> RefOr<Schema> {
+    let words: Vec<_> = words.iter().map(|word| serde_json::json!(word)).collect();
+    let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::String);
+    Schema::Object(object.enum_values(Some(words)).build()).into()
+}
+
+/// Schema for a whole number with a minimum and maximum.
+pub(super) fn number(least: u32, most: Option<u32>) -> RefOr<Schema> {
+    let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::Integer);
+    Schema::Object(object.minimum(Some(least)).maximum(most).build()).into()
+}
+
+pub(super) fn switch() -> RefOr<Schema> {
+    bool::schema()
+}
+
+/// Schema for binary data.
+pub(super) fn bytes() -> RefOr<Schema> {
+    let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::String);
+    let format = utoipa::openapi::SchemaFormat::KnownFormat(utoipa::openapi::KnownFormat::Binary);
+    Schema::Object(object.format(Some(format)).build()).into()
+}
+
+/// The operation id: `GET /api/v1/videos/{video}/who` becomes `get-videos-video-who`.
+fn id(method: &Method, path: &str) -> String {
+    let path = path.strip_prefix("/api/v1").unwrap_or(path);
+    let parts = path.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|part| !part.is_empty());
+    let parts: Vec<_> = parts.collect();
+    format!("{}-{}", method.as_str().to_ascii_lowercase(), parts.join("-"))
+}
+
+/// One requirement for each way to authenticate; any of them is enough. Its scope is the minimum role.
+fn security(need: Need) -> Vec<SecurityRequirement> {
+    let with =
+        |roles: &[&str]| [SESSION, TOKEN].map(|scheme| SecurityRequirement::new(scheme, roles.to_vec()));
+    match need {
+        Need::Nothing => Vec::new(),
+        Need::Watching | Need::Machine => {
+            [SecurityRequirement::default()].into_iter().chain(with(&[])).collect()
+        }
+        Need::Rank(rank) => with(&[Rank::name(rank)]).into(),
+    }
+}

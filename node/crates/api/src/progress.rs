@@ -1,0 +1,138 @@
+//! Playback positions and watched marks of the user's videos.
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_accounts::{PersonRow, Playback, Progress};
+use horahora_http::{
+    error::ApiError,
+    queries::library::ShelfQuery,
+    services::videos::{next_page, unknown_video},
+    state::{AppState, Shared},
+};
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::tables::VideoRow;
+use horahora_system::clock;
+
+use crate::types::progress::{KeptPosition, KeptPositions, PlaybackReport, Position, Positions};
+
+/// `GET /api/v1/account/progress?from`: the unfinished videos.
+pub(crate) async fn list(
+    State(state): Shared,
+    Query(view): Query<ShelfQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Positions>, ApiError> {
+    let person = state.auth.me(&headers)?;
+    let all = state.people.unfinished(&person.id)?;
+    let (total, rows) = state.videos.page_of(state.auth.viewer(&headers), all, view.from)?;
+    Ok(Json(Positions {
+        items: rows.into_iter().map(|(video, row)| position(video, row)).collect(),
+        total: total as u64,
+        next: next_page(view.from, total).map(|next| next as u64),
+    }))
+}
+
+/// `PUT /api/v1/account/progress` `{"items"}`: takes over positions that a browser kept before the login.
+pub(crate) async fn take_over(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(kept): Json<KeptPositions>,
+) -> Result<StatusCode, ApiError> {
+    let person = state.auth.me(&headers)?;
+    // The browser may remember videos that were deleted or hidden.
+    let played = kept.items.into_iter().filter_map(|KeptPosition { video, position_ms, duration_ms, at }| {
+        let video = state.videos.visible(&headers, &video).ok()?;
+        Some(playback(&video, position_ms, duration_ms, at))
+    });
+    play(&state, &person, &played.collect::<Vec<_>>())?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/account/progress`: forgets all positions and watched marks.
+pub(crate) async fn forget_all(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
+    state.people.forget_progress(&state.auth.me(&headers)?.id, None)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `GET /api/v1/account/progress/{video}`
+pub(crate) async fn one(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<Position>, ApiError> {
+    let person = state.auth.me(&headers)?;
+    position_response(&state, &person, state.videos.visible(&headers, &id)?)
+}
+
+/// `PUT /api/v1/account/progress/{video}` `{"position_ms", "duration_ms", "watched", "at"}`
+pub(crate) async fn report(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(report): Json<PlaybackReport>,
+) -> Result<Json<Position>, ApiError> {
+    let person = state.auth.me(&headers)?;
+    let video = state.videos.visible(&headers, &id)?;
+    match (report.position_ms, report.watched) {
+        (Some(position_ms), None) => {
+            play(&state, &person, &[playback(&video, position_ms, report.duration_ms, report.at)])?;
+        }
+        (None, Some(watched)) => {
+            state.people.set_watched(&person.id, &video.id, watched)?;
+            state.people.tell_apps(&person.id, &video.id);
+        }
+        _ => return Err(ApiError::bad("bad-request", "Send either `position_ms` or `watched`.")),
+    }
+    position_response(&state, &person, video)
+}
+
+/// `DELETE /api/v1/account/progress/{video}`
+pub(crate) async fn forget(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
+    state.people.forget_progress(&state.auth.me(&headers)?.id, Some(&video))?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn playback(video: &VideoRow, position_ms: u64, duration_ms: Option<u64>, at: Option<u64>) -> Playback {
+    Playback {
+        video: video.id.clone(),
+        position_ms,
+        duration_ms: duration_ms.unwrap_or(video.duration_ms),
+        at: at.map_or_else(clock::now, Timestamp),
+    }
+}
+
+fn play(state: &AppState, person: &PersonRow, played: &[Playback]) -> Result<(), ApiError> {
+    if state.people.play(&person.id, played)? {
+        played.iter().for_each(|played| state.people.tell_apps(&person.id, &played.video));
+        return Ok(());
+    }
+    let message = "The position was not saved, because your watch history is paused. Resume it on the page /library?of=history.";
+    Err(ApiError::new(StatusCode::CONFLICT, "history-paused", message))
+}
+
+fn position_response(
+    state: &AppState,
+    person: &PersonRow,
+    video: VideoRow,
+) -> Result<Json<Position>, ApiError> {
+    let row = state.people.progress(&person.id, &video.id)?;
+    Ok(Json(position(video, row.unwrap_or_default())))
+}
+
+fn position(video: VideoRow, row: Progress) -> Position {
+    Position {
+        video: video.id.to_string(),
+        title: video.title,
+        position_ms: row.resume_ms(),
+        duration_ms: if row.duration_ms > 0 { row.duration_ms } else { video.duration_ms },
+        watched: row.watched,
+        at: (row.at.0 > 0).then_some(row.at.0),
+    }
+}

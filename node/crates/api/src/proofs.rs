@@ -1,0 +1,71 @@
+//! Storage checks: whether other nodes have the data that they report.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::StatusCode,
+};
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_protocol::NodeId;
+use horahora_storage::tables::VideoRow;
+
+use crate::types::groups::{Audit, HolderState};
+
+/// `POST /api/v1/nodes/{node}/audit`
+pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Result<Json<Audit>, ApiError> {
+    let unknown = || ApiError::not_found("unknown-node", "There is no known node with this ID.");
+    let node: NodeId = node.parse().map_err(|_| unknown())?;
+    let outcome = state.audits.audit(&node).await?.ok_or_else(|| {
+        let message =
+            "The node is not connected, or both nodes have no data in common that is old enough to check.";
+        ApiError::new(StatusCode::CONFLICT, "nothing-to-prove", message)
+    })?;
+    Ok(Json(Audit {
+        node: node.to_string(),
+        asked: outcome.proofs.asked as u64,
+        proven: outcome.proofs.proven as u64,
+        at: outcome.word.at.0,
+        failing_since: outcome.word.failing.map(|since| since.0),
+    }))
+}
+
+/// `GET /api/v1/videos/{video}/holders`
+pub(crate) async fn holders(
+    State(state): Shared,
+    Path(id): Path<String>,
+) -> Result<Json<Vec<HolderState>>, ApiError> {
+    Ok(Json(all_holders(&state, &state.videos.get(&id)?).await?))
+}
+
+/// Connected nodes with a copy, and offline members that had reported one.
+async fn all_holders(state: &AppState, row: &VideoRow) -> Result<Vec<HolderState>, ApiError> {
+    let keepers = state.catalogue.keepers(row)?;
+    let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
+    if let Some(manifest) = row.manifest {
+        let of = state.catalogue.holding(&manifest)?;
+        if of.blobs > 0 {
+            whole.insert(state.key.node_id(), of.is_whole());
+        }
+        for (node, held) in state.fetch.holders(manifest).await {
+            let all = if of.of_blobs > 0 { held.blobs >= of.of_blobs } else { keepers.contains(&node) };
+            whole.insert(node, all);
+        }
+    }
+    let one = |(node, whole): (NodeId, bool)| {
+        let said = state.catalogue.reputation(&node);
+        HolderState {
+            node: node.to_string(),
+            name: state.names.node(&node),
+            whole,
+            counts: whole && keepers.contains(&node) && said.failing.is_none(),
+            audited_at: said.proven.map(|at| at.0),
+            failing_since: said.failing.map(|since| since.0),
+        }
+    };
+    Ok(whole.into_iter().map(one).collect())
+}

@@ -1,0 +1,50 @@
+//! Archived comments from the original site.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+};
+use horahora_http::{
+    error::ApiError,
+    state::{
+        Shared,
+        replies::{read_replies, reply_files},
+    },
+};
+use horahora_subtitles::replies::Reply;
+
+use crate::types::measures::{self, Replies};
+
+/// `GET /api/v1/videos/{video}/replies`
+pub(crate) async fn list(State(state): Shared, Path(id): Path<String>) -> Result<Json<Replies>, ApiError> {
+    let video = state.videos.get(&id)?;
+    let site = video.id.site().to_owned();
+    let Some(cid) = video.manifest else {
+        return Ok(Json(Replies { items: Vec::new(), site }));
+    };
+    let (manifest, source) =
+        (state.media.manifest(&cid.to_string()).await?, state.media.source(&cid.to_string())?);
+    let mut infos = Vec::new();
+    for file in reply_files(&manifest) {
+        let info = state.media.read(file, source).await;
+        infos.push(info.map_err(|error| match error.code {
+            // If no node has the comments any more, report them as missing.
+            "no-holder" => ApiError::not_found("unknown-blob", error.message),
+            _ => error,
+        })?);
+    }
+    let items = read_replies(&state, cid, infos).await?.iter().map(answer).collect();
+    Ok(Json(Replies { items, site }))
+}
+
+fn answer(reply: &Reply) -> measures::Reply {
+    measures::Reply {
+        id: reply.id.clone(),
+        parent: reply.parent.clone(),
+        author: reply.author.clone(),
+        text: reply.text.clone(),
+        at: reply.at.map(|at| at.0),
+        likes: reply.likes,
+        by_creator: reply.by_creator,
+    }
+}

@@ -1,0 +1,90 @@
+//! Reports by users, and the moderators' answers.
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_http::{
+    auth::audit::ActionText,
+    error::ApiError,
+    services::reports::{GivenAnswer, Reported},
+    state::Shared,
+};
+use horahora_storage::tables::ReportRow;
+use serde::Deserialize;
+
+use crate::types::{
+    Id, Items,
+    talk::{ReportAnswer, UserReport},
+};
+
+/// `POST /api/v1/videos/{video}/reports` `{"kind", "text", "comment"}`
+pub(crate) async fn report(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(reported): Json<Reported>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let id = state.reports.submit(&headers, &id, &reported).await?;
+    Ok((StatusCode::CREATED, Json(Id { id })))
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ReportsQuery {
+    /// `open`, `answered`, or empty for both.
+    state: String,
+}
+
+/// `GET /api/v1/reports?state`
+pub(crate) async fn list(
+    State(state): Shared,
+    Query(which): Query<ReportsQuery>,
+) -> Result<Json<Items<UserReport>>, ApiError> {
+    let mut all = state.moderation.reports()?;
+    match which.state.as_str() {
+        "" => {}
+        "open" | "answered" => all.retain(|(_, row)| row.answer.is_some() == (which.state == "answered")),
+        _ => return Err(ApiError::bad("bad-option", "`state` must be open or answered, or missing.")),
+    }
+    Ok(Json(Items { items: all.iter().map(|(id, row)| user_report(id, row)).collect() }))
+}
+
+/// `GET /api/v1/account/reports`: the user's own reports, with their answers.
+pub(crate) async fn mine(
+    State(state): Shared,
+    headers: HeaderMap,
+) -> Result<Json<Items<UserReport>>, ApiError> {
+    let me = state.auth.me(&headers)?;
+    let all = state.reports.of_user(&me)?;
+    Ok(Json(Items { items: all.iter().map(|(id, row)| user_report(id, row)).collect() }))
+}
+
+/// `POST /api/v1/reports/{report}` `{"text"}`: the answer.
+pub(crate) async fn answer(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(said): Json<GivenAnswer>,
+) -> Result<(axum::Extension<ActionText>, Json<UserReport>), ApiError> {
+    let (row, done) = state.reports.answer(&headers, &id, &said.text).await?;
+    Ok((axum::Extension(done), Json(user_report(&id, &row))))
+}
+
+fn user_report(id: &str, row: &ReportRow) -> UserReport {
+    UserReport {
+        id: id.to_owned(),
+        at: row.at.0,
+        by: row.by_name.clone(),
+        video: row.video.to_string(),
+        comment: row.comment.map(|comment| comment.to_string()),
+        kind: row.kind.as_str().into(),
+        text: row.text.clone(),
+        answer: row.answer.as_ref().map(|answer| ReportAnswer {
+            at: answer.at.0,
+            by: answer.by.clone(),
+            text: answer.text.clone(),
+        }),
+    }
+}

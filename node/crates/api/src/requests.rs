@@ -1,0 +1,231 @@
+//! Requests to archive videos.
+
+use axum::{
+    Json,
+    body::Bytes,
+    extract::{Path, Query, State},
+    http::StatusCode,
+};
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::requests::RequestView;
+use horahora_http::{
+    error::ApiError,
+    format::without_folders,
+    params::{Paging, cursor_text},
+    services::archiving::{apply_options, request_id, unknown_request, without_path, without_secrets},
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_ledger::apply::requests::is_local;
+use horahora_protocol::{
+    Cid,
+    group::GroupId,
+    request::{Options, Priority, Stand},
+};
+use serde_json::Value;
+
+use crate::types::{self, Id, Nothing, Page, requests::RequestedVideo};
+
+/// Number of parts that a list of requests names for each request, of those that cannot be archived.
+const LEFT_OUT_NAMED: usize = 5;
+
+/// `GET /api/v1/requests`
+pub(crate) async fn list(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<types::requests::Request>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let (found, next) = state.archiving.requests_page(viewer, after.as_deref(), limit)?;
+    let short = |mut request: RequestView| {
+        request.left_out.iter_mut().for_each(|left| left.first.truncate(LEFT_OUT_NAMED));
+        shown_to(viewer, request)
+    };
+    let items = found.into_iter().map(short).collect();
+    Ok(Json(Page { items, next: next.as_deref().map(cursor_text) }))
+}
+
+/// `POST /api/v1/requests`
+pub(crate) async fn submit(State(state): Shared, body: Bytes) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let body = read(&body)?;
+    let Some(url) = body["url"].as_str() else {
+        return Err(ApiError::bad("missing-url", "Send {\"url\": \"https://…\"} with the link as text."));
+    };
+    let group = group_of(&state, &body).await?;
+    let wish = |known| match &body["options"] {
+        Value::Null => Ok(known),
+        wanted => apply_options(wanted, known),
+    };
+    let id = state.archiving.request_pasted(url, group, wish).await?;
+    Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
+}
+
+/// `GET /api/v1/requests/{id}`
+pub(crate) async fn one(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<Json<types::requests::Request>, ApiError> {
+    request_now(&state, viewer, &request_id(&id)?).map(Json)
+}
+
+/// `GET /api/v1/requests/{id}/videos`
+pub(crate) async fn videos(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<RequestedVideo>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let (rows, next) = state.requests.videos(&request_id(&id)?, after.as_deref(), limit)?;
+    let items = rows
+        .into_iter()
+        .filter(|row| state.visibility.shows(viewer, row).unwrap_or(false))
+        .map(|row| RequestedVideo {
+            id: row.id.to_string(),
+            title: row.title,
+            state: row.state.into(),
+            code: row.code,
+            reason: row.reason.map(|reason| without_folders(&reason)),
+            manifest: row.manifest.map(|cid| cid.to_string()),
+        })
+        .collect();
+    Ok(Json(Page { items, next: next.as_deref().map(cursor_text) }))
+}
+
+/// `POST /api/v1/requests/{id}`
+pub(crate) async fn change(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> Result<Json<types::requests::Request>, ApiError> {
+    let (id, body) = (request_id(&id)?, read(&body)?);
+    let view = state.requests.get(&id)?.ok_or_else(unknown_request)?;
+    let stand = match body["stand"].as_str() {
+        None if body["stand"].is_null() => None,
+        Some("active") => Some(Stand::Active),
+        Some("paused") => Some(Stand::Paused),
+        Some("removed") => Some(Stand::Removed),
+        _ => {
+            return Err(ApiError::bad("bad-stand", "`stand` must be \"active\", \"paused\" or \"removed\"."));
+        }
+    };
+    let options = match &body["options"] {
+        Value::Null => None,
+        wanted => Some(apply_options(wanted, view.options)?),
+    };
+    state.requests.change(&id, stand, options).await?;
+    request_now(&state, viewer, &id).map(Json)
+}
+
+/// `DELETE /api/v1/requests/{id}`
+pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>) -> Result<Json<Nothing>, ApiError> {
+    state.requests.change(&request_id(&id)?, Some(Stand::Removed), None).await?;
+    Ok(Json(Nothing {}))
+}
+
+/// `POST /api/v1/requests/{id}/retry`
+pub(crate) async fn retry(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Json<types::requests::Request>), ApiError> {
+    let id = request_id(&id)?;
+    state.requests.retry(&id).await?;
+    Ok((StatusCode::ACCEPTED, Json(request_now(&state, viewer, &id)?)))
+}
+
+fn request_now(state: &AppState, viewer: Viewer, id: &Cid) -> Result<types::requests::Request, ApiError> {
+    Ok(shown_to(viewer, state.requests.get(id)?.ok_or_else(unknown_request)?))
+}
+
+/// A request as the viewer may see it. Only admins see where a folder is on this computer.
+fn shown_to(viewer: Viewer, view: RequestView) -> types::requests::Request {
+    let mut view = without_secrets(viewer, view);
+    if is_local(&view.url) && !viewer.is(Rank::Admin) {
+        view.url = format!("file:{}", without_path(&view.url));
+    }
+    view.reason = view.reason.map(|reason| without_folders(&reason));
+    view.into()
+}
+
+impl From<RequestView> for types::requests::Request {
+    fn from(view: RequestView) -> Self {
+        let counts = view.counts;
+        Self {
+            id: view.id,
+            url: view.url,
+            title: view.title,
+            at: view.at.0,
+            state: view.state.into(),
+            code: view.code,
+            reason: view.reason,
+            progress: view.progress,
+            videos: view.videos,
+            count: view.count,
+            counts: types::requests::Counts {
+                done: counts.done,
+                running: counts.running,
+                failed: counts.failed,
+                waiting: counts.waiting,
+            },
+            subscribers: view.subscribers,
+            subscribed: view.subscribed,
+            group: view.group,
+            stand: match view.stand {
+                Stand::Active => types::requests::Stand::Active,
+                Stand::Paused => types::requests::Stand::Paused,
+                Stand::Removed => types::requests::Stand::Removed,
+            },
+            options: view.options.into(),
+            checked_at: view.checked_at.map(|at| at.0),
+            next_check_at: view.next_check_at.map(|at| at.0),
+            next_at: view.next_at.map(|at| at.0),
+            late: view.late.map(|late| without_folders(&late.reason)),
+            left_out: view.left_out.map(|left| types::requests::LeftOut {
+                count: left.count,
+                first: left.first.into_iter().map(Into::into).collect(),
+            }),
+        }
+    }
+}
+
+impl From<Options> for types::requests::Options {
+    fn from(options: Options) -> Self {
+        Self {
+            follow: options.follow,
+            newest: options.newest,
+            since: options.since.map(|at| at.0),
+            title: options.title,
+            max_height: options.max_height,
+            max_bytes: options.max_bytes,
+            comments: options.comments,
+            media: (!options.media).then_some(false),
+            priority: (options.priority != Priority::Usual).then(|| options.priority.into()),
+        }
+    }
+}
+
+impl From<Priority> for types::requests::Priority {
+    fn from(priority: Priority) -> Self {
+        match priority {
+            Priority::Low => Self::Low,
+            Priority::Usual => Self::Usual,
+            Priority::High => Self::High,
+        }
+    }
+}
+
+pub(crate) fn read(body: &[u8]) -> Result<Value, ApiError> {
+    serde_json::from_slice(body)
+        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))
+}
+
+/// The group in a request body, or the default one.
+pub(crate) async fn group_of(state: &AppState, body: &Value) -> Result<Option<GroupId>, ApiError> {
+    match &body["group"] {
+        Value::Null => Ok(state.memberships.joined_groups().await.first().map(|view| view.id)),
+        group => state.memberships.destination(group.as_str().unwrap_or("?")),
+    }
+}

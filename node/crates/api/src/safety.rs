@@ -1,0 +1,52 @@
+//! The safety of the archive and of single videos.
+
+use axum::{Json, extract::State};
+use horahora_archive::safety::SafetyState;
+use horahora_http::{
+    error::ApiError,
+    services::remedy::Remedy,
+    state::{AppState, Shared},
+};
+use horahora_protocol::{NodeId, VideoId};
+use serde::Deserialize;
+
+use crate::types::safety::{ArchiveSafety, NamedVideo, SafetyCount, SoleCopies};
+
+/// The parameter `safety` of lists of videos.
+#[derive(Debug, Deserialize)]
+pub(crate) struct SafetyFilter {
+    safety: Option<String>,
+}
+
+impl SafetyFilter {
+    pub(crate) fn read(&self) -> Result<Option<SafetyState>, ApiError> {
+        let wrong = |()| ApiError::bad("bad-safety", "`safety` must be lost, last-copy, too-few or safe.");
+        self.safety.as_deref().filter(|name| !name.is_empty()).map(str::parse).transpose().map_err(wrong)
+    }
+}
+
+/// `GET /api/v1/safety`
+pub(crate) async fn api(State(state): Shared) -> Result<Json<ArchiveSafety>, ApiError> {
+    let (summary, mut states) = (state.copies.summary().await?, Vec::new());
+    for safety in SafetyState::ALL {
+        states.push(SafetyCount {
+            state: safety.name().to_owned(),
+            videos: summary.count(safety),
+            advice: Remedy::for_state(&state, &summary, safety).await?.map(|remedy| remedy.advice().into()),
+            examples: named(&state, summary.examples(safety)),
+        });
+    }
+    let peers = state.net.peers();
+    let member = |node: NodeId| SoleCopies {
+        node: node.to_string(),
+        name: state.names.node(&node),
+        connected: node == state.key.node_id() || peers.contains_key(&node),
+        only_here: summary.only_on.get(&node).copied().unwrap_or(0),
+    };
+    let members = state.copies.members().await.into_iter().map(member).collect();
+    Ok(Json(ArchiveSafety { states, deleted: summary.deleted, rescued: summary.rescued, members }))
+}
+
+pub(crate) fn named<'a>(state: &AppState, videos: impl IntoIterator<Item = &'a VideoId>) -> Vec<NamedVideo> {
+    videos.into_iter().map(|id| NamedVideo { id: id.to_string(), title: state.names.video(id) }).collect()
+}

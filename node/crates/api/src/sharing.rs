@@ -1,0 +1,60 @@
+//! The videos that strangers can see, and changes to who sees a video.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+};
+use horahora_http::{
+    error::ApiError,
+    services::publishing::NewAudience,
+    state::{AppState, Shared},
+};
+use horahora_ledger::groups::Visibility;
+use horahora_storage::tables::VideoRow;
+
+use crate::{
+    safety::named,
+    types::safety::{Audience, PublicContent, Withdrawal, Withdrawn},
+};
+
+/// Maximum number of videos that a response names.
+const MAX_NAMED: usize = 50;
+
+/// `GET /api/v1/sharing`
+pub(crate) async fn show(State(state): Shared) -> Result<Json<PublicContent>, ApiError> {
+    let content = state.sharing.public_content().await?;
+    Ok(Json(PublicContent {
+        videos: content.archived as u64,
+        personal: content.personal.len() as u64,
+        requests: content.requests.len() as u64,
+        examples: named(&state, content.personal.iter().take(MAX_NAMED)),
+    }))
+}
+
+/// `POST /api/v1/sharing/withdraw {"only_personal"}`
+pub(crate) async fn withdraw(
+    State(state): Shared,
+    Json(body): Json<Withdrawal>,
+) -> Result<Json<Withdrawn>, ApiError> {
+    Ok(Json(Withdrawn { videos: state.publishing.withdraw_all(body.only_personal).await? as u64 }))
+}
+
+/// `POST /api/v1/videos/{video}/visibility {"group"}`
+pub(crate) async fn set(
+    State(state): Shared,
+    Path(id): Path<String>,
+    Json(body): Json<NewAudience>,
+) -> Result<Json<Audience>, ApiError> {
+    state.publishing.set_audience(&state.videos.get(&id)?, &body.group).await?;
+    Ok(Json(Audience { visibility: visibility_name(&state, &state.videos.get(&id)?)?.to_owned() }))
+}
+
+/// The audience of a video: `public`, `group` for the members of private groups, or `private` for only this node.
+pub(crate) fn visibility_name(state: &AppState, video: &VideoRow) -> Result<&'static str, ApiError> {
+    let is_in_group = state.videos.groups_of(video)?.iter().any(|group| *group != state.groups.local());
+    Ok(match state.catalogue.visibility(video)? {
+        Visibility::Public => "public",
+        _ if is_in_group => "group",
+        _ => "private",
+    })
+}

@@ -1,0 +1,88 @@
+//! Source sites: request counts, pauses and cookies.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::StatusCode,
+};
+use bytes::Bytes;
+use horahora_http::{error::ApiError, state::Shared};
+use horahora_sources::SiteView;
+use serde_json::Value;
+
+use crate::types::{
+    Items,
+    requests::{Site, SiteTest, SiteTestStep},
+};
+
+/// `GET /api/v1/sites`
+pub(crate) async fn list(State(state): Shared) -> Json<Items<Site>> {
+    Json(Items { items: state.requests.ingest().sites().into_iter().map(Into::into).collect() })
+}
+
+/// `PUT /api/v1/sites/{site}/cookies` `{"cookies": "…"}`
+pub(crate) async fn keep_cookies(
+    State(state): Shared,
+    Path(site): Path<String>,
+    body: Bytes,
+) -> Result<StatusCode, ApiError> {
+    let body: Value = serde_json::from_slice(&body)
+        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
+    state.archiving.save_cookies(&site, body["cookies"].as_str().unwrap_or_default())?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /api/v1/sites/{site}/cookies`
+pub(crate) async fn forget_cookies(
+    State(state): Shared,
+    Path(site): Path<String>,
+) -> Result<StatusCode, ApiError> {
+    state.requests.ingest().forget_cookies(&site)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `POST /api/v1/sites/{site}/resume`: ends the pause of a site now.
+pub(crate) async fn resume(State(state): Shared, Path(site): Path<String>) -> Result<StatusCode, ApiError> {
+    state.archiving.resume_site(&site);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `POST /api/v1/sites/{site}/test`: tries a well-known video without archiving it.
+pub(crate) async fn test(State(state): Shared, Path(site): Path<String>) -> Result<Json<SiteTest>, ApiError> {
+    let test = horahora_sources::SiteTest::run(state.requests.ingest(), &site).await;
+    let no_test =
+        || ApiError::bad("bad-site", "Only youtube.com, nicovideo.jp and bilibili.com can be tested.");
+    Ok(Json(test.ok_or_else(no_test)?.into()))
+}
+
+impl From<horahora_sources::SiteTest> for SiteTest {
+    fn from(test: horahora_sources::SiteTest) -> Self {
+        let horahora_sources::SiteTest { site, url, ok, steps, warnings, settings, versions } = test;
+        let step = |horahora_sources::SiteTestStep { step, state, code, message }| SiteTestStep {
+            step,
+            state,
+            code,
+            message,
+        };
+        Self { site, url, ok, steps: steps.into_iter().map(step).collect(), warnings, settings, versions }
+    }
+}
+
+impl From<SiteView> for Site {
+    fn from(view: SiteView) -> Self {
+        Self {
+            site: view.site,
+            requests_minute: view.requests_minute,
+            requests_per_minute: view.requests_per_minute,
+            requests_today: view.requests_today,
+            requests_per_day: view.requests_per_day,
+            bytes_today: view.bytes_today,
+            bytes_per_day: view.bytes_per_day,
+            hours: view.hours,
+            closed_until: view.closed_until.map(|at| at.0),
+            code: view.code,
+            reason: view.reason,
+            cookies: view.cookies,
+        }
+    }
+}

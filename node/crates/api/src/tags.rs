@@ -1,0 +1,27 @@
+//! Corrections to the tags of several videos.
+
+use axum::{
+    Json,
+    extract::State,
+    http::StatusCode,
+    response::{IntoResponse, Response},
+};
+use horahora_http::{error::ApiError, state::Shared};
+use serde::Deserialize;
+
+/// Tags to add and remove.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Corrected {
+    videos: Vec<String>,
+    #[serde(default)]
+    add: Vec<String>,
+    #[serde(default)]
+    remove: Vec<String>,
+}
+
+/// `POST /api/v1/tags`
+pub(crate) async fn correct(State(state): Shared, Json(said): Json<Corrected>) -> Result<Response, ApiError> {
+    let done = state.decisions.retag(&said.videos, said.add, said.remove).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}

@@ -1,0 +1,48 @@
+//! Access tokens for programs. A token cannot create more tokens.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_accounts::TokenRow;
+use horahora_http::{error::ApiError, services::accounts::NewToken, state::Shared};
+
+use crate::types::{
+    Items,
+    people::{MadeToken, Token},
+};
+
+/// `GET /api/v1/account/tokens`
+pub(crate) async fn list(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<Token>>, ApiError> {
+    let all = state.people.tokens_of(&state.auth.in_person(&headers)?.id)?;
+    let item = |(id, row): (String, TokenRow)| Token {
+        id,
+        name: row.name,
+        may: row.scope.into(),
+        made: row.made.0,
+        until: row.until.0,
+        seen: row.seen.map(|seen| seen.0),
+    };
+    Ok(Json(Items { items: all.into_iter().map(item).collect() }))
+}
+
+/// `POST /api/v1/account/tokens` `{"name", "may", "days"}`
+pub(crate) async fn make(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(wanted): Json<NewToken>,
+) -> Result<(StatusCode, Json<MadeToken>), ApiError> {
+    let token = state.accounts.make_token(&headers, &wanted).await?;
+    Ok((StatusCode::CREATED, Json(MadeToken { token })))
+}
+
+/// `DELETE /api/v1/account/tokens/{token}`
+pub(crate) async fn end(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    state.people.end_token(&state.auth.in_person(&headers)?.id, &id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

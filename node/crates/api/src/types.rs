@@ -1,0 +1,123 @@
+//! Response bodies of the API. Each is one type, from which both the JSON and the OpenAPI document are made. Request bodies are
+//! in `asked`. The descriptions of types and fields are in `web/locales/api`.
+
+use std::borrow::Cow;
+
+use serde::Serialize;
+use utoipa::{
+    PartialSchema, ToSchema,
+    openapi::{ArrayBuilder, ObjectBuilder, Ref, RefOr, Schema},
+};
+
+pub(crate) mod approvals;
+pub(crate) mod asked;
+pub(crate) mod cleanup;
+pub(crate) mod groups;
+pub(crate) mod imports;
+pub(crate) mod measures;
+pub(crate) mod people;
+pub(crate) mod progress;
+pub(crate) mod requests;
+pub(crate) mod safety;
+pub(crate) mod talk;
+pub(crate) mod videos;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Nothing {}
+
+/// A complete list: `{"items"}`.
+#[derive(Debug, Serialize)]
+pub(crate) struct Items<T> {
+    /// All entries.
+    pub(crate) items: Vec<T>,
+}
+
+/// One page of a list: `{"items", "next"}`.
+#[derive(Debug, Serialize)]
+pub(crate) struct Page<T> {
+    /// The entries of this page.
+    pub(crate) items: Vec<T>,
+    /// Cursor of the next page, to be sent as `after`. Null on the last page.
+    pub(crate) next: Option<String>,
+}
+
+impl<T: ToSchema> PartialSchema for Items<T> {
+    fn schema() -> RefOr<Schema> {
+        Schema::Object(items::<T>().build()).into()
+    }
+}
+
+impl<T: ToSchema> ToSchema for Items<T> {
+    fn name() -> Cow<'static, str> {
+        format!("{}List", T::name()).into()
+    }
+
+    fn schemas(all: &mut Vec<(String, RefOr<Schema>)>) {
+        all.push((T::name().into_owned(), T::schema()));
+        T::schemas(all);
+    }
+}
+
+impl<T: ToSchema> PartialSchema for Page<T> {
+    fn schema() -> RefOr<Schema> {
+        let next = Option::<String>::schema();
+        let page = items::<T>().property("next", next);
+        Schema::Object(page.build()).into()
+    }
+}
+
+impl<T: ToSchema> ToSchema for Page<T> {
+    fn name() -> Cow<'static, str> {
+        format!("{}Page", T::name()).into()
+    }
+
+    fn schemas(all: &mut Vec<(String, RefOr<Schema>)>) {
+        Items::<T>::schemas(all);
+    }
+}
+
+fn items<T: ToSchema>() -> ObjectBuilder {
+    ObjectBuilder::new()
+        .property("items", ArrayBuilder::new().items(Ref::from_schema_name(T::name())).build())
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Id {
+    pub(crate) id: String,
+}
+
+/// Properties that may be missing. All others are always present, and null if unknown.
+pub(crate) const SOMETIMES: [(&str, &str); 32] = [
+    ("CaptureInfo", "fetched_at"),
+    ("CaptureInfo", "tools"),
+    ("CaptureInfo", "adopted"),
+    ("VideoInFull", "description"),
+    ("VideoInFull", "tags"),
+    ("VideoInFull", "original_bytes"),
+    ("VideoInFull", "subtitles"),
+    ("VideoInFull", "subtitles_not_shown"),
+    ("VideoInFull", "danmaku"),
+    ("VideoInFull", "chapters"),
+    ("VideoInFull", "storyboard"),
+    ("VideoInFull", "looks"),
+    ("Request", "left_out"),
+    ("Options", "media"),
+    ("Options", "priority"),
+    ("Job", "job"),
+    ("Job", "subject"),
+    ("Job", "state"),
+    ("Job", "progress"),
+    ("Job", "group"),
+    ("Job", "claimant"),
+    ("Job", "epoch"),
+    ("Job", "witnessed"),
+    ("Job", "next"),
+    ("Job", "failures"),
+    ("Job", "title"),
+    ("Job", "video"),
+    ("Job", "code"),
+    ("Job", "attempts"),
+    ("Job", "not_before"),
+    ("Job", "doing"),
+    ("Joined", "name"),
+];

@@ -1,0 +1,259 @@
+//! Response bodies for accounts, access settings and the node's own settings. The descriptions of types and fields are in
+//! `web/locales/api`.
+
+use std::collections::BTreeMap;
+
+use horahora_accounts::RegistrationPolicy;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::types::progress::Played;
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Rank {
+    /// Watches, comments and votes.
+    Viewer,
+    /// Requests videos.
+    Trusted,
+    /// Decides what is downloaded and shown.
+    Moderator,
+    /// Can do everything.
+    Admin,
+}
+
+impl From<horahora_accounts::Rank> for Rank {
+    fn from(rank: horahora_accounts::Rank) -> Self {
+        match rank {
+            horahora_accounts::Rank::Viewer => Self::Viewer,
+            horahora_accounts::Rank::Trusted => Self::Trusted,
+            horahora_accounts::Rank::Moderator => Self::Moderator,
+            horahora_accounts::Rank::Admin => Self::Admin,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum May {
+    /// Read-only access.
+    Read,
+    /// Role `viewer`.
+    Viewer,
+    /// Role `trusted`.
+    Trusted,
+    /// Role `moderator`.
+    Moderator,
+    /// Role `admin`.
+    Admin,
+}
+
+impl From<horahora_accounts::Scope> for May {
+    fn from(scope: horahora_accounts::Scope) -> Self {
+        match scope.rank {
+            _ if scope.reads => Self::Read,
+            horahora_accounts::Rank::Viewer => Self::Viewer,
+            horahora_accounts::Rank::Trusted => Self::Trusted,
+            horahora_accounts::Rank::Moderator => Self::Moderator,
+            horahora_accounts::Rank::Admin => Self::Admin,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum SignUp {
+    /// Nobody.
+    Closed,
+    /// People with an invitation.
+    Invited,
+    /// Everyone.
+    Open,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Uploaders {
+    /// Only admins.
+    Nobody,
+    /// Trusted users and above.
+    Trusted,
+    /// Everyone with an account.
+    Everybody,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct House {
+    pub(crate) sign_up: SignUp,
+    pub(crate) visitors: bool,
+    pub(crate) uploads: Uploaders,
+}
+
+impl From<RegistrationPolicy> for House {
+    fn from(policy: RegistrationPolicy) -> Self {
+        Self {
+            sign_up: match policy.sign_up {
+                horahora_accounts::SignUp::Closed => SignUp::Closed,
+                horahora_accounts::SignUp::Invited => SignUp::Invited,
+                horahora_accounts::SignUp::Open => SignUp::Open,
+            },
+            visitors: policy.visitors,
+            uploads: match policy.uploads {
+                horahora_accounts::Uploaders::Nobody => Uploaders::Nobody,
+                horahora_accounts::Uploaders::Trusted => Uploaders::Trusted,
+                horahora_accounts::Uploaders::Everybody => Uploaders::Everybody,
+            },
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Person {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) rank: Rank,
+    pub(crate) since: u64,
+    pub(crate) locked: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Account {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) rank: Rank,
+    pub(crate) since: u64,
+    pub(crate) locked: Option<String>,
+    pub(crate) sessions: Vec<Session>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Session {
+    pub(crate) id: String,
+    pub(crate) agent: String,
+    pub(crate) since: u64,
+    pub(crate) seen: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Export {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) rank: Rank,
+    pub(crate) since: u64,
+    pub(crate) locked: Option<String>,
+    pub(crate) secret_key: Option<String>,
+    pub(crate) shelves: Shelves,
+    pub(crate) lists: Vec<List>,
+    pub(crate) app_settings: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Shelves {
+    pub(crate) favourites: Vec<OnShelf>,
+    pub(crate) later: Vec<OnShelf>,
+    pub(crate) history: Vec<OnShelf>,
+    pub(crate) history_paused: bool,
+    pub(crate) progress: Vec<Played>,
+    pub(crate) searches: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct OnShelf {
+    pub(crate) video: String,
+    pub(crate) at: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Shelf {
+    pub(crate) items: Vec<Kept>,
+    pub(crate) total: u64,
+    pub(crate) next: Option<u64>,
+    pub(crate) paused: Option<bool>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Kept {
+    pub(crate) video: String,
+    pub(crate) title: String,
+    pub(crate) at: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Followed {
+    pub(crate) search: String,
+    pub(crate) since: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct List {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) about: String,
+    pub(crate) public: bool,
+    pub(crate) by: String,
+    pub(crate) changed_at: u64,
+    pub(crate) videos: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Token {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) may: May,
+    pub(crate) made: u64,
+    pub(crate) until: u64,
+    pub(crate) seen: Option<u64>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct MadeToken {
+    pub(crate) token: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Invitation {
+    pub(crate) rank: Rank,
+    pub(crate) uses: u32,
+    pub(crate) until: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct MadeInvitation {
+    pub(crate) code: String,
+    pub(crate) path: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct LoginLink {
+    pub(crate) path: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct HousePage {
+    pub(crate) page: String,
+    pub(crate) usual: bool,
+    pub(crate) text: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Setting {
+    pub(crate) key: String,
+    pub(crate) label: String,
+    pub(crate) help: String,
+    pub(crate) value: Option<String>,
+    pub(crate) fixed: bool,
+    pub(crate) waiting: bool,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Changed {
+    pub(crate) changed: bool,
+    pub(crate) waiting: Vec<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Action {
+    pub(crate) at: u64,
+    pub(crate) who: String,
+    pub(crate) what: String,
+}

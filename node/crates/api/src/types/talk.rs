@@ -1,0 +1,143 @@
+//! Response bodies for comments, danmaku, votes, reports and uploads. The descriptions of types and fields are in
+//! `web/locales/api`.
+
+use horahora_http::services::comments::Danmaku;
+use horahora_protocol::community;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::types::groups::Talk;
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Kind {
+    /// The video does not play.
+    Broken,
+    /// The video violates a person's rights.
+    Rights,
+    /// The video harms a person.
+    Harm,
+    /// The video is illegal.
+    Unlawful,
+    /// The video is advertising.
+    Spam,
+    /// Anything else, explained in the text.
+    Other,
+}
+
+impl From<&str> for Kind {
+    /// Converts the kind of a stored report, one of `moderation::KINDS`.
+    fn from(kind: &str) -> Self {
+        match kind {
+            "broken" => Self::Broken,
+            "rights" => Self::Rights,
+            "harm" => Self::Harm,
+            "unlawful" => Self::Unlawful,
+            "spam" => Self::Spam,
+            _ => Self::Other,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct UserReport {
+    pub(crate) id: String,
+    pub(crate) at: u64,
+    pub(crate) by: String,
+    pub(crate) video: String,
+    pub(crate) comment: Option<String>,
+    pub(crate) kind: Kind,
+    pub(crate) text: String,
+    pub(crate) answer: Option<ReportAnswer>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct ReportAnswer {
+    pub(crate) at: u64,
+    pub(crate) by: String,
+    pub(crate) text: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Vote {
+    /// For the video.
+    Up,
+    /// Against the video.
+    Down,
+    /// No vote.
+    None,
+}
+
+impl From<community::Vote> for Vote {
+    fn from(vote: community::Vote) -> Self {
+        match vote {
+            community::Vote::Up => Self::Up,
+            community::Vote::Down => Self::Down,
+            community::Vote::None => Self::None,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Voted {
+    pub(crate) up: u64,
+    pub(crate) down: u64,
+    pub(crate) vote: Vote,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Comments {
+    pub(crate) items: Vec<Comment>,
+    pub(crate) count: u64,
+    pub(crate) votes: Votes,
+    pub(crate) views: Views,
+    #[schema(value_type = Vec<Talk>)]
+    pub(crate) off: Vec<community::Talk>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Votes {
+    pub(crate) up: u64,
+    pub(crate) down: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Views {
+    pub(crate) here: u64,
+    pub(crate) everywhere: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Comment {
+    pub(crate) id: String,
+    pub(crate) who: String,
+    pub(crate) name: String,
+    pub(crate) node: String,
+    pub(crate) at: u64,
+    pub(crate) text: Option<String>,
+    pub(crate) reply_to: Option<String>,
+    pub(crate) gone: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct AllDanmaku {
+    pub(crate) form: String,
+    pub(crate) comments: Vec<Danmaku>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Upload {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) bytes: u64,
+    pub(crate) offset: u64,
+    pub(crate) state: String,
+    pub(crate) by: String,
+    pub(crate) changed_at: u64,
+    pub(crate) title: Option<String>,
+    pub(crate) description: Option<String>,
+    pub(crate) tags: Option<Vec<String>>,
+    pub(crate) video: Option<String>,
+    pub(crate) reason: Option<String>,
+}

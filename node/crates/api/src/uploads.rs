@@ -1,0 +1,438 @@
+//! Uploads with the resumable protocol tus 1.0.0 (<https://tus.io/protocols/resumable-upload>) and its extensions creation,
+//! expiration and termination, and their details as JSON.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use axum::{
+    Json,
+    body::{Body, to_bytes},
+    extract::{FromRequest, Path, Query, Request, State},
+    http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use data_encoding::BASE64;
+use horahora_accounts::Rank;
+use horahora_app::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError};
+use horahora_http::{
+    error::ApiError,
+    services::user_uploads::metadata_from_form,
+    state::{AppState, Shared},
+};
+use horahora_server::byte_range::{RequestedRange, parse};
+use horahora_storage::tables::{UploadStand, Words};
+use horahora_system::read_text;
+use serde::Deserialize;
+use tokio::io::{AsyncReadExt, AsyncSeekExt};
+use tokio_util::io::ReaderStream;
+
+use crate::types::{Items, talk};
+
+const VERSION: &str = "1.0.0";
+const EXTENSIONS: &str = "creation,creation-with-upload,expiration,termination";
+const RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
+const VERSIONS: HeaderName = HeaderName::from_static("tus-version");
+const OFFSET: HeaderName = HeaderName::from_static("upload-offset");
+const LENGTH: HeaderName = HeaderName::from_static("upload-length");
+const METADATA: HeaderName = HeaderName::from_static("upload-metadata");
+const EXPIRES: HeaderName = HeaderName::from_static("upload-expires");
+const OVERRIDE: HeaderName = HeaderName::from_static("x-http-method-override");
+
+/// `OPTIONS /api/v1/uploads`: the supported versions and extensions.
+pub(crate) async fn supported_versions() -> Response {
+    let told = [
+        (RESUMABLE, VERSION.to_owned()),
+        (VERSIONS, VERSION.to_owned()),
+        (HeaderName::from_static("tus-extension"), EXTENSIONS.to_owned()),
+        (HeaderName::from_static("tus-max-size"), LARGEST.to_string()),
+    ];
+    (StatusCode::NO_CONTENT, told).into_response()
+}
+
+/// `POST /api/v1/uploads`: starts an upload. `Upload-Metadata` has `filename`, and optionally `title`, `description`, `tags`
+/// (comma-separated) and `group`. With `details` = `file`, the title comes from the file. The body can already have the first
+/// part of the file.
+pub(crate) async fn begin(State(state): Shared, headers: HeaderMap, body: Body) -> Response {
+    with_version(create(&state, &headers, body).await)
+}
+
+async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Result<Response, ApiError> {
+    check_version(headers)?;
+    let length = number(headers, &LENGTH)?;
+    let told = metadata(headers)?;
+    let text = |key: &str| told.get(key).cloned().unwrap_or_default();
+    let words = told
+        .contains_key("title")
+        .then(|| metadata_from_form(&text("title"), &text("description"), &text("tags")));
+    let named = upload_group(state, text("group")).await;
+    let words = words.map(|words| state.user_uploads.in_group(words, &named)).transpose()?;
+    let from_file = words.is_none() && text("details") == "file";
+    let group = if from_file { state.user_uploads.in_group(Words::default(), &named)?.group } else { None };
+    let id = state.uploads.begin(&state.user_uploads.sender(headers)?, &text("filename"), length).await?;
+    if let Some(said) = headers.get(&METADATA).and_then(|said| said.to_str().ok()) {
+        state.uploads.set_metadata(&id, said).await.map_err(UploadError::from)?;
+    }
+    let first = async {
+        if let Some(words) = words {
+            state.uploads.describe(&id, words).await?;
+        } else if from_file {
+            state.uploads.describe_by_file(&id, &text("filename"), group).await?;
+        }
+        if !is_piece(headers) {
+            return Ok(0);
+        }
+        match state.uploads.append(&id, 0, body.into_data_stream()).await {
+            // The client continues with the next part.
+            Err(UploadError::Cut(here)) => Ok(here),
+            done => done,
+        }
+    };
+    let here = match first.await {
+        Ok(here) => here,
+        Err(error) => {
+            // The client does not get the address of this upload, so nobody could continue it.
+            state.uploads.remove(&id)?;
+            return Err(error.into());
+        }
+    };
+    let mut response = (StatusCode::CREATED, [(OFFSET, here.to_string())]).into_response();
+    set_header(&mut response, &header::LOCATION, &format!("/api/v1/uploads/{id}"));
+    set_expiry(&mut response, &state.uploads.get(&id)?);
+    Ok(response)
+}
+
+/// `HEAD /api/v1/uploads/{upload}`: the number of bytes received.
+pub(crate) async fn head(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
+    let stand = async {
+        check_version(&headers)?;
+        let upload = state.user_uploads.get(&headers, &id)?;
+        let numbers = [(OFFSET, upload.offset.to_string()), (LENGTH, upload.row.bytes.to_string())];
+        let mut response = (numbers, [(header::CACHE_CONTROL, "no-store")]).into_response();
+        if let Some(said) = state.uploads.metadata(&id).await {
+            set_header(&mut response, &METADATA, &said);
+        }
+        set_expiry(&mut response, &upload);
+        Ok(response)
+    };
+    with_version(stand.await)
+}
+
+/// `PATCH /api/v1/uploads/{upload}`: receives the next part.
+pub(crate) async fn append(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let piece = async {
+        check_version(&headers)?;
+        if !is_piece(&headers) {
+            let message = "Send the data with the header Content-Type: application/offset+octet-stream.";
+            return Err(ApiError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "piece-needed", message));
+        }
+        let offset = number(&headers, &OFFSET)?;
+        state.user_uploads.get(&headers, &id)?;
+        let here = state.uploads.append(&id, offset, body.into_data_stream()).await?;
+        let mut response = (StatusCode::NO_CONTENT, [(OFFSET, here.to_string())]).into_response();
+        set_expiry(&mut response, &state.uploads.get(&id)?);
+        Ok(response)
+    };
+    with_version(piece.await)
+}
+
+/// `DELETE /api/v1/uploads/{upload}`
+pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
+    let removed = || {
+        check_version(&headers)?;
+        state.user_uploads.get(&headers, &id)?;
+        state.uploads.remove(&id)?;
+        Ok(StatusCode::NO_CONTENT.into_response())
+    };
+    with_version(removed())
+}
+
+/// Adds the protocol version to an answer. Clients with an unsupported version also get the supported ones.
+fn with_version(answer: Result<Response, ApiError>) -> Response {
+    let mut response = answer.unwrap_or_else(IntoResponse::into_response);
+    set_header(&mut response, &RESUMABLE, VERSION);
+    if response.status() == StatusCode::PRECONDITION_FAILED {
+        set_header(&mut response, &VERSIONS, VERSION);
+    }
+    response
+}
+
+fn set_header(response: &mut Response, name: &HeaderName, value: &str) {
+    if let Ok(value) = HeaderValue::from_str(value) {
+        response.headers_mut().insert(name, value);
+    }
+}
+
+/// Sets the time at which an unfinished upload is deleted, in the form of RFC 9110, section 5.6.7.
+fn set_expiry(response: &mut Response, upload: &Upload) {
+    if let Some(end) = upload.expires().and_then(|end| http_date(end.0)) {
+        set_header(response, &EXPIRES, &end);
+    }
+}
+
+fn http_date(ms: u64) -> Option<String> {
+    let at = jiff::Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
+    Some(at.strftime("%a, %d %b %Y %H:%M:%S GMT").to_string())
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct UploadsQuery {
+    /// `waiting` for all uploads that wait for a moderator.
+    of: String,
+}
+
+/// `GET /api/v1/uploads?of`: the user's own uploads, or those that wait for a moderator.
+pub(crate) async fn list(
+    State(state): Shared,
+    Query(which): Query<UploadsQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Items<talk::Upload>>, ApiError> {
+    let all = match which.of.as_str() {
+        "" => state.user_uploads.own(&headers)?,
+        "waiting" if state.auth.who(&headers).rank >= Some(Rank::Moderator) => state.uploads.waiting()?,
+        "waiting" => {
+            return Err(ApiError::new(
+                StatusCode::FORBIDDEN,
+                "rank-needed",
+                "Only moderators can list the uploads that wait for approval.",
+            ));
+        }
+        _ => return Err(ApiError::bad("bad-option", "`of` must be waiting, or missing.")),
+    };
+    Ok(Json(Items { items: all.into_iter().map(answer).collect() }))
+}
+
+/// `GET /api/v1/uploads/{upload}`
+pub(crate) async fn one(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<talk::Upload>, ApiError> {
+    Ok(Json(answer(state.user_uploads.get(&headers, &id)?)))
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct UploadFields {
+    title: String,
+    description: String,
+    tags: Vec<String>,
+    group: String,
+}
+
+/// `POST /api/v1/uploads/{upload}`: sets the details. With a method override it does what the other method does, for clients
+/// behind a proxy that only allows POST.
+pub(crate) async fn post(shared: Shared, Path(id): Path<String>, request: Request) -> Response {
+    let headers = request.headers().clone();
+    let method = headers.get(&OVERRIDE).and_then(|method| method.to_str().ok()).unwrap_or_default();
+    match method.to_ascii_uppercase().as_str() {
+        "PATCH" => append(shared, Path(id), headers, request.into_body()).await,
+        "DELETE" => remove(shared, Path(id), headers).await,
+        "HEAD" => head(shared, Path(id), headers).await,
+        _ => match Json::<UploadFields>::from_request(request, &()).await {
+            Ok(Json(said)) => describe(&shared.0, &id, &headers, said).await.into_response(),
+            Err(error) => error.into_response(),
+        },
+    }
+}
+
+/// `POST /api/v1/uploads/{upload}` `{"title", "description", "tags", "group"}`
+async fn describe(
+    state: &Arc<AppState>,
+    id: &str,
+    headers: &HeaderMap,
+    said: UploadFields,
+) -> Result<Json<talk::Upload>, ApiError> {
+    state.user_uploads.get(headers, id)?;
+    let UploadFields { title, description, tags, group } = said;
+    let group = upload_group(state, group).await;
+    let words = state.user_uploads.in_group(Words { title, description, tags, group: None }, &group)?;
+    Ok(Json(answer(state.uploads.describe(id, words).await?)))
+}
+
+/// `PUT /api/v1/uploads/{upload}/thumbnail`: a JPEG, PNG or WebP image.
+pub(crate) async fn thumbnail(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<StatusCode, ApiError> {
+    state.user_uploads.get(&headers, &id)?;
+    let bytes = to_bytes(body, PICTURE_BYTES).await.map_err(|_| UploadError::Picture)?;
+    state.uploads.set_thumbnail(&id, &bytes).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Verdict {
+    approved: bool,
+    #[serde(default)]
+    reason: String,
+}
+
+/// `POST /api/v1/uploads/{upload}/verdict` `{"approved", "reason"}`
+pub(crate) async fn judge(
+    State(state): Shared,
+    Path(id): Path<String>,
+    Json(verdict): Json<Verdict>,
+) -> Result<Response, ApiError> {
+    let (upload, done) = state.user_uploads.judge(&id, verdict.approved, &verdict.reason).await?;
+    Ok((axum::Extension(done), Json(answer(upload))).into_response())
+}
+
+/// `GET /api/v1/uploads/{upload}/file`: the received data, for its sender and for moderators.
+pub(crate) async fn file(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let upload = state.user_uploads.get(&headers, &id)?;
+    let mut file =
+        tokio::fs::File::open(state.uploads.file(&upload)).await.map_err(|_| UploadError::Unknown)?;
+    let total = file.metadata().await.map_err(ApiError::ours)?.len();
+    let range = headers.get(header::RANGE).and_then(|range| range.to_str().ok());
+    let (status, range) = match range.map_or(RequestedRange::All, |range| parse(range, total)) {
+        RequestedRange::All => (StatusCode::OK, 0..total),
+        RequestedRange::Part(range) => (StatusCode::PARTIAL_CONTENT, range),
+        RequestedRange::Outside => {
+            let told = [(header::CONTENT_RANGE, format!("bytes */{total}"))];
+            return Ok((StatusCode::RANGE_NOT_SATISFIABLE, told).into_response());
+        }
+    };
+    file.seek(std::io::SeekFrom::Start(range.start)).await.map_err(ApiError::ours)?;
+    let length = range.end - range.start;
+    let body = Body::from_stream(ReaderStream::new(file.take(length)));
+    let told = [
+        (header::CONTENT_TYPE, horahora_archive::jobs::media_type(&upload.row.name).to_owned()),
+        (header::CONTENT_LENGTH, length.to_string()),
+        (header::ACCEPT_RANGES, "bytes".to_owned()),
+        // Data from strangers must not run as a page of this node.
+        (header::CONTENT_SECURITY_POLICY, "default-src 'none'; sandbox".to_owned()),
+    ];
+    let mut response = (status, told, body).into_response();
+    if status == StatusCode::PARTIAL_CONTENT
+        && let Ok(told) = HeaderValue::from_str(&format!("bytes {}-{}/{total}", range.start, range.end - 1))
+    {
+        response.headers_mut().insert(header::CONTENT_RANGE, told);
+    }
+    Ok(response)
+}
+
+/// The named group, or else the first joined group if it is private, so that the upload gets its copies.
+async fn upload_group(state: &AppState, named: String) -> String {
+    let first = state.memberships.joined_groups().await.into_iter().next();
+    first.filter(|view| named.is_empty() && !view.group.public).map_or(named, |view| view.id.to_string())
+}
+
+fn answer(upload: Upload) -> talk::Upload {
+    let (state, row) = (upload.state().to_owned(), upload.row);
+    let (video, reason) = match row.stand {
+        UploadStand::Taken(video) => (Some(video.to_string()), None),
+        UploadStand::Refused(reason) | UploadStand::Failed(reason) => (None, Some(reason)),
+        UploadStand::Open | UploadStand::Approved => (None, None),
+    };
+    talk::Upload {
+        id: upload.id,
+        name: row.name,
+        bytes: row.bytes,
+        offset: upload.waiting,
+        state,
+        by: row.by_name,
+        changed_at: row.at.0,
+        title: row.words.as_ref().map(|words| words.title.clone()),
+        description: row.words.as_ref().map(|words| words.description.clone()),
+        tags: row.words.map(|words| words.tags),
+        video,
+        reason,
+    }
+}
+
+/// Returns an error if the client uses another version of the protocol. Without a version header, assumes this one.
+fn check_version(headers: &HeaderMap) -> Result<(), ApiError> {
+    match headers.get(&RESUMABLE) {
+        Some(version) if version != VERSION => Err(ApiError::new(
+            StatusCode::PRECONDITION_FAILED,
+            "other-version",
+            format!("This node supports version {VERSION} of the tus protocol."),
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn is_piece(headers: &HeaderMap) -> bool {
+    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
+    kind.split(';').next().is_some_and(|kind| kind.trim() == "application/offset+octet-stream")
+}
+
+fn number(headers: &HeaderMap, name: &HeaderName) -> Result<u64, ApiError> {
+    let value = headers.get(name).and_then(|value| value.to_str().ok()?.parse().ok());
+    value.ok_or_else(|| ApiError::bad("bad-number", format!("The header {name} must be a number of bytes.")))
+}
+
+/// Parses metadata such as `filename aG9saWRheS5tcDQ=,title SG9saWRheQ==`.
+fn metadata(headers: &HeaderMap) -> Result<BTreeMap<String, String>, ApiError> {
+    let bad =
+        || ApiError::bad("bad-metadata", "Upload-Metadata must have pairs of a key and a base64 value.");
+    let Some(value) = headers.get(&METADATA) else { return Ok(BTreeMap::new()) };
+    let value = value.to_str().map_err(|_| bad())?;
+    let pair = |pair: &str| {
+        let (key, value) = pair.trim().split_once(' ').unwrap_or((pair.trim(), ""));
+        let value = BASE64.decode(value.trim().as_bytes()).ok()?;
+        Some((key.to_owned(), read_text::decode(&value, None)))
+    };
+    value.split(',').filter(|text| !text.trim().is_empty()).map(|text| pair(text).ok_or_else(bad)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn metadata_follows_the_protocol() {
+        let read = |text: &str| {
+            let mut headers = HeaderMap::new();
+            headers.insert(METADATA, HeaderValue::from_str(text).unwrap());
+            metadata(&headers).map_err(|error| error.code)
+        };
+        let told = read("filename 5aSP56Wt44KKLm1wNA==, is_confidential,title").unwrap();
+        assert_eq!(told["filename"], "夏祭り.mp4");
+        assert_eq!(told["is_confidential"], "");
+        assert_eq!(read("filename $$$"), Err("bad-metadata"));
+        assert!(metadata(&HeaderMap::new()).unwrap().is_empty());
+        // Some programs send file names that are not UTF-8.
+        assert!(read("filename icQubXA0").unwrap()["filename"].ends_with(".mp4"));
+    }
+
+    #[test]
+    fn errors_have_the_version_and_a_status_that_clients_retry() {
+        let header = |response: &Response, name: &HeaderName| response.headers().get(name).cloned();
+        let of = |error: UploadError| with_version(Err(error.into()));
+        // tus-js-client and other clients retry only after 409, 423 and 5xx.
+        for (error, status) in [
+            (UploadError::Offset(5), StatusCode::CONFLICT),
+            (UploadError::Cut(5), StatusCode::CONFLICT),
+            (UploadError::Busy, StatusCode::LOCKED),
+            (UploadError::Many, StatusCode::FORBIDDEN),
+            (UploadError::Unknown, StatusCode::NOT_FOUND),
+            (UploadError::Large, StatusCode::PAYLOAD_TOO_LARGE),
+        ] {
+            let response = of(error);
+            assert_eq!(
+                (response.status(), header(&response, &RESUMABLE)),
+                (status, Some(HeaderValue::from_static(VERSION)))
+            );
+            assert_eq!(header(&response, &VERSIONS), None);
+        }
+        let other = HeaderMap::from_iter([(RESUMABLE, HeaderValue::from_static("0.2.2"))]);
+        let response = with_version(check_version(&other).map(|()| StatusCode::OK.into_response()));
+        assert_eq!(
+            (response.status().as_u16(), header(&response, &VERSIONS).unwrap().to_str().unwrap()),
+            (412, "1.0.0")
+        );
+        assert_eq!(http_date(784_111_777_000).unwrap(), "Sun, 06 Nov 1994 08:49:37 GMT");
+    }
+}

@@ -1,0 +1,260 @@
+//! Videos: details, copies on this node, checks of the original site, and re-encoding.
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::StatusCode,
+};
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    format::without_folders,
+    params::{Paging, cursor_text},
+    services::missing_parts::{Missing, reason},
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_protocol::{
+    Cid,
+    manifest::{self, Manifest, MediaKind},
+    missing,
+};
+use horahora_storage::tables::{CaptureRow, VideoRow};
+use horahora_subtitles::texts;
+use horahora_system::secrets;
+
+use crate::{
+    holders::{held, holders_for},
+    jobs::job_response,
+    safety::SafetyFilter,
+    sharing::visibility_name,
+    types::{
+        Id, Page,
+        videos::{
+            Board, Capture, CaptureInfo, Chapter, Look, Loudness, Making, MissingPart, Recipe, Rendition,
+            Video, VideoContent, VideoInFull, VideoMore,
+        },
+    },
+};
+
+pub(crate) async fn videos(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(query): Query<Paging>,
+    Query(filter): Query<SafetyFilter>,
+) -> Result<Json<Page<Video>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let (rows, next) = match filter.read()? {
+        Some(safety) => {
+            state.copies.videos_where(viewer, after, limit, move |found| found.state() == safety).await?
+        }
+        None => state.videos.page(viewer, after.as_deref(), limit)?,
+    };
+    Ok(Json(Page { items: videos_for(&state, viewer, &rows)?, next: next.as_deref().map(cursor_text) }))
+}
+
+pub(crate) async fn video(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<Json<VideoInFull>, ApiError> {
+    let row = state.videos.available_version(viewer, state.videos.get(&id)?).await?;
+    // Count the stored blobs first. The next step may fetch the manifest, and then blobs shared with other videos would count
+    // as well.
+    let video = video_for(&state, viewer, &row)?;
+    let (shown, manifest) = state.videos.capture(&row).await?;
+    let manifest = manifest.map(|(_, manifest)| manifest);
+    let mut captures = Vec::new();
+    if let Some((cid, capture)) = &shown {
+        let making = manifest.as_deref().map(making).unwrap_or_default();
+        captures.push(CaptureInfo { capture: capture_for(&state, cid, capture), making: Some(making) });
+    }
+    for (cid, capture) in state.visibility.further_captures(viewer, &row)? {
+        captures.push(CaptureInfo { capture: capture_for(&state, &cid, &capture), making: None });
+    }
+    let told = manifest.as_deref().filter(|_| shown.is_some());
+    let more = VideoMore {
+        captures,
+        renditions: told.iter().flat_map(|manifest| &manifest.renditions).map(rendition).collect(),
+        why: state.copies.why_here(&row)?.to_string(),
+        holders: holders_for(&state, &row, manifest.as_deref()).await?,
+        kept: state.jobs.kept(&row.id)?.map(|row| job_response(&state, &row)),
+        missing_parts: missing_parts(Missing::of(&state, &row)?),
+    };
+    Ok(Json(VideoInFull { video, more, content: told.map(content) }))
+}
+
+/// `POST /api/v1/videos/{id}/look`
+pub(crate) async fn look(
+    State(state): Shared,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let row = state.videos.get(&id)?;
+    if !state.jobs.look_again(&row)? {
+        let message =
+            "This node did not download this video. Only the node that did can check the original site.";
+        return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
+    }
+    Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
+}
+
+/// `POST /api/v1/videos/{id}/redo`
+pub(crate) async fn redo(
+    State(state): Shared,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let row = state.videos.get(&id)?;
+    if state.jobs.redo(&row)? == 0 {
+        let message = "This node did not archive this video. Only the node that did can re-encode it.";
+        return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
+    }
+    Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
+}
+
+/// `POST /api/v1/videos/{id}/keep`
+pub(crate) async fn keep(
+    State(state): Shared,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let row = state.videos.keep(&id).await?;
+    Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
+}
+
+/// `DELETE /api/v1/videos/{id}/keep`
+pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Result<Json<Id>, ApiError> {
+    let row = state.videos.get(&id)?;
+    state.jobs.let_go(&row).await?;
+    Ok(Json(Id { id: row.id.to_string() }))
+}
+
+fn missing_parts(Missing { parts, retry_at }: Missing) -> Vec<MissingPart> {
+    let convert = |part: missing::MissingPart| MissingPart {
+        part: part.part.name().to_owned(),
+        reason: reason(&part),
+        language: part.language,
+        code: part.code,
+        details: part.details,
+        retry_at: retry_at.map(|at| at.0),
+    };
+    parts.into_iter().map(convert).collect()
+}
+
+fn making(manifest: &Manifest) -> Making {
+    Making {
+        fetched_at: Some(manifest.fetched_at.0),
+        tools: Some(manifest.tools.clone()),
+        adopted: manifest.adopted.map(|cid| cid.to_string()),
+    }
+}
+
+fn content(manifest: &Manifest) -> VideoContent {
+    let chapter =
+        |chapter: &manifest::Chapter| Chapter { at_ms: chapter.at_ms, title: chapter.title.clone() };
+    VideoContent {
+        description: manifest.meta.description.clone(),
+        tags: manifest.meta.tags.clone(),
+        original_bytes: manifest.original.iter().map(|file| file.bytes).sum(),
+        subtitles: manifest.subtitles.iter().map(|track| track.lang.clone()).collect(),
+        subtitles_not_shown: texts::not_shown(&manifest.subtitles).map(|number| number as u64).collect(),
+        danmaku: manifest.all_danmaku().map(|(_, track)| track.lang.clone()).collect(),
+        chapters: manifest.chapters.iter().map(chapter).collect(),
+        storyboard: manifest.storyboard.as_ref().map(board),
+        looks: manifest.looks.iter().map(later_look).collect(),
+    }
+}
+
+fn rendition(rendition: &manifest::Rendition) -> Rendition {
+    let kind = match rendition.kind {
+        MediaKind::Video => "video",
+        MediaKind::Audio => "audio",
+    };
+    let recipe = &rendition.recipe;
+    Rendition {
+        id: rendition.id.clone(),
+        kind: kind.to_owned(),
+        codecs: rendition.codecs.clone(),
+        width: rendition.width.into(),
+        height: rendition.height.into(),
+        channels: rendition.channels.into(),
+        lang: rendition.lang.clone(),
+        name: rendition.name.clone(),
+        missing_ms: rendition.missing_ms,
+        bandwidth: rendition.bandwidth,
+        bytes: rendition.bytes,
+        segments: rendition.segments.len() as u64,
+        loudness: rendition.loudness.map(|sound| Loudness {
+            lufs: f64::from(sound.integrated) / 100.0,
+            peak_db: f64::from(sound.peak) / 100.0,
+        }),
+        recipe: Some(Recipe { tool: recipe.tool.clone(), args: recipe.args.clone() }),
+    }
+}
+
+fn board(board: &manifest::Storyboard) -> Board {
+    Board {
+        width: board.width.into(),
+        height: board.height.into(),
+        columns: board.columns.into(),
+        rows: board.rows.into(),
+        every_ms: board.every_ms,
+        pictures: board.pictures.into(),
+        sheets: board.sheets.len() as u64,
+    }
+}
+
+fn later_look(look: &manifest::Look) -> Look {
+    let info = look.info.as_ref().and_then(|file| file.chunks.first());
+    Look { at: look.at.0, info: info.map(|chunk| chunk.cid.to_string()), danmaku: look.danmaku.len() as u64 }
+}
+
+fn capture_for(state: &AppState, cid: &Cid, capture: &CaptureRow) -> Capture {
+    Capture {
+        id: cid.to_string(),
+        node: capture.by.unwrap_or(state.key.node_id()).to_string(),
+        started_at: capture.started.0,
+        revisions: capture.revisions.iter().map(ToString::to_string).collect(),
+    }
+}
+
+/// Videos as they appear in lists.
+pub(super) fn videos_for(
+    state: &AppState,
+    viewer: Viewer,
+    rows: &[VideoRow],
+) -> Result<Vec<Video>, ApiError> {
+    rows.iter().map(|row| video_for(state, viewer, row)).collect()
+}
+
+/// Converts a video for a viewer. Only groups that the viewer may see are included.
+fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, ApiError> {
+    let held = held(state, row)?;
+    let mut groups = state.videos.groups_of(row)?;
+    groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
+    let growing = |capture: &Cid| held == "part" || state.growing.elsewhere(capture).is_some();
+    let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
+    Ok(Video {
+        id: row.id.to_string(),
+        title: row.title.clone(),
+        creator: row.creator.clone(),
+        creator_id: row.creator_id.clone(),
+        duration_s: row.duration_ms as f64 / 1000.0,
+        manifest: row.manifest.map(|cid| cid.to_string()),
+        live: live.map(|cid| cid.to_string()),
+        state: row.state,
+        code: row.code,
+        reason: match &row.reason {
+            Some(reason) => Some(without_folders(reason)),
+            None => Missing::of(state, row)?.about_formats(),
+        },
+        progress: state.requests.video_progress(row)?,
+        held: held.to_owned(),
+        safety: state.jobs.safety().assess(row)?.map(|found| found.state().name().to_owned()),
+        visibility: visibility_name(state, row)?.to_owned(),
+        groups: groups.iter().map(ToString::to_string).collect(),
+        url: if viewer.is(Rank::Admin) { row.url.clone() } else { secrets::hide(&row.url).into_owned() },
+        added_at: row.added.0,
+        published_at: row.published_at.map(|at| at.0),
+        gone_at: row.gone.map(|at| at.0),
+        poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
+    })
+}

@@ -1,0 +1,93 @@
+//! Access to the files of a video. Players send no token, but one of the passes that their app got with the video.
+
+use std::sync::Arc;
+
+use axum::{body::Body, http::HeaderMap, response::Response};
+use futures::StreamExt as _;
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    apps::{
+        ids::ItemId,
+        query::Params,
+        videos::{limited, unknown_item, video_with},
+    },
+    error::ApiError,
+    state::{
+        AppState,
+        auth::{Owner, Who},
+        passes::{Pass, Purpose, revoked},
+    },
+};
+use horahora_server::Sendable;
+use horahora_storage::tables::VideoRow;
+
+/// Parameters in which apps send a pass. JellyCon sends only the second.
+const PASS_PARAMETERS: [&str; 2] = ["tag", "playSessionId"];
+
+/// The right of a request to the files of one video.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Access {
+    pub(super) viewer: Viewer,
+    /// None for visitors without an account.
+    credential: Option<(Owner, Pass)>,
+}
+
+impl Access {
+    /// Finds the video with an ID, and checks that the sender may play it.
+    pub(super) async fn to_play(
+        state: &AppState,
+        headers: &HeaderMap,
+        params: &Params,
+        id: &str,
+    ) -> Result<(Self, VideoRow), ApiError> {
+        let row =
+            video_with(state, ItemId::parse(id).ok_or_else(unknown_item)?).await?.ok_or_else(unknown_item)?;
+        Ok((Self::check(state, headers, params, Purpose::Playback, &row)?, row))
+    }
+
+    /// Checks the token of a request, or else its pass. A request with neither has the rights of a visitor, if the node allows any.
+    pub(super) fn check(
+        state: &AppState,
+        headers: &HeaderMap,
+        params: &Params,
+        purpose: Purpose,
+        video: &VideoRow,
+    ) -> Result<Self, ApiError> {
+        let of = |who: &Who, pass: Pass| Self {
+            viewer: limited(Viewer(who.rank)),
+            credential: who.owner().map(|owner| (owner, pass)),
+        };
+        let who = state.auth.who(headers);
+        let by_token = who.owner().map(|owner| of(&who, state.passes.issue(owner, purpose, &video.id)));
+        let by_pass = || {
+            let mut passes = PASS_PARAMETERS.iter().filter_map(|name| Pass::parse(params.text(name)?));
+            passes
+                .find_map(|pass| Some(of(&state.passes.check(&state.auth, pass, purpose, &video.id)?, pass)))
+        };
+        let access = match by_token.or_else(by_pass) {
+            Some(access) => access,
+            None if state.people.house()?.visitors => Self { viewer: Viewer(None), credential: None },
+            None => return Err(unknown_item()),
+        };
+        if !state.visibility.shows(access.viewer, video)? {
+            return Err(unknown_item());
+        }
+        state.videos.check_taken_down(video)?;
+        Ok(access)
+    }
+
+    /// The query for further addresses in a playlist. It repeats the request's pass, so that a pass cannot renew itself.
+    pub(super) fn query(&self) -> String {
+        format!("tag={}", self.credential.map(|(_, pass)| pass.to_string()).unwrap_or_default())
+    }
+
+    /// Ends a response when the access is revoked. Players read a file for as long as they play it.
+    pub(super) fn guard(&self, state: Arc<AppState>, response: Response) -> Response {
+        // Such a response is a part of one blob, which the kernel sends at once.
+        if response.extensions().get::<Sendable>().is_some() {
+            return response;
+        }
+        let ended = revoked(state, self.credential.map(|(owner, _)| owner));
+        response.map(|body| Body::from_stream(body.into_data_stream().take_until(ended)))
+    }
+}

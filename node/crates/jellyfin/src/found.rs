@@ -1,0 +1,171 @@
+//! The items that apps can open: videos, creators, tags, lists, and the views that contain them.
+
+use horahora_accounts::Shelf;
+use horahora_http::{
+    apps::{
+        ids::ItemId,
+        videos::{unknown_item, video_with},
+    },
+    error::ApiError,
+    state::AppState,
+};
+use horahora_protocol::VideoId;
+use horahora_search::{Page, Query};
+use horahora_storage::tables::{ListRow, VIDEOS, VideoRow};
+use horahora_system::text::fold;
+use horahora_web::tr;
+
+use crate::asker::AppUser;
+
+/// A view: an entry of an app's first page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum View {
+    Videos,
+    Creators,
+    Playlists,
+}
+
+impl View {
+    pub(super) const ALL: [Self; 3] = [Self::Videos, Self::Creators, Self::Playlists];
+
+    /// The collection type. All apps know these three.
+    pub(super) fn collection(self) -> &'static str {
+        match self {
+            Self::Videos => "movies",
+            Self::Creators => "boxsets",
+            Self::Playlists => "playlists",
+        }
+    }
+
+    pub(super) fn id(self) -> ItemId {
+        ItemId::of("view", self.collection())
+    }
+
+    pub(super) fn name(self) -> String {
+        match self {
+            Self::Videos => tr("app-videos"),
+            Self::Creators => tr("app-creators"),
+            Self::Playlists => tr("own-lists"),
+        }
+        .into()
+    }
+}
+
+/// A creator on their site.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Creator {
+    pub(super) site: String,
+    /// The creator's ID on the site.
+    pub(super) id: String,
+    pub(super) name: String,
+}
+
+impl Creator {
+    /// The creator of a video. None if the site reported no ID.
+    pub(super) fn of(video: &VideoRow) -> Option<Self> {
+        let (site, id) = (video.id.site().to_owned(), video.creator_id.clone()?);
+        Some(Self { name: video.creator.clone().unwrap_or_else(|| id.clone()), site, id })
+    }
+
+    /// The creator with a term of the search index.
+    pub(super) fn with(term: &str, name: &str) -> Option<Self> {
+        let (site, id) = term.split_once('/')?;
+        Some(Self { site: site.to_owned(), id: id.to_owned(), name: name.to_owned() })
+    }
+
+    pub(super) fn item_id(&self) -> ItemId {
+        ItemId::of("creator", &format!("{}/{}", self.site, self.id))
+    }
+}
+
+/// The ID of a tag.
+pub(super) fn tag_id(tag: &str) -> ItemId {
+    ItemId::of("tag", &fold(tag))
+}
+
+/// The ID of a list of the user.
+pub(super) fn list_id(list: &str) -> ItemId {
+    ItemId::of("list", list)
+}
+
+/// A playlist: a list of the user, or the videos to watch later.
+#[derive(Debug, Clone)]
+pub(super) struct Playlist {
+    /// ID of the list. None for the videos to watch later.
+    pub(super) list: Option<String>,
+    pub(super) name: String,
+    pub(super) about: String,
+    pub(super) public: bool,
+    pub(super) videos: Vec<VideoId>,
+}
+
+impl Playlist {
+    fn of((id, row): (String, ListRow)) -> Self {
+        Self { list: Some(id), name: row.name, about: row.about, public: row.public, videos: row.videos }
+    }
+
+    pub(super) fn item_id(&self) -> ItemId {
+        list_id(self.list.as_deref().unwrap_or_default())
+    }
+}
+
+/// An item.
+#[derive(Debug, Clone)]
+pub(super) enum Found {
+    View(View),
+    Video(Box<VideoRow>),
+    Playlist(Playlist),
+    /// A creator, with one of their videos.
+    Creator(Creator, VideoId),
+    /// A tag, with one of its videos.
+    Tag(String, VideoId),
+}
+
+/// Finds an item that the user may see.
+pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Result<Found, ApiError> {
+    let unknown = unknown_item;
+    if let Some(view) = View::ALL.into_iter().find(|view| view.id() == id) {
+        return Ok(Found::View(view));
+    }
+    if let Some(video) = video_with(state, id).await? {
+        let shown = state.visibility.shows(asker.viewer, &video)?;
+        return if shown { Ok(Found::Video(Box::new(video))) } else { Err(unknown()) };
+    }
+    if let Some(list) = playlists(state, asker)?.into_iter().find(|list| list.item_id() == id) {
+        return Ok(Found::Playlist(list));
+    }
+    let marked = Query {
+        marks: vec![vec![id.search_key()]],
+        sees: asker.viewer.sees(),
+        shown: true,
+        ..Query::default()
+    };
+    let found = state.search.find(marked, Page { skip: 0, limit: 1 }).await?;
+    for video in found.ids {
+        let row: Option<VideoRow> = state.store.get(&VIDEOS, video.as_str().as_bytes())?;
+        let Some(row) = row.filter(|row| state.visibility.shows(asker.viewer, row).unwrap_or(false)) else {
+            continue;
+        };
+        if let Some(creator) = Creator::of(&row).filter(|creator| creator.item_id() == id) {
+            return Ok(Found::Creator(creator, video));
+        }
+        if let Some(tag) = row.tags.into_iter().find(|tag| tag_id(tag) == id) {
+            return Ok(Found::Tag(tag, video));
+        }
+    }
+    Err(unknown())
+}
+
+/// The user's playlists. The videos to watch later come first.
+pub(super) fn playlists(state: &AppState, asker: &AppUser) -> Result<Vec<Playlist>, ApiError> {
+    let later = state.people.shelf(asker.me(), Shelf::Later)?;
+    let later = Playlist {
+        list: None,
+        name: tr("own-later").into(),
+        about: String::new(),
+        public: false,
+        videos: later.into_iter().map(|(video, _)| video).collect(),
+    };
+    let own = state.people.lists(asker.me())?.into_iter().map(Playlist::of);
+    Ok([later].into_iter().chain(own).collect())
+}

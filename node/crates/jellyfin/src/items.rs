@@ -1,0 +1,212 @@
+//! Lists of items: the library, the home screen, search results and personal lists.
+
+use std::sync::Arc;
+
+use axum::{
+    Json, Router,
+    extract::{Path, State},
+    response::Response,
+    routing::get,
+};
+use horahora_http::{
+    apps::{ids::ItemId, query::Params, videos::unknown_item},
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_search::{Page, Sort};
+use serde_json::{Value, json};
+
+use crate::{
+    asker::AppUser,
+    found::{Creator, Found, View, found},
+    item::{counted_view, creator_item, details, seen_of, server_id, view_item},
+    listing::{Form, ListRequest},
+    login::SETTINGS,
+    playlists::remove,
+    preferences::preferences,
+    selection::Selection,
+    types::{Item, Page as Answer},
+    wish::{Kind, Marks},
+};
+
+/// Default and maximum number of items in a row of the home screen.
+const ROW: usize = 20;
+const LONGEST_ROW: usize = 100;
+
+type Items = Result<Json<Answer<Item>>, ApiError>;
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/userviews", get(views))
+        .route("/jellyfin/users/{user}/views", get(views))
+        .route("/jellyfin/items", get(items))
+        .route("/jellyfin/users/{user}/items", get(items))
+        .route("/jellyfin/items/latest", get(latest))
+        .route("/jellyfin/users/{user}/items/latest", get(latest))
+        .route("/jellyfin/useritems/resume", get(resume))
+        .route("/jellyfin/users/{user}/items/resume", get(resume))
+        .route("/jellyfin/items/suggestions", get(suggestions))
+        .route("/jellyfin/users/{user}/suggestions", get(suggestions))
+        .route("/jellyfin/items/counts", get(counts))
+        .route("/jellyfin/items/root", get(root))
+        .route("/jellyfin/users/{user}/items/root", get(root))
+        .route("/jellyfin/items/{item}", get(one).delete(remove))
+        .route("/jellyfin/users/{user}/items/{item}", get(one_of_user))
+        .route("/jellyfin/items/{item}/ancestors", get(ancestors))
+        .route("/jellyfin/items/{item}/collections", get(collections))
+        .route("/jellyfin/items/{item}/similar", get(similar))
+        .route("/jellyfin/movies/{item}/similar", get(similar))
+        .route("/jellyfin/search/hints", get(hints))
+}
+
+pub(super) fn view_items(state: &AppState, user: &AppUser) -> Result<Vec<Item>, ApiError> {
+    View::ALL.into_iter().map(|view| counted_view(state, user, view)).collect()
+}
+
+/// `GET /UserViews`
+async fn views(State(state): Shared, asker: AppUser, params: Params) -> Items {
+    let mut views = view_items(&state, &asker)?;
+    let settings = preferences(&state, asker.me(), SETTINGS)?.unwrap_or_default();
+    let chosen = |name: &str| -> Vec<ItemId> {
+        settings[name].as_array().into_iter().flatten().filter_map(|id| ItemId::parse(id.as_str()?)).collect()
+    };
+    // The page on which the user hides them needs all of them.
+    if params.flag("includeHidden") != Some(true) {
+        let hidden = chosen("mymediaexcludes");
+        views.retain(|view| !hidden.contains(&view.id));
+    }
+    let order = chosen("orderedviews");
+    views.sort_by_key(|view| order.iter().position(|id| *id == view.id).unwrap_or(usize::MAX));
+    Ok(Json(Answer::all(views)))
+}
+
+/// `GET /Items`
+async fn items(request: ListRequest) -> Result<Response, ApiError> {
+    request.send_items(Form::Page).await
+}
+
+/// The page for a row of the home screen.
+fn row(params: &Params) -> Page {
+    Page { skip: 0, limit: params.number("limit").unwrap_or(ROW).min(LONGEST_ROW) }
+}
+
+/// `GET /Items/Latest`: the latest videos in the archive, as a plain list.
+async fn latest(mut request: ListRequest, params: Params) -> Result<Response, ApiError> {
+    (request.query.sort, request.query.page) = (Some(Sort::Added), row(&params));
+    let settings = preferences(&request.state, request.user.me(), SETTINGS)?.unwrap_or_default();
+    if settings["hideplayedinlatest"] == true {
+        request.query.marks.watched = Some(false);
+    }
+    let query = &request.query;
+    let selection = if !query.is_within(View::Videos) || !query.wants(Kind::Video) {
+        Selection::default()
+    } else if query.marks == Marks::default()
+        && query.with.is_empty()
+        && let Some(videos) = request.selector().latest(query.page.limit)?
+    {
+        Selection::of_videos(videos, query.page)
+    } else {
+        request.selector().videos(query).await?
+    };
+    request.send(selection, Form::Array).await
+}
+
+/// `GET /UserItems/Resume`: the unfinished videos.
+async fn resume(mut request: ListRequest) -> Result<Response, ApiError> {
+    let query = &mut request.query;
+    (query.marks.unfinished, query.sort, query.by_watched) = (true, None, true);
+    let has_videos = query.is_within(View::Videos) && query.wants(Kind::Video);
+    let selection =
+        if has_videos { request.selector().videos(&request.query).await? } else { Selection::default() };
+    request.send(selection, Form::Page).await
+}
+
+/// `GET /Items/Suggestions`
+async fn suggestions(mut request: ListRequest, params: Params) -> Result<Response, ApiError> {
+    (request.query.sort, request.query.page) = (Some(Sort::Random), row(&params));
+    let selection = request.selector().videos(&request.query).await?;
+    request.send(selection, Form::Page).await
+}
+
+/// `GET /Items/{item}`
+async fn one(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Result<Json<Item>, ApiError> {
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    Ok(Json(details(&state, &asker, found).await?))
+}
+
+/// `GET /Users/{user}/Items/{item}`
+async fn one_of_user(
+    state: Shared,
+    asker: AppUser,
+    Path((_, item)): Path<(String, String)>,
+) -> Result<Json<Item>, ApiError> {
+    one(state, asker, Path(item)).await
+}
+
+/// `GET /Items/Root`: the folder with the views.
+async fn root(State(state): Shared) -> Json<Value> {
+    let id = ItemId::of("view", "root");
+    Json(json!({
+        "Name": state.name, "ServerId": server_id(&state), "Id": id, "Type": "UserRootFolder",
+        "MediaType": "Unknown", "IsFolder": true, "LocationType": "FileSystem", "PlayAccess": "Full",
+    }))
+}
+
+/// `GET /Items/Counts`
+async fn counts(State(state): Shared, asker: AppUser) -> Result<Json<Value>, ApiError> {
+    let videos = state.search.total(asker.viewer.sees())?;
+    let creators =
+        state.search.directory().await?.creators.iter().filter(|one| seen_of(&asker, one) > 0).count();
+    Ok(Json(json!({
+        "MovieCount": videos, "BoxSetCount": creators, "ItemCount": videos, "SeriesCount": 0, "EpisodeCount": 0,
+        "ArtistCount": 0, "ProgramCount": 0, "TrailerCount": 0, "SongCount": 0, "AlbumCount": 0,
+        "MusicVideoCount": 0, "BookCount": 0,
+    })))
+}
+
+/// `GET /Items/{item}/Ancestors`
+async fn ancestors(
+    State(state): Shared,
+    asker: AppUser,
+    Path(item): Path<String>,
+) -> Result<Json<Vec<Item>>, ApiError> {
+    let view = match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+        Found::View(_) => return Ok(Json(Vec::new())),
+        Found::Video(_) | Found::Tag(..) => View::Videos,
+        Found::Creator(..) => View::Creators,
+        Found::Playlist(_) => View::Playlists,
+    };
+    Ok(Json(vec![view_item(&state, view, None)]))
+}
+
+/// `GET /Items/{item}/Collections`: the creator of a video, because apps show creators as collections.
+async fn collections(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Items {
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let Found::Video(video) = found else { return Ok(Json(Answer::all(Vec::new()))) };
+    let creator = Creator::of(&video)
+        .map(|creator| creator_item(&state, &asker, &creator, "BoxSet", (None, &video.id)));
+    Ok(Json(Answer::all(creator.transpose()?.into_iter().collect())))
+}
+
+/// `GET /Items/{item}/Similar`
+async fn similar(
+    request: ListRequest,
+    params: Params,
+    Path(item): Path<String>,
+) -> Result<Response, ApiError> {
+    let (state, user, page) = (&request.state, &request.user, row(&params));
+    let videos = match found(state, user, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+        Found::Video(video) => state.search.related(&video, user.viewer.sees(), page.limit).await?,
+        _ => Vec::new(),
+    };
+    request.send(Selection::of_videos(videos, page), Form::Page).await
+}
+
+/// `GET /Search/Hints`: search results in a short form, for older apps.
+async fn hints(mut request: ListRequest) -> Result<Response, ApiError> {
+    request.query.recursive = true;
+    match request.query.term {
+        Some(_) => request.send_items(Form::Hints).await,
+        None => request.send(Selection::default(), Form::Hints).await,
+    }
+}

@@ -1,0 +1,172 @@
+//! Login with a password, logout, and what apps know about their user.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use axum::{
+    Extension, Json, Router,
+    extract::{ConnectInfo, Path, State},
+    http::{HeaderMap, StatusCode},
+    routing::{get, post},
+};
+use horahora_accounts::{People, PeopleError, PersonRow};
+use horahora_http::{
+    apps::{device::Device, ids::ItemId, query::Params, videos::unknown_item},
+    auth::client::client,
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use serde_json::{Value, json};
+
+use crate::{
+    asker::AppUser,
+    body::Body,
+    item::server_id,
+    preferences::{preferences, set_preferences},
+    sessions::{Sessions, token},
+    types::date,
+};
+
+/// Name of the user's settings among the preferences.
+pub(super) const SETTINGS: &str = "configuration";
+
+/// Rights of a user in apps (`UserPolicy`). Nobody is an administrator there, because the node's settings are in its web interface.
+const POLICY: &str = r#"{
+    "IsAdministrator": false, "IsHidden": true, "IsDisabled": false, "EnableCollectionManagement": false,
+    "EnableSubtitleManagement": false, "EnableLyricManagement": false, "BlockedTags": [], "AllowedTags": [],
+    "EnableUserPreferenceAccess": false, "AccessSchedules": [], "BlockUnratedItems": [],
+    "EnableRemoteControlOfOtherUsers": false, "EnableSharedDeviceControl": false, "EnableRemoteAccess": true,
+    "EnableLiveTvManagement": false, "EnableLiveTvAccess": false, "EnableMediaPlayback": true,
+    "EnableAudioPlaybackTranscoding": true, "EnableVideoPlaybackTranscoding": true, "EnablePlaybackRemuxing": true,
+    "ForceRemoteSourceTranscoding": false, "EnableContentDeletion": false, "EnableContentDeletionFromFolders": [],
+    "EnableContentDownloading": true, "EnableSyncTranscoding": false, "EnableMediaConversion": false,
+    "EnabledDevices": [], "EnableAllDevices": true, "EnabledChannels": [], "EnableAllChannels": false,
+    "EnabledFolders": [], "EnableAllFolders": true, "InvalidLoginAttemptCount": 0, "LoginAttemptsBeforeLockout": -1,
+    "MaxActiveSessions": 0, "EnablePublicSharing": true, "BlockedMediaFolders": [], "BlockedChannels": [],
+    "RemoteClientBitrateLimit": 0, "SyncPlayAccess": "None",
+    "AuthenticationProviderId": "Jellyfin.Server.Implementations.Users.DefaultAuthenticationProvider",
+    "PasswordResetProviderId": "Jellyfin.Server.Implementations.Users.DefaultPasswordResetProvider"
+}"#;
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/users/authenticatebyname", post(log_in))
+        .route("/jellyfin/sessions/logout", post(log_out))
+        .route("/jellyfin/users/forgotpassword", post(forgotten))
+        .route("/jellyfin/users/public", get(public))
+        .route("/jellyfin/users", get(all))
+        .route("/jellyfin/users/me", get(me))
+        .route("/jellyfin/users/configuration", post(set))
+        .route("/jellyfin/users/{user}", get(one))
+        .route("/jellyfin/users/{user}/configuration", post(set))
+}
+
+/// `POST /Users/AuthenticateByName` `{"Username", "Pw"}`
+async fn log_in(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    Extension(sessions): Extension<Sessions>,
+    params: Params,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Value>, ApiError> {
+    let (name, password) = (body.text("Username").unwrap_or_default(), body.text("Pw").unwrap_or_default());
+    let from = client(from.ip(), &headers).to_string();
+    let person = state.people.log_in(name, password, &from).await?;
+    logged_in(&state, &sessions, &person, &Device::of(&headers, &params)).await
+}
+
+/// `POST /Users/ForgotPassword`: an admin sets a new one in the web interface.
+async fn forgotten() -> Json<Value> {
+    Json(json!({ "Action": "ContactAdmin" }))
+}
+
+/// `POST /Sessions/Logout`
+async fn log_out(
+    State(state): Shared,
+    Extension(sessions): Extension<Sessions>,
+    asker: AppUser,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    let secret = token(&headers);
+    match state.people.end_token(asker.me(), &People::session_id(secret)).await {
+        // Another request may have ended it.
+        Ok(()) | Err(PeopleError::UnknownToken) => {}
+        Err(error) => return Err(error.into()),
+    }
+    sessions.end(secret);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `GET /Users/Public`: empty, because names of accounts are not public. Apps then ask for the name.
+async fn public() -> Json<[Value; 0]> {
+    Json([])
+}
+
+async fn all(State(state): Shared, asker: AppUser) -> Result<Json<[Value; 1]>, ApiError> {
+    Ok(Json([user(&state, &asker.person)?]))
+}
+
+async fn me(State(state): Shared, asker: AppUser) -> Result<Json<Value>, ApiError> {
+    Ok(Json(user(&state, &asker.person)?))
+}
+
+async fn one(
+    State(state): Shared,
+    asker: AppUser,
+    Path(user): Path<String>,
+) -> Result<Json<Value>, ApiError> {
+    if ItemId::parse(&user) != Some(ItemId::of_key(asker.me())) {
+        return Err(unknown_item());
+    }
+    me(State(state), asker).await
+}
+
+/// `POST /Users/Configuration`: settings of the user for all apps.
+async fn set(State(state): Shared, asker: AppUser, body: Body) -> Result<StatusCode, ApiError> {
+    set_preferences(&state, asker.me(), SETTINGS, &body.into())
+}
+
+/// The answer to a login. It contains a new token, which the user can end on the account page.
+pub(super) async fn logged_in(
+    state: &AppState,
+    sessions: &Sessions,
+    person: &PersonRow,
+    device: &Device,
+) -> Result<Json<Value>, ApiError> {
+    let mark = format!("{}\0{}", device.app, device.id);
+    let token = state.people.make_app_token(person, &device.to_string(), &mark).await?;
+    sessions.replace(&person.id, device);
+    Ok(Json(json!({
+        "User": user(state, person)?,
+        "SessionInfo": sessions.seen(person, &token, device).info(server_id(state)),
+        "AccessToken": token,
+        "ServerId": server_id(state),
+    })))
+}
+
+/// The user (`UserDto`).
+fn user(state: &AppState, person: &PersonRow) -> Result<Value, ApiError> {
+    let mut settings = json!({
+        "PlayDefaultAudioTrack": true, "SubtitleLanguagePreference": "", "DisplayMissingEpisodes": false,
+        "GroupedFolders": [], "SubtitleMode": "Default", "DisplayCollectionsView": false, "EnableLocalPassword": false,
+        "OrderedViews": [], "LatestItemsExcludes": [], "MyMediaExcludes": [], "HidePlayedInLatest": false,
+        "RememberAudioSelections": true, "RememberSubtitleSelections": true, "EnableNextEpisodeAutoPlay": true,
+    });
+    if let (Some(settings), Some(Value::Object(own))) =
+        (settings.as_object_mut(), preferences(state, &person.id, SETTINGS)?)
+    {
+        for (name, value) in settings.iter_mut() {
+            if let Some(own) = own.get(&name.to_ascii_lowercase()) {
+                value.clone_from(own);
+            }
+        }
+    }
+    let policy: Value = serde_json::from_str(POLICY).expect("the text is valid JSON");
+    Ok(json!({
+        "Name": person.name, "ServerId": server_id(state), "ServerName": state.name,
+        "Id": ItemId::of_key(&person.id), "HasPassword": true, "HasConfiguredPassword": true,
+        "HasConfiguredEasyPassword": false, "EnableAutoLogin": false, "LastLoginDate": date(person.since),
+        "Configuration": settings,
+        "Policy": policy,
+    }))
+}

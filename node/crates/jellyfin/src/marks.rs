@@ -1,0 +1,155 @@
+//! Favourites and watched marks. They are the same as in the web interface.
+
+use std::sync::Arc;
+
+use axum::{
+    Json, Router,
+    extract::{Path, State},
+    routing::{get, post},
+};
+use horahora_accounts::{Playback, Shelf};
+use horahora_http::{
+    apps::{
+        ids::ItemId,
+        videos::{app_video, unknown_item},
+    },
+    error::ApiError,
+    queries::search::SearchQuery,
+    state::{AppState, Shared},
+};
+use horahora_storage::tables::VideoRow;
+use horahora_system::clock;
+
+use crate::{
+    asker::AppUser,
+    body::Body,
+    found::{Found, found},
+    item::{details, user_data},
+    types::{TICKS_PER_MS, UserData},
+};
+
+type Marks = Result<Json<UserData>, ApiError>;
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/userfavoriteitems/{item}", post(favour).delete(drop_favourite))
+        .route("/jellyfin/users/{user}/favoriteitems/{item}", post(favour_old).delete(drop_favourite_old))
+        .route("/jellyfin/userplayeditems/{item}", post(watched).delete(unwatched))
+        .route("/jellyfin/users/{user}/playeditems/{item}", post(watched_old).delete(unwatched_old))
+        .route("/jellyfin/useritems/{item}/userdata", get(marks).post(set))
+        .route("/jellyfin/users/{user}/items/{item}/userdata", get(marks_old).post(set_old))
+}
+
+async fn favour(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
+    set_favourite(&state, &asker, &item, true).await
+}
+
+async fn drop_favourite(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
+    set_favourite(&state, &asker, &item, false).await
+}
+
+async fn watched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
+    set_watched(&state, &asker, &item, true).await
+}
+
+async fn unwatched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
+    set_watched(&state, &asker, &item, false).await
+}
+
+async fn marks(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
+    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let data = match found {
+        Found::Video(video) => Some(user_data(&state, &asker, &video)?),
+        other => details(&state, &asker, other).await?.user_data,
+    };
+    Ok(Json(data.unwrap_or_default()))
+}
+
+/// `POST /UserItems/{item}/UserData`: changes the given marks.
+async fn set(State(state): Shared, asker: AppUser, Path(item): Path<String>, body: Body) -> Marks {
+    let video = app_video(&state, asker.viewer, &item).await?;
+    if let Some(watched) = body.flag("Played") {
+        state.people.set_watched(asker.me(), &video.id, watched)?;
+    }
+    if let Some(ticks) = body.number("PlaybackPositionTicks").filter(|ticks| *ticks > 0) {
+        let (position_ms, duration_ms) = (ticks / TICKS_PER_MS, video.duration_ms);
+        let played = Playback { video: video.id.clone(), position_ms, duration_ms, at: clock::now() };
+        state.people.play(asker.me(), &[played])?;
+    }
+    if let Some(favourite) = body.flag("IsFavorite") {
+        favour_video(&state, &asker, &video, favourite)?;
+    }
+    Ok(told(&asker, user_data(&state, &asker, &video)?))
+}
+
+async fn favour_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
+    favour(state, asker, Path(item)).await
+}
+
+async fn drop_favourite_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
+    drop_favourite(state, asker, Path(item)).await
+}
+
+async fn watched_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
+    watched(state, asker, Path(item)).await
+}
+
+async fn unwatched_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
+    unwatched(state, asker, Path(item)).await
+}
+
+async fn marks_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
+    marks(state, asker, Path(item)).await
+}
+
+async fn set_old(
+    state: Shared,
+    asker: AppUser,
+    Path((_, item)): Path<(String, String)>,
+    body: Body,
+) -> Marks {
+    set(state, asker, Path(item), body).await
+}
+
+/// Answers with the new marks, and sends them to the other apps of the user.
+fn told(asker: &AppUser, marks: UserData) -> Json<UserData> {
+    asker.tell(&marks);
+    Json(marks)
+}
+
+async fn set_watched(state: &AppState, asker: &AppUser, item: &str, watched: bool) -> Marks {
+    let video = app_video(state, asker.viewer, item).await?;
+    state.people.set_watched(asker.me(), &video.id, watched)?;
+    Ok(told(asker, user_data(state, asker, &video)?))
+}
+
+/// Adds or removes a favourite. For a creator, this follows or unfollows their videos.
+async fn set_favourite(state: &AppState, asker: &AppUser, item: &str, favourite: bool) -> Marks {
+    let found = found(state, asker, ItemId::parse(item).ok_or_else(unknown_item)?).await?;
+    match &found {
+        Found::Video(video) => {
+            favour_video(state, asker, video, favourite)?;
+            return Ok(told(asker, user_data(state, asker, video)?));
+        }
+        Found::Creator(creator, _) => {
+            if let Some(search) = SearchQuery::of_creator(&creator.site, &creator.id).followable() {
+                state.people.set_followed(asker.me(), &search, favourite)?;
+            }
+        }
+        // The web interface has no favourite lists or tags.
+        Found::Playlist(_) | Found::Tag(..) | Found::View(_) => {}
+    }
+    Ok(told(asker, details(state, asker, found).await?.user_data.unwrap_or_default()))
+}
+
+fn favour_video(
+    state: &AppState,
+    asker: &AppUser,
+    video: &VideoRow,
+    favourite: bool,
+) -> Result<(), ApiError> {
+    match favourite {
+        true => Ok(state.people.put_on(asker.me(), Shelf::Favourites, &video.id)?),
+        false => Ok(state.people.take_off(asker.me(), Shelf::Favourites, Some(&video.id))?),
+    }
+}

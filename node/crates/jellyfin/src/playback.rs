@@ -1,0 +1,201 @@
+//! Playback in apps for Jellyfin: the original file if the device supports it, otherwise HLS from the stored renditions.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use axum::{
+    Router,
+    routing::{delete, get, post},
+};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    apps::ids::ItemId,
+    error::ApiError,
+    media::download::Turn,
+    state::{AppState, passes::Purpose},
+};
+use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_storage::tables::VideoRow;
+
+use crate::{
+    asker::AppUser,
+    types::{MediaSource, TrickplayInfo},
+};
+
+mod codecs;
+mod cues;
+mod danmaku;
+mod files;
+mod fonts;
+mod hls;
+mod info;
+mod original;
+mod profile;
+mod reports;
+mod streams;
+mod subtitles;
+mod trickplay;
+
+pub(super) use streams::file_path;
+
+/// Routes with ordinary answers.
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/items/{id}/playbackinfo", get(info::info).post(info::info))
+        .route("/jellyfin/livestreams/open", post(info::open))
+        .route("/jellyfin/livestreams/close", post(reports::nothing))
+        .route("/jellyfin/mediasegments/{id}", get(info::segments))
+        .route("/jellyfin/playback/bitratetest", get(files::bit_rate_test))
+        .route("/jellyfin/videos/activeencodings", delete(reports::nothing))
+        .route("/jellyfin/videos/{id}/{source}/subtitles/{index}/{file}", get(subtitles::file))
+        .route("/jellyfin/videos/{id}/{source}/subtitles/{index}/{start}/{file}", get(subtitles::file_from))
+        .route("/jellyfin/videos/{id}/{source}/attachments/{index}", get(fonts::file))
+        .route("/jellyfin/videos/{id}/trickplay/{width}/{file}", get(trickplay::file))
+        .route("/jellyfin/sessions/playing", post(reports::started))
+        .route("/jellyfin/sessions/playing/progress", post(reports::progress))
+        .route("/jellyfin/sessions/playing/stopped", post(reports::stopped))
+        .route("/jellyfin/sessions/playing/ping", post(reports::nothing))
+        .route("/jellyfin/playingitems/{id}", post(reports::nothing).delete(reports::old_stopped))
+        .route("/jellyfin/playingitems/{id}/progress", post(reports::old_progress))
+        .route(
+            "/jellyfin/users/{user}/playingitems/{id}",
+            post(reports::nothing).delete(reports::old_stopped),
+        )
+        .route("/jellyfin/users/{user}/playingitems/{id}/progress", post(reports::old_progress))
+}
+
+/// Routes that return file data.
+pub(super) fn byte_routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/videos/{id}/{file}", get(files::stream))
+        .route("/jellyfin/items/{id}/file", get(files::file))
+        .route("/jellyfin/items/{id}/download", get(files::download))
+        .route("/jellyfin/videos/{id}/hls1/{manifest}/{rendition}/{file}", get(hls::file))
+        .layer(axum::Extension(Turn::default()))
+}
+
+/// Preview images by media source and width.
+type Previews = BTreeMap<String, BTreeMap<u32, TrickplayInfo>>;
+
+/// The media source and the preview images of a video for its details.
+pub(super) fn details(
+    state: &AppState,
+    asker: &AppUser,
+    row: &VideoRow,
+    manifest: &Manifest,
+) -> (MediaSource, Option<Previews>) {
+    let id = ItemId::of_video(&row.id).to_string();
+    let previews = manifest.storyboard.as_ref().map(|board| (id.clone(), trickplay::previews(board)));
+    let source = streams::source(row, manifest, has_danmaku(state, row, manifest), None);
+    let source = MediaSource {
+        id,
+        etag: Some(asker.pass(state, Purpose::Playback, &row.id)),
+        default_subtitle_stream_index: streams::usual_text(&source, asker.subtitles.as_deref()),
+        ..source
+    };
+    (source, previews.map(|previews| BTreeMap::from([previews])))
+}
+
+/// A video with its latest manifest that is available.
+#[derive(Debug)]
+struct Film {
+    row: VideoRow,
+    cid: Cid,
+    manifest: Arc<Manifest>,
+}
+
+/// The manifest of a video, from other nodes if necessary. None if it is still being archived, was deleted, or no node has it.
+async fn film(state: &AppState, viewer: Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
+    if state.videos.deleted(&row.id)?.is_some() {
+        return Ok(None);
+    }
+    let row = state.videos.available_version(viewer, row).await?;
+    let (_, manifest) = state.videos.capture(&row).await?;
+    Ok(manifest.map(|(cid, manifest)| Film { row, cid, manifest }))
+}
+
+/// Whether a video has archived danmaku or some from users.
+fn has_danmaku(state: &AppState, row: &VideoRow, manifest: &Manifest) -> bool {
+    manifest.all_danmaku().next().is_some()
+        || state.visible_comments.tally(row).is_ok_and(|tally| tally.danmaku > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{
+        Codec, Timestamp,
+        manifest::{Blob, File, MediaKind, Meta, Recipe, Rendition, Segment, TextTrack},
+    };
+
+    use super::*;
+
+    pub(super) fn film(renditions: Vec<Rendition>) -> Manifest {
+        Manifest {
+            v: 1,
+            capture: Cid::of(Codec::DagCbor, b"film"),
+            previous: None,
+            video: "niconico:sm9".parse().unwrap(),
+            source_url: String::new(),
+            fetched_at: Timestamp(0),
+            tools: BTreeMap::new(),
+            meta: Meta { duration_ms: 10_000, ..Meta::default() },
+            original: vec![file("a.mp4", 6_000_000)],
+            info: None,
+            thumbnail: None,
+            poster: None,
+            subtitles: Vec::new(),
+            danmaku: Vec::new(),
+            renditions,
+            adopted: None,
+            chapters: Vec::new(),
+            storyboard: None,
+            looks: Vec::new(),
+        }
+    }
+
+    pub(super) fn file(name: &str, bytes: u64) -> File {
+        File { name: name.to_owned(), media_type: "video/mp4".to_owned(), bytes, chunks: Vec::new() }
+    }
+
+    pub(super) fn subtitles(lang: &str, format: &str) -> TextTrack {
+        TextTrack { lang: lang.to_owned(), format: format.to_owned(), file: file("a.vtt", 1) }
+    }
+
+    /// A copied video of ten seconds with this average bit rate.
+    pub(super) fn picture(id: &str, height: u32, bits: u64) -> Rendition {
+        let cid = Cid::of(Codec::Raw, id.as_bytes());
+        Rendition {
+            id: id.to_owned(),
+            kind: MediaKind::Video,
+            recipe: Recipe { tool: "ffmpeg".to_owned(), args: vec!["-c".to_owned(), "copy".to_owned()] },
+            codecs: "avc1.64001f".to_owned(),
+            width: height * 16 / 9,
+            height,
+            frame_rate: (25, 1),
+            sample_rate: 0,
+            channels: 0,
+            lang: None,
+            name: None,
+            loudness: None,
+            bandwidth: bits,
+            bytes: bits * 10 / 8,
+            timescale: 1_000,
+            start: 0,
+            missing_ms: 0,
+            init: Blob { cid, bytes: 0 },
+            segments: vec![Segment { cid, bytes: bits * 10 / 8, duration: 10_000 }],
+        }
+    }
+
+    pub(super) fn sound(id: &str, bits: u64) -> Rendition {
+        Rendition {
+            kind: MediaKind::Audio,
+            codecs: "mp4a.40.2".to_owned(),
+            width: 0,
+            height: 0,
+            frame_rate: (0, 1),
+            sample_rate: 48_000,
+            channels: 2,
+            ..picture(id, 0, bits)
+        }
+    }
+}

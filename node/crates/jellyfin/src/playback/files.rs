@@ -1,0 +1,132 @@
+//! Original files for apps, with ranges. Separate video and audio files are merged into one.
+
+use std::{convert::Infallible, sync::Arc};
+
+use axum::{
+    Extension,
+    body::{Body, Bytes},
+    extract::{Path, Request, State},
+    http::{HeaderMap, HeaderValue, Uri, header},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    apps::query::Params,
+    error::ApiError,
+    media::{
+        bytes::attachment,
+        download::{self, Turn},
+        files,
+    },
+    state::{AppState, Shared},
+};
+
+use crate::{
+    access::Access,
+    playback::{Film, film, hls, streams::container},
+};
+
+/// Sizes for measuring a connection, as in Jellyfin.
+const TEST_BYTES: usize = 102_400;
+const MOST_TEST_BYTES: usize = 100_000_000;
+const BLOCK: usize = 64 << 10;
+
+/// `GET /Videos/{id}/stream`, `…/stream.{container}` and the main playlists
+pub(super) async fn stream(
+    State(state): Shared,
+    Extension(turn): Extension<Turn>,
+    Path((id, file)): Path<(String, String)>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    match file.split_once('.').unwrap_or((&file, "")) {
+        ("master" | "main" | "live", "m3u8") => {
+            let params = Params::read(request.uri().query());
+            let (access, row) = Access::to_play(&state, request.headers(), &params, &id).await?;
+            hls::main(&state, access, row, &params).await
+        }
+        ("stream", _) => {
+            let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+            original(state, turn, access, film, request).await
+        }
+        _ => Err(ApiError::not_found("unknown-file", "The video does not have this file.")),
+    }
+}
+
+/// `GET /Items/{id}/File`
+pub(super) async fn file(
+    State(state): Shared,
+    Extension(turn): Extension<Turn>,
+    Path(id): Path<String>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+    original(state, turn, access, film, request).await
+}
+
+/// `GET /Items/{id}/Download`
+pub(super) async fn download(
+    State(state): Shared,
+    Extension(turn): Extension<Turn>,
+    Path(id): Path<String>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+    let ending = container(&film.manifest, &[]).unwrap_or_default();
+    let name = attachment(&format!("{}.{ending}", film.row.title));
+    let mut answer = original(state, turn, access, film, request).await?;
+    // Merged files have their name already.
+    if let Ok(name) = HeaderValue::try_from(name) {
+        answer.headers_mut().entry(header::CONTENT_DISPOSITION).or_insert(name);
+    }
+    Ok(answer)
+}
+
+/// The original file. A merged one has a name for downloads.
+async fn original(
+    state: Arc<AppState>,
+    turn: Turn,
+    access: Access,
+    Film { cid, manifest, .. }: Film,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let shared = State(Arc::clone(&state));
+    if manifest.original.len() != 1 {
+        let merged = download::download(shared, Extension(turn), Path(cid.to_string()), request).await?;
+        return Ok(access.guard(state, merged));
+    }
+    let headers = request.headers().clone();
+    let mut answer = files::original(shared, Path((cid.to_string(), 0)), headers).await?;
+    answer.headers_mut().remove(header::CONTENT_DISPOSITION);
+    Ok(access.guard(state, answer))
+}
+
+async fn requested_film(
+    state: &AppState,
+    id: &str,
+    headers: &HeaderMap,
+    uri: &Uri,
+) -> Result<(Access, Film), ApiError> {
+    let (access, row) = Access::to_play(state, headers, &Params::read(uri.query()), id).await?;
+    let message = "No node that can be reached has the file of this video.";
+    let film = film(state, access.viewer, row).await?;
+    Ok((access, film.ok_or_else(|| ApiError::not_found("unknown-file", message))?))
+}
+
+/// `GET /Playback/BitrateTest`: data with which apps measure the speed of the connection.
+pub(super) async fn bit_rate_test(params: Params) -> Result<Response, ApiError> {
+    let size = params.number("size").unwrap_or(TEST_BYTES);
+    if !(1..=MOST_TEST_BYTES).contains(&size) {
+        let message = format!("The size must be between 1 and {MOST_TEST_BYTES}.");
+        return Err(ApiError::bad("bad-request", message));
+    }
+    // A proxy could compress equal bytes, and the measured speed would be too high.
+    let mut block = vec![0; BLOCK];
+    blake3::Hasher::new().finalize_xof().fill(&mut block);
+    let block = Bytes::from(block);
+    let parts = (0..size).step_by(BLOCK).map(move |at| block.slice(..BLOCK.min(size - at)));
+    let body = Body::from_stream(futures::stream::iter(parts.map(Ok::<_, Infallible>)));
+    let head = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (header::CONTENT_LENGTH, size.to_string()),
+    ];
+    Ok((head, body).into_response())
+}

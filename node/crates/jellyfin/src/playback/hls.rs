@@ -1,0 +1,337 @@
+//! HLS playlists for apps. They list the stored renditions that fit the device; nothing is encoded for it.
+
+use std::fmt::Write as _;
+
+use axum::{
+    body::{Body, to_bytes},
+    extract::{Path, State},
+    http::{HeaderMap, header},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    apps::{ids::ItemId, query::Params},
+    error::ApiError,
+    media::segments,
+    state::{AppState, Shared, passes::Purpose},
+};
+use horahora_media::{
+    hls::multivariant,
+    tracks::rates::{average, target},
+};
+use horahora_protocol::{
+    Cid,
+    manifest::{Manifest, Rendition, is_language},
+};
+use horahora_storage::tables::VideoRow;
+use url::form_urlencoded;
+
+use crate::{
+    access::Access,
+    playback::{
+        Film, codecs, film,
+        streams::{Text, first_sound, pictures, sounds, texts},
+    },
+};
+
+/// Name of a rendition's playlist, next to its segments.
+const PLAYLIST: &str = "playlist.m3u8";
+/// Maximum size of a playlist. One for 24 hours has about 1 MB.
+const PLAYLIST_BYTES: usize = 16 << 20;
+const STEREO: u32 = 2;
+
+/// The stream that an app requests. Missing values set no limit.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct StreamOptions {
+    pub(super) video_codecs: Vec<String>,
+    pub(super) audio_codecs: Vec<String>,
+    /// Maximum bit rate of video and audio together.
+    pub(super) bits: Option<u64>,
+    pub(super) width: Option<u32>,
+    pub(super) height: Option<u32>,
+    pub(super) channels: Option<u32>,
+    /// Index of the audio track.
+    pub(super) audio: Option<u32>,
+    /// Index of the subtitle track to show first, if subtitles belong into the playlist.
+    pub(super) subtitles: Option<i64>,
+}
+
+impl StreamOptions {
+    /// Reads the address of a playlist: one of [`StreamOptions::query`], or one that an app made itself.
+    pub(super) fn read(params: &Params) -> Self {
+        let video = params.number::<u64>("videoBitrate");
+        let video =
+            video.map(|video| video.saturating_add(params.number("audioBitrate").unwrap_or_default()));
+        let in_playlist =
+            params.text("subtitleMethod").is_some_and(|method| method.eq_ignore_ascii_case("hls"))
+                || params.flag("enableSubtitlesInManifest") == Some(true);
+        let subtitles = params.number("subtitleStreamIndex").unwrap_or(-1);
+        Self {
+            video_codecs: params.list("videoCodec"),
+            audio_codecs: params.list("audioCodec"),
+            bits: params.number("maxStreamingBitrate").or(video),
+            width: params.number("maxWidth"),
+            height: params.number("maxHeight"),
+            channels: params.number("transcodingMaxAudioChannels").or(params.number("maxAudioChannels")),
+            audio: params.number("audioStreamIndex"),
+            subtitles: in_playlist.then_some(subtitles),
+        }
+    }
+
+    /// The query for the address of the playlist.
+    pub(super) fn query(&self) -> String {
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        let mut add = |name: &str, value: Option<String>| {
+            if let Some(value) = value.filter(|value| !value.is_empty()) {
+                query.append_pair(name, &value);
+            }
+        };
+        add("VideoCodec", Some(self.video_codecs.join(",")));
+        add("AudioCodec", Some(self.audio_codecs.join(",")));
+        add("MaxStreamingBitrate", self.bits.map(|bits| bits.to_string()));
+        add("MaxWidth", self.width.map(|width| width.to_string()));
+        add("MaxHeight", self.height.map(|height| height.to_string()));
+        add("TranscodingMaxAudioChannels", self.channels.map(|channels| channels.to_string()));
+        add("AudioStreamIndex", self.audio.map(|index| index.to_string()));
+        add("SubtitleMethod", self.subtitles.map(|_| "Hls".to_owned()));
+        add("SubtitleStreamIndex", self.subtitles.map(|index| index.to_string()));
+        query.finish()
+    }
+
+    /// The renditions for the playlist. If none fits, the smallest one is better than nothing.
+    pub(super) fn choose(&self, manifest: &Manifest) -> Vec<Rendition> {
+        let supports = |codecs: &[String], one: &Rendition| {
+            let name = codecs::read(&one.codecs).map(|codec| codec.name);
+            codecs.is_empty() || name.is_some_and(|name| codecs.iter().any(|codec| codec == name))
+        };
+        let sound = self.sound(manifest, &supports);
+        let left = self.bits.map(|bits| bits.saturating_sub(sound.map_or(0, average)));
+        let mut known: Vec<_> = pictures(manifest).filter(|one| supports(&self.video_codecs, one)).collect();
+        if known.is_empty() {
+            known = pictures(manifest).collect();
+        }
+        let fits = |one: &&&Rendition| {
+            left.is_none_or(|left| average(one) <= left)
+                && self.width.is_none_or(|width| one.width <= width)
+                && self.height.is_none_or(|height| one.height <= height)
+        };
+        let mut chosen: Vec<_> = known.iter().filter(fits).copied().collect();
+        if chosen.is_empty() {
+            chosen.extend(known.into_iter().min_by_key(|one| average(one)));
+        }
+        chosen.into_iter().chain(sound).cloned().collect()
+    }
+
+    fn sound<'a>(
+        &self,
+        manifest: &'a Manifest,
+        supports: &impl Fn(&[String], &Rendition) -> bool,
+    ) -> Option<&'a Rendition> {
+        let mut tracks = sounds(manifest);
+        let asked = self.audio.and_then(|index| index.checked_sub(first_sound(manifest))).unwrap_or_default();
+        let number = if (asked as usize) < tracks.len() { asked as usize } else { 0 };
+        let track = (!tracks.is_empty()).then(|| tracks.swap_remove(number))?;
+        let most = self.channels.unwrap_or(STEREO);
+        let full = track.surround.filter(|one| one.channels <= most && supports(&self.audio_codecs, one));
+        Some(full.unwrap_or(track.stereo))
+    }
+}
+
+/// The main playlist. `pass` is the part of a query that lets a player load the files, because players send no headers.
+fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, wish: &StreamOptions, pass: &str) -> String {
+    let list = multivariant(&wish.choose(manifest), target(&manifest.renditions));
+    let list = addressed(&list, &format!("hls1/{cid}/"), pass);
+    let Some(shown) = wish.subtitles else { return list };
+    let mut tracks = String::new();
+    for (index, text) in texts(manifest, false) {
+        let Text::Subtitles(number) = text else { continue };
+        let lang = &manifest.subtitles[number].lang;
+        let name: String = lang.chars().filter(|c| !c.is_control() && *c != '"').collect();
+        let language = if is_language(lang) { format!(",LANGUAGE=\"{lang}\"") } else { String::new() };
+        let chosen = if i64::from(index) == shown { "YES" } else { "NO" };
+        // Names must be unique, so each begins with a number.
+        let _ = writeln!(
+            tracks,
+            "#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID=\"texts\",NAME=\"{} {name}\"{language},DEFAULT={chosen},AUTOSELECT={chosen},\
+            FORCED=NO,URI=\"{id}/subtitles/{index}/subtitles.m3u8?{pass}\"",
+            number + 1
+        );
+    }
+    if tracks.is_empty() {
+        return list;
+    }
+    let line = |line: &str| {
+        let group = if line.starts_with("#EXT-X-STREAM-INF:") { ",SUBTITLES=\"texts\"" } else { "" };
+        format!("{line}{group}\n")
+    };
+    list.lines().map(line).collect::<String>() + &tracks
+}
+
+/// Adds a folder and a query to every address in a playlist.
+pub(super) fn addressed(playlist: &str, folder: &str, query: &str) -> String {
+    let line = |line: &str| {
+        if line.is_empty() || line.starts_with("#EXTINF") {
+            return format!("{line}\n");
+        }
+        if !line.starts_with('#') {
+            return format!("{folder}{line}?{query}\n");
+        }
+        let uri = line.split_once("URI=\"").and_then(|(before, rest)| Some((before, rest.split_once('"')?)));
+        match uri {
+            Some((before, (uri, after))) => format!("{before}URI=\"{folder}{uri}?{query}\"{after}\n"),
+            None => format!("{line}\n"),
+        }
+    };
+    playlist.lines().map(line).collect()
+}
+
+/// The playlist of subtitles. They are one file, which players load once.
+pub(super) fn subtitle_playlist(duration_ms: u64, pass: &str) -> Response {
+    let seconds = duration_ms.max(1) as f64 / 1_000.0;
+    m3u8(format!(
+        "#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:{}\n#EXT-X-PLAYLIST-TYPE:VOD\n#EXTINF:{seconds:.3},\nstream.vtt?{pass}\n\
+        #EXT-X-ENDLIST\n",
+        seconds.ceil()
+    ))
+}
+
+/// `GET /Videos/{id}/master.m3u8`
+pub(super) async fn main(
+    state: &AppState,
+    access: Access,
+    row: VideoRow,
+    params: &Params,
+) -> Result<Response, ApiError> {
+    let (id, pass) = (ItemId::of_video(&row.id).to_string(), access.query());
+    let Film { cid, manifest, .. } = film(state, access.viewer, row).await?.ok_or_else(unknown)?;
+    Ok(m3u8(main_playlist(&id, &cid, &manifest, &StreamOptions::read(params), &pass)))
+}
+
+/// `GET /Videos/{id}/hls1/{manifest}/{rendition}/{file}`
+pub(super) async fn file(
+    State(state): Shared,
+    Path((id, manifest, rendition, file)): Path<(String, String, String, String)>,
+    params: Params,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let access = segment_access(&state, &headers, &params, &id, &manifest)?;
+    let pass = (file == PLAYLIST).then(|| access.query());
+    let answer = segments::segment(State(state), Path((manifest, rendition, file)), headers).await?;
+    match pass {
+        Some(pass) => readdressed(answer, &pass).await,
+        None => Ok(answer),
+    }
+}
+
+/// Checks the access to a segment. Players request many segments, so the manifest leads to the video, which is faster than the
+/// search index.
+fn segment_access(
+    state: &AppState,
+    headers: &HeaderMap,
+    params: &Params,
+    id: &str,
+    manifest: &str,
+) -> Result<Access, ApiError> {
+    let cid: Cid = manifest.parse().map_err(|_| unknown())?;
+    let made = state.catalogue.manifest(&cid)?.ok_or_else(unknown)?;
+    let row = state.catalogue.video(&made.video)?.ok_or_else(unknown)?;
+    // Another error would reveal that the manifest exists.
+    let access = Access::check(state, headers, params, Purpose::Playback, &row)
+        .map_err(|error| if error.status.is_client_error() { unknown() } else { error })?;
+    // Another capture of a public video may be private.
+    let is_open = state.visibility.shows_groups(access.viewer, &state.catalogue.groups_of_manifest(&cid)?);
+    if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open {
+        return Err(unknown());
+    }
+    Ok(access)
+}
+
+/// Changes the addresses in an answer with a playlist.
+async fn readdressed(answer: Response, pass: &str) -> Result<Response, ApiError> {
+    let (parts, body) = answer.into_parts();
+    let bytes = to_bytes(body, PLAYLIST_BYTES).await.map_err(ApiError::ours)?;
+    let list = addressed(&String::from_utf8_lossy(&bytes), "", pass);
+    Ok(Response::from_parts(parts, Body::from(list)))
+}
+
+fn m3u8(text: String) -> Response {
+    ([(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")], text).into_response()
+}
+
+fn unknown() -> ApiError {
+    ApiError::not_found("unknown-segment", "This stream does not exist.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::playback::tests::{film, picture, sound, subtitles};
+
+    fn ids(wish: &StreamOptions, manifest: &Manifest) -> Vec<String> {
+        wish.choose(manifest).into_iter().map(|one| one.id).collect()
+    }
+
+    #[test]
+    fn limits_of_the_app_select_the_renditions() {
+        let surround = Rendition { channels: 6, ..sound("a0s", 400_000) };
+        let manifest = film(vec![
+            picture("v1080", 1080, 4_000_000),
+            picture("v480", 480, 1_000_000),
+            picture("v240", 240, 300_000),
+            sound("a0", 100_000),
+            surround,
+            sound("a1", 100_000),
+        ]);
+        let read = |query: &str| StreamOptions::read(&Params::read(Some(query)));
+        for (query, expected) in [
+            ("", &["v1080", "v480", "v240", "a0"][..]),
+            ("MaxStreamingBitrate=1100000", &["v480", "v240", "a0"]),
+            ("videoBitrate=900000&AudioBitrate=192000", &["v240", "a0"]),
+            ("maxStreamingBitrate=1", &["v240", "a0"]),
+            ("MaxHeight=480&AudioStreamIndex=2", &["v480", "v240", "a1"]),
+            ("TranscodingMaxAudioChannels=6&MaxWidth=500", &["v240", "a0s"]),
+            ("TranscodingMaxAudioChannels=6&AudioCodec=mp3&MaxWidth=500", &["v240", "a0"]),
+            ("VideoCodec=hevc&AudioStreamIndex=99", &["v1080", "v480", "v240", "a0"]),
+        ] {
+            assert_eq!(ids(&read(query), &manifest), expected, "{query}");
+            assert_eq!(read(&read(query).query()), read(query), "{query}");
+        }
+        let both = film(vec![
+            Rendition { codecs: "av01.0.08M.08".to_owned(), ..picture("w720", 720, 500_000) },
+            picture("v720", 720, 900_000),
+        ]);
+        assert_eq!(ids(&read("VideoCodec=h264,hevc"), &both), ["v720"]);
+        assert_eq!(ids(&read("VideoCodec=av1"), &both), ["w720"]);
+    }
+
+    #[test]
+    fn every_address_in_a_playlist_has_the_pass() {
+        let mut manifest = film(vec![picture("v480", 480, 1_000_000), sound("a0", 100_000)]);
+        manifest.subtitles =
+            vec![subtitles("ja", "vtt"), subtitles("ja", "srt"), subtitles("a \"b\"", "vtt")];
+        let cid = manifest.capture;
+        let wish = StreamOptions { subtitles: Some(2), ..StreamOptions::default() };
+        let list = main_playlist("0123", &cid, &manifest, &wish, "tag=x");
+        let addresses = list.lines().filter(|line| !line.starts_with('#') || line.contains("URI="));
+        let addresses: Vec<_> = addresses
+            .map(|line| line.split_once("URI=\"").map_or(line, |(_, uri)| uri.trim_end_matches('"')))
+            .collect();
+        assert_eq!(
+            addresses,
+            [
+                format!("hls1/{cid}/a0/playlist.m3u8?tag=x").as_str(),
+                format!("hls1/{cid}/v480/playlist.m3u8?tag=x").as_str(),
+                "0123/subtitles/2/subtitles.m3u8?tag=x",
+                "0123/subtitles/3/subtitles.m3u8?tag=x",
+            ]
+        );
+        assert!(list.contains("AUDIO=\"stereo\",SUBTITLES=\"texts\"\n"), "{list}");
+        assert!(list.contains("NAME=\"1 ja\",LANGUAGE=\"ja\",DEFAULT=YES"), "{list}");
+        assert!(list.contains("NAME=\"3 a b\",DEFAULT=NO"), "{list}");
+
+        let segments = "#EXTM3U\n#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:4.000000,\n1.m4s\n#EXT-X-ENDLIST\n";
+        assert_eq!(
+            addressed(segments, "", "tag=x"),
+            "#EXTM3U\n#EXT-X-MAP:URI=\"init.mp4?tag=x\"\n#EXTINF:4.000000,\n1.m4s?tag=x\n#EXT-X-ENDLIST\n"
+        );
+    }
+}

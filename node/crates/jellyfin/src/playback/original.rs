@@ -1,0 +1,83 @@
+//! The properties of original files. Copied renditions show them. For others, ffprobe reads the start and the end of the file,
+//! so that a video on another node does not have to be fetched completely.
+
+use std::{io::SeekFrom, path::Path, time::Duration};
+
+use horahora_http::{error::ApiError, state::AppState};
+use horahora_media::probe::{Probe, probe};
+use horahora_net::fetch::Source;
+use horahora_protocol::manifest::File;
+use horahora_system::tools::Toolset;
+use tempfile::NamedTempFile;
+use tokio::io::{AsyncSeekExt as _, AsyncWriteExt as _};
+
+use crate::playback::{
+    Film,
+    streams::{is_copied, pictures, sounds},
+};
+
+/// Time after which an app gets an answer without the properties.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Temporary files are in the folder of downloads, which is cleaned regularly.
+const FOLDER: &str = "downloads";
+/// Blobs read at the end. The index of an MP4 file can be there, and takes some MB for long videos.
+const LAST: usize = 2;
+
+/// The properties of the original files, if renditions do not show them and the files can be read.
+pub(super) async fn probed(state: &AppState, film: &Film) -> Option<Probe> {
+    let manifest = &film.manifest;
+    let is_known = pictures(manifest).any(is_copied) || pictures(manifest).next().is_none();
+    let is_heard =
+        sounds(manifest).iter().all(|sound| is_copied(sound.stereo) || sound.surround.is_some_and(is_copied));
+    if (is_known && is_heard) || manifest.original.is_empty() {
+        return None;
+    }
+    let tools = state.tools.now()?;
+    let source = state.media.source(&film.cid.to_string()).ok()?;
+    let read = async {
+        let mut whole = Probe::default();
+        for file in &manifest.original {
+            let found = probe_ends(state, &tools, file, source).await?;
+            whole.video = whole.video.or(found.video);
+            whole.audio.extend(found.audio);
+        }
+        Ok::<_, ApiError>(whole)
+    };
+    match tokio::time::timeout(PATIENCE, read).await {
+        Ok(Ok(probe)) => Some(probe),
+        Ok(Err(error)) => {
+            tracing::debug!(video = %film.row.id, "could not read the original file: {}", error.message);
+            None
+        }
+        Err(_) => None,
+    }
+}
+
+async fn probe_ends(
+    state: &AppState,
+    tools: &Toolset,
+    file: &File,
+    source: Source,
+) -> Result<Probe, ApiError> {
+    let folder = state.config.data_dir.join(FOLDER);
+    std::fs::create_dir_all(&folder).map_err(ApiError::ours)?;
+    let partial = NamedTempFile::new_in(&folder).map_err(ApiError::ours)?;
+    write_ends(state, file, source, partial.path()).await?;
+    probe(tools, partial.path()).await.map_err(|failure| ApiError::not_found("unknown-file", failure.reason))
+}
+
+/// Writes the start and the end of a file. The part between them takes no space on the disk.
+async fn write_ends(state: &AppState, file: &File, source: Source, into: &Path) -> Result<(), ApiError> {
+    let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
+    let (mut at, rest) = (0, file.chunks.len().saturating_sub(LAST));
+    for (number, chunk) in file.chunks.iter().enumerate() {
+        if number == 0 || number >= rest {
+            state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
+            let bytes = state.blobs.read_verified(chunk.cid).await?;
+            out.seek(SeekFrom::Start(at)).await.map_err(ApiError::ours)?;
+            out.write_all(&bytes).await.map_err(ApiError::ours)?;
+        }
+        at += chunk.bytes;
+    }
+    out.flush().await.map_err(ApiError::ours)
+}

@@ -1,0 +1,211 @@
+//! Subtitles and danmaku in the formats that apps request.
+
+use std::sync::Arc;
+
+use axum::{
+    extract::{Path, State},
+    http::HeaderMap,
+    response::Response,
+};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    apps::query::Params,
+    error::ApiError,
+    media::{
+        conversion::{Conversion, Converted},
+        danmaku::MergedDanmaku,
+        files,
+    },
+    services::comments::{self, Danmaku},
+    state::{AppState, Shared},
+};
+use horahora_subtitles::danmaku::{Comment, Place, Size, Whole};
+
+use crate::{
+    access::Access,
+    playback::{
+        Film,
+        cues::{self, Cue, Format},
+        danmaku, film, hls,
+        streams::{Text, pictures, texts},
+    },
+    types::TICKS_PER_MS,
+};
+
+/// The part of the subtitles that an app requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Part {
+    from_ms: u64,
+    until_ms: u64,
+    /// Whether times count from the start of the video, not of the part.
+    keeps_times: bool,
+}
+
+impl Part {
+    fn read(params: &Params, start: Option<u64>) -> Self {
+        let ms = |name: &str| params.number::<u64>(name).map(|ticks| ticks / TICKS_PER_MS);
+        Self {
+            from_ms: ms("startPositionTicks").or(start.map(|ticks| ticks / TICKS_PER_MS)).unwrap_or_default(),
+            until_ms: ms("endPositionTicks").filter(|until| *until > 0).unwrap_or(u64::MAX),
+            keeps_times: params.flag("copyTimestamps") == Some(true),
+        }
+    }
+
+    fn is_all(self) -> bool {
+        self.from_ms == 0 && self.until_ms == u64::MAX
+    }
+
+    /// Milliseconds to subtract from all times.
+    fn shift(self) -> u64 {
+        if self.keeps_times { 0 } else { self.from_ms }
+    }
+
+    fn of_cues(self, mut cues: Vec<Cue>) -> Vec<Cue> {
+        cues.retain(|cue| cue.end_ms > self.from_ms && cue.start_ms < self.until_ms);
+        for cue in &mut cues {
+            cue.start_ms = cue.start_ms.saturating_sub(self.shift());
+            cue.end_ms = cue.end_ms.saturating_sub(self.shift());
+        }
+        cues
+    }
+
+    fn of_comments(self, mut comments: Vec<Comment>) -> Vec<Comment> {
+        comments.retain(|comment| (self.from_ms..self.until_ms).contains(&comment.t_ms));
+        for comment in &mut comments {
+            comment.t_ms -= self.shift();
+        }
+        comments
+    }
+}
+
+/// `GET /Videos/{id}/{source}/Subtitles/{index}/{start}/Stream.{format}`
+pub(super) async fn file_from(
+    state: Shared,
+    Path((id, source, index, start, name)): Path<(String, String, u32, u64, String)>,
+    params: Params,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let part = Part::read(&params, Some(start));
+    text(state, (id, source, index, name), part, (params, headers)).await
+}
+
+/// `GET /Videos/{id}/{source}/Subtitles/{index}/Stream.{format}`, or `subtitles.m3u8` for HLS
+pub(super) async fn file(
+    state: Shared,
+    Path(path): Path<(String, String, u32, String)>,
+    params: Params,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let part = Part::read(&params, None);
+    text(state, path, part, (params, headers)).await
+}
+
+async fn text(
+    State(state): Shared,
+    (id, source, index, name): (String, String, u32, String),
+    part: Part,
+    (params, headers): (Params, HeaderMap),
+) -> Result<Response, ApiError> {
+    let params = params.with_default("tag", source);
+    let (access, row) = Access::to_play(&state, &headers, &params, &id).await?;
+    let (viewer, pass) = (access.viewer, access.query());
+    let unknown = || ApiError::not_found("unknown-file", "The video does not have this subtitle track.");
+    let film = film(&state, viewer, row).await?.ok_or_else(unknown)?;
+    if name == "subtitles.m3u8" {
+        return Ok(hls::subtitle_playlist(film.manifest.meta.duration_ms, &pass));
+    }
+    let track = texts(&film.manifest, true).into_iter().find(|(known, _)| *known == index);
+    let (_, track) = track.ok_or_else(unknown)?;
+    let format = name
+        .rsplit_once('.')
+        .and_then(|(_, format)| Format::named(format))
+        .ok_or_else(|| ApiError::bad("unknown-form", "Subtitles are available as vtt, srt, ass and js."))?;
+    let converted = match track {
+        Text::Subtitles(number) if format == Format::Vtt && part.is_all() => {
+            let path = Path((film.cid.to_string(), number));
+            return files::subtitles(State(state), path, headers).await;
+        }
+        Text::Subtitles(number) => {
+            let (files, options) =
+                (vec![&film.manifest.subtitles[number].file], format!("subtitles {format:?} {part:?}"));
+            let convert = move |contents: Vec<Vec<u8>>| {
+                Ok(format
+                    .write(&part.of_cues(cues::read(&String::from_utf8_lossy(&contents[0]))))
+                    .into_bytes())
+            };
+            Conversion { cid: film.cid, manifest: &film.manifest, files, options }
+                .run(&state, convert)
+                .await?
+        }
+        Text::Danmaku => converted_danmaku(&state, viewer, &film, format, part).await?,
+    };
+    Ok(converted.into_response(format.media_type()))
+}
+
+/// The danmaku that the web player shows: the archived ones, and those of users.
+async fn converted_danmaku(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    film: &Film,
+    format: Format,
+    part: Part,
+) -> Result<Converted, ApiError> {
+    let posted: Vec<_> =
+        state.comments.danmaku_for_players(viewer, &film.row)?.into_iter().map(comment).collect();
+    let size = pictures(&film.manifest).next().map_or((0, 0), |best| (best.width, best.height));
+    let merged = MergedDanmaku::new(film.cid, &film.manifest);
+    // The comments of users depend on the viewer, so they are part of the key.
+    let options = format!("danmaku {} {format:?} {part:?} {size:?} {posted:?}", merged.conversion.key());
+    let archived = merged.json(state).await?;
+    let convert = move |_| {
+        let archived = archived.into_bytes().map_err(ApiError::ours)?;
+        let mut all = serde_json::from_slice::<Whole>(&archived).map_err(ApiError::ours)?.comments;
+        all.extend(posted);
+        all.sort_by_key(|comment| comment.t_ms);
+        let comments = part.of_comments(all);
+        let text = match format {
+            Format::Ass => danmaku::ass(&comments, size),
+            _ => format.write(&danmaku::cues(&comments)),
+        };
+        Ok(text.into_bytes())
+    };
+    Conversion { cid: film.cid, manifest: &film.manifest, files: Vec::new(), options }
+        .run(state, convert)
+        .await
+}
+
+/// A comment of a user in the form of the archived ones.
+fn comment(said: Danmaku) -> Comment {
+    Comment {
+        t_ms: said.t_ms,
+        text: said.text,
+        colour: said.colour,
+        place: match said.place {
+            comments::Place::Scroll => Place::Scroll,
+            comments::Place::Top => Place::Top,
+            comments::Place::Bottom => Place::Bottom,
+        },
+        size: Size::Medium,
+        user: said.user,
+        sent_at: Some(said.sent_at),
+        commands: None,
+        owner: false,
+        is_script: false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn apps_can_request_a_part() {
+        let cue = |start_ms, end_ms| Cue { start_ms, end_ms, text: "a".to_owned() };
+        let part = |query: &str, start| Part::read(&Params::read(Some(query)), start);
+        assert!(part("", None).is_all() && part("endPositionTicks=0", Some(0)).is_all());
+        let cues = || vec![cue(0, 900), cue(500, 1_500), cue(2_000, 3_000)];
+        assert_eq!(part("", Some(10_000_000)).of_cues(cues()), [cue(0, 500), cue(1_000, 2_000)]);
+        let later = part("StartPositionTicks=10000000&EndPositionTicks=20000000&CopyTimestamps=true", None);
+        assert_eq!(later.of_cues(cues()), [cue(500, 1_500)]);
+    }
+}

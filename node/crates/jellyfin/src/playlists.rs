@@ -1,0 +1,229 @@
+//! The user's playlists: their own lists, and the videos to watch later.
+
+use std::sync::Arc;
+
+use axum::{
+    Json, Router,
+    extract::{Path, State},
+    http::StatusCode,
+    response::Response,
+    routing::{get, post},
+};
+use horahora_accounts::{ListChange, Shelf};
+use horahora_http::{
+    apps::{ids::ItemId, query::Params, videos::unknown_item},
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_protocol::VideoId;
+use serde_json::{Value, json};
+
+use crate::{
+    asker::AppUser,
+    body::Body,
+    found::{Found, Playlist, found, list_id, playlists},
+    listing::{Form, ListRequest},
+    wish::ItemQuery,
+};
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/playlists", post(create))
+        .route("/jellyfin/playlists/{list}", get(one).post(update))
+        .route("/jellyfin/playlists/{list}/items", get(items).post(add).delete(take_out))
+        .route("/jellyfin/playlists/{list}/items/{item}/move/{place}", post(shift))
+        .route("/jellyfin/playlists/{list}/users", get(users))
+        .route("/jellyfin/playlists/{list}/users/{user}", get(user))
+}
+
+/// `POST /Playlists`
+async fn create(
+    State(state): Shared,
+    asker: AppUser,
+    params: Params,
+    body: Body,
+) -> Result<Json<Value>, ApiError> {
+    let name = body.text("Name").or(params.text("name")).unwrap_or_default().to_owned();
+    let ids = [ids_in(&body), params.ids("ids")].concat();
+    let videos = videos_among(&state, &asker, ids).await?;
+    let public = body.flag("IsPublic").unwrap_or(false);
+    let list =
+        ListChange { name: Some(name), videos: Some(videos), public: Some(public), ..ListChange::default() };
+    let id = state.people.make_list(&asker.person, list).await?;
+    Ok(Json(json!({ "Id": list_id(&id) })))
+}
+
+/// `GET /Playlists/{list}`
+async fn one(
+    State(state): Shared,
+    asker: AppUser,
+    Path(list): Path<String>,
+) -> Result<Json<Value>, ApiError> {
+    let list = playlist(&state, &asker, &list)?;
+    let ids: Vec<_> = list.videos.iter().map(ItemId::of_video).collect();
+    Ok(Json(json!({ "OpenAccess": list.public, "Shares": [], "ItemIds": ids })))
+}
+
+/// `POST /Playlists/{list}`
+async fn update(
+    State(state): Shared,
+    asker: AppUser,
+    Path(list): Path<String>,
+    body: Body,
+) -> Result<StatusCode, ApiError> {
+    let videos = match body.get("Ids") {
+        Some(_) => Some(videos_among(&state, &asker, ids_in(&body)).await?),
+        None => None,
+    };
+    let (name, public) = (body.text("Name").map(str::to_owned), body.flag("IsPublic"));
+    change(&state, &asker, &list, ListChange { name, public, videos, ..ListChange::default() }).await
+}
+
+/// `GET /Playlists/{list}/Items`
+async fn items(mut request: ListRequest, Path(list): Path<String>) -> Result<Response, ApiError> {
+    request.query.parent = Some(playlist(&request.state, &request.user, &list)?.item_id());
+    request.send_items(Form::Playlist).await
+}
+
+/// `POST /Playlists/{list}/Items`
+async fn add(
+    State(state): Shared,
+    asker: AppUser,
+    params: Params,
+    Path(id): Path<String>,
+) -> Result<StatusCode, ApiError> {
+    let list = playlist(&state, &asker, &id)?;
+    let new = videos_among(&state, &asker, params.ids("ids")).await?;
+    if list.list.is_none() {
+        for video in new.iter().rev() {
+            state.people.put_on(asker.me(), Shelf::Later, video)?;
+        }
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let mut videos = list.videos;
+    let place = params.number("position").unwrap_or(videos.len()).min(videos.len());
+    let new: Vec<_> = new.into_iter().filter(|video| !videos.contains(video)).collect();
+    videos.splice(place..place, new);
+    set_videos(&state, &asker, &id, videos).await
+}
+
+/// `DELETE /Playlists/{list}/Items`
+async fn take_out(
+    State(state): Shared,
+    asker: AppUser,
+    params: Params,
+    Path(id): Path<String>,
+) -> Result<StatusCode, ApiError> {
+    let list = playlist(&state, &asker, &id)?;
+    let gone = params.ids("entryIds");
+    let (gone, videos) = list.videos.into_iter().partition(|video| gone.contains(&ItemId::of_video(video)));
+    if list.list.is_none() {
+        let gone: Vec<VideoId> = gone;
+        gone.iter().try_for_each(|video| state.people.take_off(asker.me(), Shelf::Later, Some(video)))?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    set_videos(&state, &asker, &id, videos).await
+}
+
+/// `POST /Playlists/{list}/Items/{item}/Move/{place}`
+async fn shift(
+    State(state): Shared,
+    asker: AppUser,
+    Path((id, item, place)): Path<(String, String, usize)>,
+) -> Result<StatusCode, ApiError> {
+    let mut videos = playlist(&state, &asker, &id)?.videos;
+    let item = ItemId::parse(&item);
+    let from =
+        videos.iter().position(|video| Some(ItemId::of_video(video)) == item).ok_or_else(unknown_item)?;
+    let video = videos.remove(from);
+    videos.insert(place.min(videos.len()), video);
+    set_videos(&state, &asker, &id, videos).await
+}
+
+/// `GET /Playlists/{list}/Users`: only the owner can change a list.
+async fn users(
+    State(state): Shared,
+    asker: AppUser,
+    Path(list): Path<String>,
+) -> Result<Json<Value>, ApiError> {
+    Ok(Json(json!([user(State(state), asker, Path((list, String::new()))).await?.0])))
+}
+
+/// `GET /Playlists/{list}/Users/{user}`
+async fn user(
+    State(state): Shared,
+    asker: AppUser,
+    Path((list, _)): Path<(String, String)>,
+) -> Result<Json<Value>, ApiError> {
+    playlist(&state, &asker, &list)?;
+    Ok(Json(json!({ "UserId": ItemId::of_key(asker.me()), "CanEdit": true })))
+}
+
+/// `DELETE /Items/{item}`: deletes a list. Videos can only be deleted in the web interface.
+pub(super) async fn remove(
+    State(state): Shared,
+    asker: AppUser,
+    Path(item): Path<String>,
+) -> Result<StatusCode, ApiError> {
+    match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+        Found::Playlist(Playlist { list: Some(id), .. }) => {
+            state.people.remove_list(asker.me(), &id)?;
+            Ok(StatusCode::NO_CONTENT)
+        }
+        _ => {
+            let message = "Apps can only delete your own lists. Delete videos in the web interface.";
+            Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message))
+        }
+    }
+}
+
+/// The items that a body names.
+fn ids_in(body: &Body) -> Vec<ItemId> {
+    body.list("Ids").into_iter().filter_map(ItemId::parse).collect()
+}
+
+fn playlist(state: &AppState, asker: &AppUser, id: &str) -> Result<Playlist, ApiError> {
+    let id = ItemId::parse(id);
+    playlists(state, asker)?.into_iter().find(|list| Some(list.item_id()) == id).ok_or_else(unknown_item)
+}
+
+async fn change(
+    state: &AppState,
+    asker: &AppUser,
+    id: &str,
+    change: ListChange,
+) -> Result<StatusCode, ApiError> {
+    let Some(id) = playlist(state, asker, id)?.list else {
+        let message = "Videos to watch later are sorted by the time at which you added them.";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message));
+    };
+    state.people.change_list(asker.me(), &id, change).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn set_videos(
+    state: &AppState,
+    asker: &AppUser,
+    id: &str,
+    videos: Vec<VideoId>,
+) -> Result<StatusCode, ApiError> {
+    change(state, asker, id, ListChange { videos: Some(videos), ..ListChange::default() }).await
+}
+
+/// The videos among these items, and those of creators, tags and lists among them.
+async fn videos_among(state: &AppState, asker: &AppUser, ids: Vec<ItemId>) -> Result<Vec<VideoId>, ApiError> {
+    let mut videos = Vec::new();
+    for id in ids {
+        match found(state, asker, id).await? {
+            Found::Video(video) => videos.push(video.id),
+            Found::Playlist(list) => videos.extend(list.videos),
+            Found::Creator(..) | Found::Tag(..) => {
+                let wish = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
+                let search = wish.search(asker.viewer.sees());
+                videos.extend(state.search.find(search, wish.page).await?.ids);
+            }
+            Found::View(_) => {}
+        }
+    }
+    Ok(videos)
+}

@@ -1,0 +1,77 @@
+//! Settings that apps keep on the server, such as the order of their home screen. They are saved with the account.
+
+use std::sync::Arc;
+
+use axum::{
+    Json, Router,
+    extract::{Path, State},
+    http::StatusCode,
+    routing::get,
+};
+use horahora_accounts::{LONGEST_SETTINGS, SETTINGS_EACH};
+use horahora_http::{
+    apps::query::Params,
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_protocol::NodeId;
+use serde_json::{Value, json};
+
+use crate::asker::AppUser;
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new().route("/jellyfin/displaypreferences/{id}", get(show).post(keep))
+}
+
+/// `GET /DisplayPreferences/{id}?client=…`
+async fn show(
+    State(state): Shared,
+    asker: AppUser,
+    params: Params,
+    Path(id): Path<String>,
+) -> Result<Json<Value>, ApiError> {
+    let client = params.text("client").unwrap_or_default();
+    let known = preferences(&state, asker.me(), &format!("{client}/{id}"))?;
+    let new = || {
+        json!({
+            "Id": id, "SortBy": "SortName", "SortOrder": "Ascending", "RememberIndexing": false, "RememberSorting": false,
+            "PrimaryImageHeight": 250, "PrimaryImageWidth": 250, "CustomPrefs": {}, "ScrollDirection": "Horizontal",
+            "ShowBackdrop": true, "ShowSidebar": false, "Client": client,
+        })
+    };
+    Ok(Json(known.unwrap_or_else(new)))
+}
+
+/// `POST /DisplayPreferences/{id}?client=…`
+async fn keep(
+    State(state): Shared,
+    asker: AppUser,
+    params: Params,
+    Path(id): Path<String>,
+    body: Json<Value>,
+) -> Result<StatusCode, ApiError> {
+    let name = format!("{}/{id}", params.text("client").unwrap_or_default());
+    set_preferences(&state, asker.me(), &name, &body.0)
+}
+
+/// Settings that an app saved for the user.
+pub(super) fn preferences(state: &AppState, person: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
+    let text = state.people.app_settings(person, name)?;
+    Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+}
+
+pub(super) fn set_preferences(
+    state: &AppState,
+    person: &NodeId,
+    name: &str,
+    value: &Value,
+) -> Result<StatusCode, ApiError> {
+    if state.people.set_app_settings(person, name, &value.to_string())? {
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let (longest, most) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);
+    let message = format!(
+        "These settings were not saved. An account can have {most} settings of apps, each with up to {longest} KiB."
+    );
+    Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message))
+}

@@ -1,0 +1,80 @@
+//! Quick Connect: an app shows a code, and the user enters it on the account page instead of a password in the app.
+
+use std::sync::Arc;
+
+use axum::{
+    Extension, Json, Router,
+    extract::{ConnectInfo, State},
+    http::{HeaderMap, StatusCode},
+    routing::{get, post},
+};
+use horahora_accounts::PeopleError;
+use horahora_http::{
+    apps::{
+        device::Device,
+        query::Params,
+        quick_connect::{self, QuickConnect, Request},
+    },
+    auth::client::client,
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use serde_json::{Value, json};
+
+use crate::{asker::AppUser, body::Body, login::logged_in, sessions::Sessions, types::date};
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    Router::new()
+        .route("/jellyfin/quickconnect/enabled", get(async || Json(true)))
+        .route("/jellyfin/quickconnect/initiate", post(begin))
+        .route("/jellyfin/quickconnect/connect", get(state_of))
+        .route("/jellyfin/quickconnect/authorize", post(allow))
+        .route("/jellyfin/users/authenticatewithquickconnect", post(log_in))
+}
+
+fn response(request: &Request) -> Json<Value> {
+    let Device { app, version, name, id } = &request.device;
+    Json(json!({
+        "Authenticated": request.by.is_some(), "Secret": request.secret, "Code": request.code, "DateAdded": date(request.at),
+        "DeviceId": id, "DeviceName": name, "AppName": app, "AppVersion": version,
+    }))
+}
+
+/// `POST /QuickConnect/Initiate`
+async fn begin(
+    Extension(quick): Extension<QuickConnect>,
+    ConnectInfo(from): ConnectInfo<std::net::SocketAddr>,
+    params: Params,
+    headers: HeaderMap,
+) -> Result<Json<Value>, ApiError> {
+    quick.check_rate_limit(&client(from.ip(), &headers).to_string())?;
+    Ok(response(&quick.begin(Device::of(&headers, &params))))
+}
+
+/// `GET /QuickConnect/Connect?secret=…`: whether the user has entered the code.
+async fn state_of(
+    Extension(quick): Extension<QuickConnect>,
+    params: Params,
+) -> Result<Json<Value>, ApiError> {
+    let found = params.text("secret").and_then(|secret| quick.find(secret));
+    found.map(|request| response(&request)).ok_or_else(quick_connect::expired)
+}
+
+/// `POST /QuickConnect/Authorize`: only the web interface can log in other devices, because a token must not create tokens.
+async fn allow(_: AppUser) -> ApiError {
+    let message = "Enter the code on your account page in the web interface.";
+    ApiError::new(StatusCode::FORBIDDEN, "session-needed", message)
+}
+
+/// `POST /Users/AuthenticateWithQuickConnect` `{"Secret"}`
+async fn log_in(
+    State(state): Shared,
+    Extension(quick): Extension<QuickConnect>,
+    Extension(sessions): Extension<Sessions>,
+    body: Body,
+) -> Result<Json<Value>, ApiError> {
+    let (person, device) =
+        body.text("Secret").and_then(|secret| quick.take(secret)).ok_or_else(quick_connect::expired)?;
+    let person = state.people.get(&person)?.ok_or(PeopleError::Unknown)?;
+    logged_in(&state, &sessions, &person, &device).await
+}

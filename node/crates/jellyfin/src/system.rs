@@ -1,0 +1,183 @@
+//! The description of the server, and answers for parts of Jellyfin that this node does not have. Apps ask for them when they
+//! start, and expect empty lists instead of errors.
+
+use std::{net::SocketAddr, sync::Arc};
+
+use axum::{
+    Json, Router,
+    extract::{ConnectInfo, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::IntoResponse,
+    routing::{get, post},
+};
+use horahora_http::{
+    auth::client::{base, client},
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_system::clock;
+use serde_json::{Value, json};
+
+use crate::{
+    asker::AppUser,
+    discovery::is_near,
+    item::server_id,
+    items::view_items,
+    types::{Item, Page as Answer, date},
+};
+
+/// The version of Jellyfin whose API this is. Apps refuse servers older than the versions that they support.
+const VERSION: &str = "12.0.0";
+/// Apps refuse servers with another name.
+const PRODUCT: &str = "Jellyfin Server";
+
+pub(super) fn routes() -> Router<Arc<AppState>> {
+    let empty = || get(async || Json([(); 0]));
+    let no_items = || get(async || Json(Answer::<Item>::all(Vec::new())));
+    let nothing = || get(async || Json(json!({})));
+    let accepted = || post(async || StatusCode::NO_CONTENT);
+    let mut routes = Router::new()
+        .route("/jellyfin/options", axum::routing::options(may_ask))
+        .route("/jellyfin/system/info/public", get(public))
+        .route("/jellyfin/system/info", get(info))
+        .route("/jellyfin/system/ping", get(ping).post(ping))
+        .route("/jellyfin/system/endpoint", get(endpoint))
+        .route("/jellyfin/getutctime", get(time))
+        .route("/jellyfin/branding/configuration", get(branding))
+        .route("/jellyfin/branding/css", get(css))
+        .route("/jellyfin/branding/css.css", get(css))
+        .route("/jellyfin/localization/options", get(languages))
+        .route("/jellyfin/library/mediafolders", get(folders))
+        .route(
+            "/jellyfin/livetv/info",
+            get(async || Json(json!({ "Services": [], "IsEnabled": false, "EnabledUsers": [] }))),
+        )
+        .route("/jellyfin/sessions/viewing", accepted())
+        .route("/jellyfin/items/{item}/thememedia", get(themes));
+    for path in ["system/configuration", "system/configuration/{name}"] {
+        routes = routes.route(&format!("/jellyfin/{path}"), nothing());
+    }
+    for path in [
+        "localization/cultures",
+        "localization/countries",
+        "localization/parentalratings",
+        "library/virtualfolders",
+        "library/physicalpaths",
+        "movies/recommendations",
+        "plugins",
+        "packages",
+        "scheduledtasks",
+        "syncplay/list",
+        "fallbackfont/fonts",
+        "web/configurationpages",
+        "items/{item}/localtrailers",
+        "items/{item}/specialfeatures",
+        "users/{user}/items/{item}/localtrailers",
+        "users/{user}/items/{item}/specialfeatures",
+        "items/{item}/externalidinfos",
+        "userviews/groupingoptions",
+        "users/{user}/groupingoptions",
+    ] {
+        routes = routes.route(&format!("/jellyfin/{path}"), empty());
+    }
+    for path in [
+        "shows/nextup",
+        "shows/upcoming",
+        "shows/{item}/seasons",
+        "shows/{item}/episodes",
+        "trailers",
+        "channels",
+        "livetv/channels",
+        "livetv/programs",
+        "livetv/programs/recommended",
+        "livetv/recordings",
+        "livetv/timers",
+        "devices",
+        "items/{item}/intros",
+        "items/{item}/themesongs",
+        "items/{item}/themevideos",
+        "users/{user}/items/{item}/intros",
+        "videos/{item}/additionalparts",
+    ] {
+        routes = routes.route(&format!("/jellyfin/{path}"), no_items());
+    }
+    routes
+}
+
+/// Tells browsers that web clients at other addresses may send requests (CORS preflight).
+async fn may_ask() -> impl IntoResponse {
+    let allowed = "Accept, Authorization, Cache-Control, Content-Type, Range, X-Emby-Authorization, X-Emby-Token, X-MediaBrowser-Token, X-Requested-With";
+    let headers = [
+        (header::ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("GET, HEAD, POST, DELETE")),
+        (header::ACCESS_CONTROL_ALLOW_HEADERS, HeaderValue::from_static(allowed)),
+        (header::ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static("86400")),
+    ];
+    (StatusCode::NO_CONTENT, headers)
+}
+
+/// `GET /System/Info/Public`
+async fn public(State(state): Shared, headers: HeaderMap) -> Json<Value> {
+    Json(described(&state, &headers))
+}
+
+/// `GET /System/Info`. Apps check their token with it.
+async fn info(State(state): Shared, _: AppUser, headers: HeaderMap) -> Json<Value> {
+    let mut info = described(&state, &headers);
+    let more = json!({
+        "OperatingSystemDisplayName": "", "PackageName": "", "HasPendingRestart": false, "IsShuttingDown": false,
+        "SupportsLibraryMonitor": false, "WebSocketPortNumber": 0, "CompletedInstallations": [], "CanSelfRestart": false,
+        "CanLaunchWebBrowser": false, "ProgramDataPath": "", "WebPath": "", "ItemsByNamePath": "", "CachePath": "",
+        "LogPath": "", "InternalMetadataPath": "", "TranscodingTempPath": "", "CastReceiverApplications": [],
+        "HasUpdateAvailable": false, "EncoderLocation": "System", "SystemArchitecture": "X64",
+    });
+    if let (Some(info), Value::Object(more)) = (info.as_object_mut(), more) {
+        info.extend(more);
+    }
+    Json(info)
+}
+
+async fn ping(State(state): Shared) -> Json<String> {
+    Json(state.name.clone())
+}
+
+/// `GET /System/Endpoint`
+async fn endpoint(ConnectInfo(from): ConnectInfo<SocketAddr>, headers: HeaderMap) -> Json<Value> {
+    let from = client(from.ip(), &headers);
+    Json(json!({ "IsLocal": from.is_loopback(), "IsInNetwork": is_near(from) }))
+}
+
+async fn time() -> Json<Value> {
+    let now = date(clock::now());
+    Json(json!({ "RequestReceptionTime": now, "ResponseTransmissionTime": now }))
+}
+
+async fn branding() -> Json<Value> {
+    Json(json!({ "LoginDisclaimer": "", "CustomCss": "", "SplashscreenEnabled": false }))
+}
+
+async fn css() -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, HeaderValue::from_static("text/css"))], "")
+}
+
+async fn languages() -> Json<Value> {
+    Json(json!([
+        { "Name": "English", "Value": "en-US" }, { "Name": "日本語", "Value": "ja" }, { "Name": "中文", "Value": "zh-CN" },
+    ]))
+}
+
+async fn folders(State(state): Shared, asker: AppUser) -> Result<Json<Answer<Item>>, ApiError> {
+    Ok(Json(Answer::all(view_items(&state, &asker)?)))
+}
+
+/// `GET /Items/{item}/ThemeMedia`
+async fn themes() -> Json<Value> {
+    let none = json!({ "Items": [], "TotalRecordCount": 0, "StartIndex": 0, "OwnerId": "00000000000000000000000000000000" });
+    Json(json!({ "ThemeVideosResult": none, "ThemeSongsResult": none, "SoundtrackSongsResult": none }))
+}
+
+fn described(state: &AppState, headers: &HeaderMap) -> Value {
+    json!({
+        "LocalAddress": base(headers), "ServerName": state.name, "Version": VERSION, "ProductName": PRODUCT,
+        "OperatingSystem": "", "Id": server_id(state), "StartupWizardCompleted": true,
+    })
+}

@@ -1,0 +1,74 @@
+//! The pages About, Terms and Privacy, which admins can edit.
+
+use axum::{
+    Form,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    services::settings::{self, known_page},
+    state::{Shared, frame::page_frame},
+};
+use horahora_web::{HousePage, Text as PageText, house_page, tr};
+use serde::Deserialize;
+
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct AboutQuery {
+    edit: Option<String>,
+}
+
+fn title(name: &str) -> PageText {
+    tr(match name {
+        "about" => "frame-about-link",
+        "terms" => "frame-terms",
+        _ => "frame-privacy",
+    })
+}
+
+/// `GET /pages/{page}?edit`
+pub(crate) async fn page(
+    State(state): Shared,
+    Path(name): Path<String>,
+    Query(view): Query<AboutQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let (name, _) = known_page(&name)?;
+    let frame = page_frame(&state, &headers);
+    let page = HousePage {
+        name: name.to_owned(),
+        title: title(name).into(),
+        text: state.people.page(name)?.unwrap_or_else(|| state.settings.default_page(name)),
+        edits: view.edit.is_some() && frame.logged_in,
+        error: None,
+        frame,
+    };
+    Ok(Html(house_page(&page)).into_response())
+}
+
+/// `POST /pages/{page}`
+pub(crate) async fn change(
+    State(state): Shared,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<settings::PageText>,
+) -> Result<Response, ApiError> {
+    let (name, _) = known_page(&name)?;
+    match state.settings.set_page(name, &form.text).await {
+        Ok(done) => Ok((axum::Extension(done), Redirect::to(&format!("/pages/{name}"))).into_response()),
+        // Show the text again, so that it is not lost.
+        Err(error) if error.status == StatusCode::BAD_REQUEST => {
+            let page = HousePage {
+                frame: page_frame(&state, &headers),
+                name: name.to_owned(),
+                title: title(name).into(),
+                text: form.text,
+                edits: true,
+                error: Some(error.said()),
+            };
+            Ok((error.status, Html(house_page(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,152 @@
+//! The page of the user's own account, with password, sessions and deletion.
+
+use std::net::SocketAddr;
+
+use axum::{
+    Extension, Form,
+    extract::{ConnectInfo, State},
+    http::{HeaderMap, StatusCode, header},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{PersonRow, Rank};
+use horahora_http::{
+    apps::quick_connect::{self, QuickConnect},
+    auth::{client, session::session_cookie},
+    error::ApiError,
+    format::{self, ago, date},
+    state::{AppState, Shared, auth, frame::page_frame},
+};
+use horahora_web::{AccountPage, SessionRow, tr};
+use serde::Deserialize;
+
+use crate::{browsers, reports::report_view, tokens::token_views};
+
+/// `GET /account`
+pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    let person = match me_or_sign_up(&state, &headers) {
+        Ok(person) => person,
+        Err(away) => return Ok(away.into_response()),
+    };
+    Ok(Html(horahora_web::account(&account_view(&state, &person, &headers)?)).into_response())
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct AccountForm {
+    /// `end` a session, change the `password`, `connect` an app, `remove` the account.
+    #[serde(rename = "do")]
+    what: String,
+    session: String,
+    old: String,
+    new: String,
+    password: String,
+    /// Code that an app shows.
+    code: String,
+}
+
+/// `POST /account`
+pub(crate) async fn change(
+    State(state): Shared,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    Extension(quick): Extension<QuickConnect>,
+    headers: HeaderMap,
+    Form(change): Form<AccountForm>,
+) -> Result<Response, ApiError> {
+    let person = state.auth.me(&headers)?;
+    let from = client::client(from.ip(), &headers).to_string();
+    let (said, cookie) = match change.what.as_str() {
+        "end" => (
+            state
+                .people
+                .end_session_of(&person.id, &change.session)
+                .await
+                .map(|()| tr("account-ended").to_string())
+                .map_err(ApiError::from),
+            None,
+        ),
+        "password" => match state.people.change_password(&person.id, &change.old, &change.new, &from).await {
+            // The current session gets a new secret.
+            Ok(()) => (
+                Ok(tr("account-changed").to_string()),
+                Some(state.accounts.restart_session(&person, &headers).await?),
+            ),
+            Err(error) => (Err(error.into()), None),
+        },
+        "connect" => {
+            // A stolen token must not be able to log in more apps.
+            let me = state.auth.in_person(&headers)?.id;
+            let connected = quick.allow(&change.code, &me);
+            let said = connected.map(|app| tr("account-connected").with("app", app).to_string());
+            (said.ok_or_else(quick_connect::expired), None)
+        }
+        "remove" => match state.accounts.remove(&person, &change.password, &from).await {
+            Ok(()) => {
+                let cookie = session_cookie("", &headers);
+                return Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response());
+            }
+            Err(error) => (Err(error.into()), None),
+        },
+        _ => return Err(ApiError::bad("bad-change", "`do` must be end, password, connect or remove.")),
+    };
+    let mut view = account_view(&state, &person, &headers)?;
+    let status = match said {
+        Ok(done) => {
+            view.done = Some(done.to_owned());
+            StatusCode::OK
+        }
+        Err(error) => {
+            view.error = Some(error.said());
+            error.status
+        }
+    };
+    let page = Html(horahora_web::account(&view));
+    Ok(match cookie {
+        Some(cookie) => (status, [(header::SET_COOKIE, cookie)], page).into_response(),
+        None => (status, page).into_response(),
+    })
+}
+
+/// The account of the viewer, or a redirect to the sign-up page. An admin with a login link may have no account yet.
+pub(super) fn me_or_sign_up(state: &AppState, headers: &HeaderMap) -> Result<PersonRow, Redirect> {
+    state.auth.who(headers).person.ok_or_else(|| Redirect::to("/sign-up"))
+}
+
+pub(super) fn account_view(
+    state: &AppState,
+    person: &PersonRow,
+    headers: &HeaderMap,
+) -> Result<AccountPage, ApiError> {
+    let here = auth::cookie(headers, auth::COOKIE).map(horahora_accounts::People::session_id);
+    let sessions = state.people.sessions_of(&person.id)?.into_iter().map(|view| SessionRow {
+        here: Some(&view.id) == here.as_ref(),
+        id: view.id,
+        agent: browsers::words(&view.row.agent),
+        seen: ago(view.row.seen.0),
+    });
+    let may = match person.rank {
+        Rank::Viewer => "may-viewer",
+        Rank::Trusted => "may-trusted",
+        Rank::Moderator => "may-moderator",
+        Rank::Admin => "may-admin",
+    };
+    Ok(AccountPage {
+        frame: page_frame(state, headers),
+        name: person.name.clone(),
+        rank: format::capital(&format::rank(person.rank.name())),
+        may: tr(may).into(),
+        since: date(person.since.0),
+        id: person.id.to_string(),
+        sessions: sessions.collect(),
+        address: client::base(headers),
+        tokens: token_views(state, person)?,
+        token: None,
+        reports: state
+            .reports
+            .of_user(person)?
+            .iter()
+            .map(|(id, row)| report_view(state, id, row))
+            .collect::<Result<_, _>>()?,
+        error: None,
+        done: None,
+    })
+}

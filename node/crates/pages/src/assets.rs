@@ -1,0 +1,53 @@
+//! Scripts, styles and images of the pages.
+
+use axum::{
+    extract::{Path, State},
+    http::{HeaderMap, HeaderValue, header},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{error::ApiError, state::Shared};
+use serde_json::json;
+
+use crate::PageResult;
+
+/// `GET /assets/{name}`: browsers can cache it for ever, because the address contains a hash of the content.
+pub(crate) async fn asset(Path(name): Path<String>, asked: HeaderMap) -> PageResult {
+    let found = horahora_web::asset(&name)
+        .ok_or_else(|| ApiError::not_found("unknown-asset", "This file does not exist."))?;
+    let forever = HeaderValue::from_static("public, max-age=31536000, immutable");
+    let tag = format!("\"{}\"", found.hash);
+    let headers = [(header::CONTENT_TYPE, found.content_type.to_owned()), (header::ETAG, tag)];
+    let takes = asked.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let kept =
+        [(header::CACHE_CONTROL, forever), (header::VARY, HeaderValue::from_static("accept-encoding"))];
+    if takes.split(',').any(|way| way.split(';').next().unwrap_or_default().trim() == "gzip") {
+        let packed = [(header::CONTENT_ENCODING, "gzip")];
+        return Ok((headers, kept, packed, found.gzip).into_response());
+    }
+    Ok((headers, kept, found.bytes).into_response())
+}
+
+/// `GET /app.webmanifest`: lets browsers install the web interface as an app (W3C Web Application Manifest). Other apps can then
+/// share links with the archive page (W3C Web Share Target).
+pub(crate) async fn app(State(state): Shared) -> Response {
+    let app = json!({
+        "id": "/",
+        "name": format!("{} · Horahora", state.name),
+        "short_name": "Horahora",
+        "start_url": "/",
+        "display": "standalone",
+        "background_color": "#f3f5f5",
+        "theme_color": "#0b8794",
+        "icons": [
+            { "src": horahora_web::asset_url("logo.svg"), "type": "image/svg+xml", "sizes": "any" },
+            { "src": horahora_web::asset_url("logo.png"), "type": "image/png", "sizes": "512x512", "purpose": "any maskable" },
+        ],
+        "share_target": {
+            "action": "/archive",
+            "method": "GET",
+            "enctype": "application/x-www-form-urlencoded",
+            "params": { "title": "title", "text": "text", "url": "url" },
+        },
+    });
+    ([(header::CONTENT_TYPE, "application/manifest+json")], app.to_string()).into_response()
+}

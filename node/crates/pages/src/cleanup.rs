@@ -1,0 +1,161 @@
+//! The clean-up rules on the Settings page. They are turned on only after a preview.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    Form,
+    extract::State,
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Response},
+};
+use horahora_app::{
+    cleanup::{Plan, Protected, Rules},
+    config::settings,
+};
+use horahora_http::{
+    error::ApiError,
+    services::cleaner::cleanup_reason,
+    state::{AppState, Shared},
+};
+use horahora_system::{disk::size, settings::written};
+use horahora_web::{CleanupForm, CleanupPreview, CleanupRow, SettingsPage, settings as view, tr};
+use serde::Deserialize;
+
+use crate::{
+    settings::{Remarks, settings_page},
+    watch_path,
+};
+
+/// Maximum number of videos in the preview.
+const ROWS: usize = 200;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct CleanupFields {
+    /// `preview`, `on` or `off`.
+    r#do: String,
+    watched: String,
+    newest: String,
+    unwatched: String,
+    last: String,
+    gone: String,
+    /// The rules of the last preview.
+    seen: String,
+}
+
+/// `POST /settings/cleanup`
+pub(crate) async fn change(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(typed): Form<CleanupFields>,
+) -> Result<Response, ApiError> {
+    let page = |cleanup| page_with_cleanup(&state, &headers, cleanup);
+    if typed.r#do == "off" {
+        let off = Rules::default();
+        let done = state.cleaner.set_rules(off).await?;
+        let form = CleanupForm { saved: true, ..cleanup_form(off) };
+        return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
+    }
+    let Some(rules) = typed.rules() else {
+        let form = CleanupForm {
+            error: Some(tr("cleanup-wrong").into()),
+            on: state.cleaner.cleanup().rules()?.are_on(),
+            ..typed.form()
+        };
+        return Ok((StatusCode::BAD_REQUEST, Html(view(&page(form)?))).into_response());
+    };
+    // A form that changed after the preview needs another preview first.
+    if typed.r#do == "on" && typed.seen == seen(rules) {
+        let done = state.cleaner.set_rules(rules).await?;
+        let form = CleanupForm { saved: true, ..cleanup_form(rules) };
+        return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
+    }
+    let preview = Some(preview(rules, &state.cleaner.plan(rules).await?));
+    let on = state.cleaner.cleanup().rules()?.are_on();
+    Ok(Html(view(&page(CleanupForm { preview, on, ..cleanup_form(rules) })?)).into_response())
+}
+
+impl CleanupFields {
+    /// The rules. None if a number is invalid or no rule is chosen.
+    fn rules(&self) -> Option<Rules> {
+        let number = |text: &str, least: u32| match text.trim() {
+            "" => Some(None),
+            text => written::amount(text).ok().filter(|number| *number >= least).map(Some),
+        };
+        let rules = Rules {
+            watched_days: number(&self.watched, 0)?,
+            newest: number(&self.newest, 1)?,
+            unwatched_days: number(&self.unwatched, 1)?,
+            last_copies: !self.last.is_empty(),
+            gone: !self.gone.is_empty(),
+        };
+        Some(rules).filter(Rules::are_on)
+    }
+
+    fn form(self) -> CleanupForm {
+        let Self { watched, newest, unwatched, last, gone, .. } = self;
+        CleanupForm {
+            watched,
+            newest,
+            unwatched,
+            last: !last.is_empty(),
+            gone: !gone.is_empty(),
+            ..CleanupForm::default()
+        }
+    }
+}
+
+/// The form with these rules.
+pub(super) fn cleanup_form(rules: Rules) -> CleanupForm {
+    let text = |number: Option<u32>| number.map_or_else(String::new, |number| number.to_string());
+    CleanupForm {
+        on: rules.are_on(),
+        watched: text(rules.watched_days),
+        newest: text(rules.newest),
+        unwatched: text(rules.unwatched_days),
+        last: rules.last_copies,
+        gone: rules.gone,
+        ..CleanupForm::default()
+    }
+}
+
+/// The rules as one word for a hidden field.
+fn seen(rules: Rules) -> String {
+    let Rules { watched_days, newest, unwatched_days, last_copies, gone } = rules;
+    let number = |number: Option<u32>| number.map_or_else(|| "off".to_owned(), |number| number.to_string());
+    let numbers = [watched_days, newest, unwatched_days].map(number);
+    format!("{}-{last_copies}-{gone}", numbers.join("-"))
+}
+
+fn preview(rules: Rules, plan: &Plan) -> CleanupPreview {
+    let Protected { wanted, group, last, gone } = plan.protected;
+    let kept = [
+        (wanted, tr("cleanup-kept-wanted").with("n", wanted)),
+        (group, tr("cleanup-kept-group").with("n", group)),
+        (last, tr("cleanup-kept-last").with("n", last)),
+        (gone, tr("cleanup-kept-gone").with("n", gone)),
+    ];
+    let rows = plan.removals.iter().take(ROWS).map(|removal| CleanupRow {
+        href: watch_path(&removal.video),
+        title: removal.video.title.clone(),
+        size: size(removal.bytes),
+        why: cleanup_reason(&removal.why).into(),
+    });
+    CleanupPreview {
+        seen: seen(rules),
+        count: plan.removals.len(),
+        size: size(plan.bytes()),
+        rows: rows.collect(),
+        kept: kept.into_iter().filter(|(n, _)| *n > 0).map(|(_, text)| text.into()).collect(),
+    }
+}
+
+fn page_with_cleanup(
+    state: &AppState,
+    headers: &HeaderMap,
+    cleanup: CleanupForm,
+) -> Result<SettingsPage, ApiError> {
+    let now = settings::read(&state.config.data_dir)?;
+    let now: BTreeMap<_, _> = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
+    Ok(SettingsPage { cleanup, ..settings_page(state, headers, &now, &Remarks::default()) })
+}

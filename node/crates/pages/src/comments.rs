@@ -1,0 +1,188 @@
+//! The comments and votes of users on the watch page, with their forms.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    Form,
+    extract::{Path, State},
+    http::HeaderMap,
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_app::services::{visibility::Viewer, visible_comments::MAX_COMMENTS};
+use horahora_http::{
+    error::ApiError,
+    format::{ago, count},
+    services::comments::{post_id, why_gone},
+    state::{AppState, Shared},
+};
+use horahora_protocol::{
+    Cid, NodeId,
+    community::{self, Vote, What},
+};
+use horahora_storage::tables::{Gone, SaidRow, VideoRow};
+use horahora_web::{Comment, Talk, tr};
+use serde::Deserialize;
+
+use crate::{watch::watch_page, watch_path};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct CommentForm {
+    /// `comment`, `erase`, `remove` or `vote`.
+    #[serde(rename = "do")]
+    what: String,
+    text: String,
+    reply_to: String,
+    target: String,
+    reason: String,
+    vote: String,
+}
+
+/// `POST /watch/{video}/say`: the comment and vote forms.
+pub(crate) async fn form(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<CommentForm>,
+) -> Result<Response, ApiError> {
+    let video = state.videos.get(&id)?;
+    let mut audited = None;
+    let (done, place) = match form.what.as_str() {
+        "erase" | "remove" => {
+            let done = state.comments.remove(&headers, &post_id(&form.target)?, &form.reason).await;
+            (done.map(|done| audited = done), "#comments".to_owned())
+        }
+        "vote" => {
+            let vote = match form.vote.as_str() {
+                "up" => Vote::Up,
+                "down" => Vote::Down,
+                _ => Vote::None,
+            };
+            (state.comments.post(&headers, &video, What::Vote(vote)).await.map(|_| ()), String::new())
+        }
+        "comment" => {
+            let reply_to =
+                Some(form.reply_to.as_str()).filter(|to| !to.is_empty()).map(post_id).transpose()?;
+            let text = form.text.replace("\r\n", "\n");
+            match state.comments.post(&headers, &video, What::Comment { text, reply_to }).await {
+                Ok(said) => (Ok(()), format!("#c-{said}")),
+                Err(error) => (Err(error), String::new()),
+            }
+        }
+        _ => return Err(ApiError::bad("bad-change", "`do` must be comment, erase, remove or vote.")),
+    };
+    match done {
+        Ok(()) => {
+            let to = format!("{}{place}", watch_path(&video));
+            Ok((audited.map(axum::Extension), Redirect::to(&to)).into_response())
+        }
+        Err(error) if error.status.is_client_error() => {
+            // Show the text again, so that it is not lost.
+            let mut page = watch_page(&state, &video, &headers).await?;
+            (page.talk.text, page.talk.reply_to) = (form.text, form.reply_to);
+            page.talk.error = Some(error.said());
+            Ok((error.status, Html(horahora_web::watch(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Comments, votes and views of a video.
+pub(super) fn talk(state: &AppState, video: &VideoRow, headers: &HeaderMap) -> Result<Talk, ApiError> {
+    let who = state.auth.who(headers);
+    let me = who.person.as_ref().map(|person| person.id);
+    let (tally, rows) =
+        (state.visible_comments.tally(video)?, state.visible_comments.comments(Viewer(who.rank), video)?);
+    let off = state.visible_comments.disabled_features(video)?;
+    let (here, all) = (tally.viewed_on(&state.key.node_id()), tally.viewed());
+    let views = |number: u64| count(usize::try_from(number).unwrap_or(usize::MAX), "count-views");
+    let vote = me.map(|me| state.community.vote(&video.id, &me)).transpose()?.unwrap_or(Vote::None);
+    Ok(Talk {
+        count: state.visible_comments.count(Viewer(who.rank), video, tally.comments, &rows)?,
+        more: rows.len() >= MAX_COMMENTS,
+        comments: threads(state, &rows, me),
+        reach: reach(state, video)?,
+        comments_off: off.contains(&community::Talk::Comments),
+        votes_off: off.contains(&community::Talk::Votes),
+        danmaku_off: off.contains(&community::Talk::Danmaku),
+        moderates: who.rank >= Some(Rank::Moderator),
+        up: tally.up,
+        down: tally.down,
+        vote: match vote {
+            Vote::Up => "up",
+            Vote::Down => "down",
+            Vote::None => "none",
+        }
+        .to_owned(),
+        views: match (here, all) {
+            (_, 0) => None,
+            (here, all) if here == all || here == 0 => Some(views(all)),
+            (here, all) => Some(tr("talk-views-here").with("views", views(all)).with("here", here).into()),
+        },
+        ..Talk::default()
+    })
+}
+
+/// A sentence about the nodes that get a comment.
+fn reach(state: &AppState, video: &VideoRow) -> Result<String, ApiError> {
+    let groups = state.catalogue.groups_of_video(video)?;
+    let members = groups.iter().map(|group| state.catalogue.members(group)).max().unwrap_or(1);
+    Ok(match members {
+        0 | 1 => tr("talk-reach-node").into(),
+        members => tr("talk-reach-group").with("members", members).into(),
+    })
+}
+
+/// Comments with their replies. A reply to a reply belongs to the thread of the first comment. The newest thread comes first.
+/// Within a thread the oldest reply comes first.
+fn threads(state: &AppState, rows: &[SaidRow], me: Option<NodeId>) -> Vec<Comment> {
+    // Oldest first, so that a comment is known before its replies. A reply to an unknown comment starts a thread.
+    let mut roots: BTreeMap<Cid, Cid> = BTreeMap::new();
+    let mut threads: BTreeMap<Cid, Vec<Comment>> = BTreeMap::new();
+    for row in rows.iter().rev() {
+        let root = parent(row).and_then(|parent| roots.get(&parent).copied()).unwrap_or(row.id);
+        roots.insert(row.id, root);
+        if root != row.id && state.comments.why_hidden(row).is_none() {
+            threads.entry(root).or_default().push(comment(state, row, me));
+        }
+    }
+    let first = rows.iter().filter(|row| roots.get(&row.id) == Some(&row.id));
+    let roots = first.map(|row| {
+        let replies = threads.remove(&row.id).unwrap_or_default();
+        Comment { replies, ..comment(state, row, me) }
+    });
+    let taken_back = why_gone(&Gone::Erased);
+    // Comments that their author deleted are shown only if they have replies.
+    roots.filter(|root| !root.replies.is_empty() || root.gone.as_ref() != Some(&taken_back)).collect()
+}
+
+fn comment(state: &AppState, row: &SaidRow, me: Option<NodeId>) -> Comment {
+    let text = match &row.what {
+        What::Comment { text, .. } | What::Danmaku { text, .. } => text.clone(),
+        What::Vote(_) | What::Erase { .. } => String::new(),
+    };
+    let (here, gone) = (row.home == state.key.node_id(), state.comments.why_hidden(row));
+    Comment {
+        id: row.id.to_string(),
+        name: row.name.clone(),
+        from: if here {
+            tr("talk-here").into()
+        } else {
+            tr("talk-from-node").with("name", state.names.node(&row.home)).into()
+        },
+        when: ago(row.at.0),
+        text: if gone.is_none() { text } else { String::new() },
+        gone,
+        who: row.who.to_string(),
+        mine: me == Some(row.who),
+        replies: Vec::new(),
+    }
+}
+
+fn parent(row: &SaidRow) -> Option<Cid> {
+    match &row.what {
+        What::Comment { reply_to, .. } => *reply_to,
+        What::Danmaku { .. } | What::Vote(_) | What::Erase { .. } => None,
+    }
+}

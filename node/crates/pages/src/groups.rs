@@ -1,0 +1,448 @@
+//! The groups on the nodes page, and the forms that change them.
+
+use axum::{
+    Form,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
+use horahora_archive::sharing::Added;
+use horahora_http::{
+    error::ApiError,
+    format::{ago, count, date, translated},
+    state::{AppState, Shared},
+};
+use horahora_ledger::{
+    feeds::DEFAULT_EXTRA_COPIES,
+    groups::{View, Visibility},
+};
+use horahora_net::Joining;
+use horahora_protocol::{
+    Cid,
+    approval::Rules,
+    group::{Role, Ticket, fold::Gone},
+};
+use horahora_search::{Page, Query};
+use horahora_storage::tables::{GROUPS, GroupRow};
+use horahora_system::disk::size;
+use horahora_web::{
+    FollowedRow, GroupForms, GroupView, JoinView, Link, MemberRow, StateView, TicketView, tr,
+};
+use serde::Deserialize;
+
+use crate::{
+    PageResult,
+    handover::views,
+    join::preview,
+    nodes::{FormOutcome, nodes_page},
+};
+
+/// Maximum number of nodes that can join with one ticket.
+const USES: u32 = 1_000;
+
+/// `GET` of a form's address, which happens when someone reloads the response to a form.
+pub(crate) async fn to_page() -> Redirect {
+    Redirect::to("/nodes")
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct NewGroupForm {
+    #[serde(default)]
+    name: String,
+    private: Option<String>,
+    total_copies: Option<String>,
+    /// Whether to add the existing videos of this node.
+    videos: Option<String>,
+}
+
+/// `POST /groups`
+pub(crate) async fn create(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(make): Form<NewGroupForm>,
+) -> PageResult {
+    let (private, videos) = (make.private.is_some(), make.videos.is_some());
+    let created = async {
+        Ok::<_, ApiError>(
+            state.feeds.create(&make.name, private, extra_copies(make.total_copies.as_deref())?).await?,
+        )
+    };
+    match created.await {
+        Ok(group) => {
+            if videos {
+                let view = state.memberships.group(&group.to_string())?;
+                state.memberships.add_own_videos(&view, false).await?;
+            }
+            Ok(changed(&state, &format!("/nodes?group={group}#group-{group}")))
+        }
+        Err(error) => {
+            let (make_error, make_name) = (Some(error.said()), make.name);
+            let make_videos = Some(videos);
+            let forms = GroupForms {
+                make_name,
+                make_public: !private,
+                make_copies: make.total_copies,
+                make_videos,
+                make_error,
+                ..GroupForms::default()
+            };
+            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct JoinForm {
+    #[serde(default)]
+    ticket: String,
+    /// Whether to show the group instead of joining it.
+    preview: Option<String>,
+}
+
+/// `POST /groups/join`
+pub(crate) async fn join(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(asked): Form<JoinForm>,
+) -> PageResult {
+    let joining = match asked.preview {
+        Some(_) => match preview(&state, &headers, &asked.ticket).await {
+            Ok(page) => return Ok(page.into_response()),
+            Err(error) => Err(error),
+        },
+        None => state.sync.join(&asked.ticket).await.map_err(ApiError::from),
+    };
+    let error = match joining {
+        Ok(Joining::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
+        Ok(Joining::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
+        Ok(Joining::Refused(why)) => ApiError::new(StatusCode::CONFLICT, "ticket-refused", why),
+        Err(error) => error,
+    };
+    let (join_ticket, join_error) = (asked.ticket, Some(error.said()));
+    let forms = GroupForms { join_ticket, join_error, ..GroupForms::default() };
+    answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ForgetJoinForm {
+    #[serde(default)]
+    join: String,
+}
+
+/// `POST /groups/joins/forget`
+pub(crate) async fn forget_join(State(state): Shared, Form(asked): Form<ForgetJoinForm>) -> PageResult {
+    let unknown = || ApiError::not_found("unknown-ticket", "This ticket is not in the list any more.");
+    let id: Cid = asked.join.parse().map_err(|_| unknown())?;
+    state.feeds.forget_join(&id).await?;
+    Ok(changed(&state, "/nodes"))
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct InviteForm {
+    group: String,
+    role: Role,
+    #[serde(default)]
+    days: String,
+    #[serde(default)]
+    uses: String,
+    /// Whether to add the existing videos of this node to the group first.
+    videos: Option<String>,
+}
+
+/// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of an address.
+pub(crate) async fn invite(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(asked): Form<InviteForm>,
+) -> PageResult {
+    let forms = GroupForms { invite_group: asked.group.clone(), ..GroupForms::default() };
+    let ticket = ticket_view(&state, &asked);
+    let brings = ticket.is_ok() && asked.videos.is_some();
+    let forms = if brings { add_videos(&state, &asked.group, forms).await? } else { forms };
+    match ticket {
+        Ok(ticket) => {
+            let said = FormOutcome { forms, ticket: Some(ticket), ..FormOutcome::default() };
+            answer(&state, &headers, StatusCode::OK, said).await
+        }
+        Err(error) => {
+            let forms = GroupForms { invite_error: Some(error.said()), ..forms };
+            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct MemberForm {
+    #[serde(default)]
+    node: String,
+    role: Option<Role>,
+}
+
+/// `POST /groups/{group}/role`
+pub(crate) async fn role(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Form(asked): Form<MemberForm>,
+) -> PageResult {
+    let role =
+        asked.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
+    let done = match role {
+        Ok(role) => state.memberships.set_role(&group, &asked.node, role).await,
+        Err(error) => Err(error),
+    };
+    respond(&state, &headers, &group, done).await
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct CopiesForm {
+    total_copies: String,
+}
+
+/// `POST /groups/{group}/copies`
+pub(crate) async fn copies(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<CopiesForm>,
+) -> PageResult {
+    let set = async {
+        let (view, copies) = (state.memberships.group(&group)?, extra_copies(Some(&form.total_copies))?);
+        Ok(state.feeds.set_rules(&view.id, Rules { copies, ..view.group.rules.clone() }).await?)
+    };
+    let done = set.await;
+    respond(&state, &headers, &group, done).await
+}
+
+/// Converts the number of all copies, which pages show, to the number of extra ones. Without a number, returns the default.
+pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
+    let Some(total) = total.map(str::trim).filter(|total| !total.is_empty()) else {
+        return Ok(DEFAULT_EXTRA_COPIES);
+    };
+    let wrong = || ApiError::bad("bad-rules", tr("error-rules-copies")).with_text(tr("error-rules-copies"));
+    total.parse::<u32>().ok().and_then(|total| total.checked_sub(1)).ok_or_else(wrong)
+}
+
+/// `POST /groups/{group}/bring`: adds this node's own videos. The response shows their number.
+pub(crate) async fn bring(State(state): Shared, Path(group): Path<String>, headers: HeaderMap) -> PageResult {
+    let forms = add_videos(&state, &group, GroupForms::default()).await?;
+    answer(&state, &headers, StatusCode::OK, FormOutcome { forms, ..FormOutcome::default() }).await
+}
+
+/// `POST /groups/{group}/forget`
+pub(crate) async fn forget_group(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+) -> PageResult {
+    let done = state.memberships.forget_group(&group).await;
+    respond(&state, &headers, &group, done).await
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct PolicyForm {
+    #[serde(default)]
+    members_invite: String,
+}
+
+/// `POST /groups/{group}/policy`
+pub(crate) async fn policy(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Form(asked): Form<PolicyForm>,
+) -> PageResult {
+    let done = state.memberships.set_policy(&group, asked.members_invite == "yes").await;
+    respond(&state, &headers, &group, done).await
+}
+
+/// Updates open pages, and redirects the browser.
+fn changed(state: &AppState, to: &str) -> Response {
+    state.live.tell("node", serde_json::json!({}));
+    Redirect::to(to).into_response()
+}
+
+async fn answer(state: &AppState, headers: &HeaderMap, status: StatusCode, said: FormOutcome) -> PageResult {
+    let page = nodes_page(state, headers, said).await?;
+    Ok((status, Html(horahora_web::nodes(&page))).into_response())
+}
+
+/// Adds this node's own videos to a group. The forms then contain the result.
+async fn add_videos(state: &AppState, group: &str, forms: GroupForms) -> Result<GroupForms, ApiError> {
+    let view = state.memberships.group(group)?;
+    Ok(match state.memberships.add_own_videos(&view, false).await {
+        Ok(Added { videos, requests, left_out }) => {
+            let said = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
+            let sentences = [
+                (videos > 0 || left_out == 0)
+                    .then(|| said.with("videos", tr("videos").with("n", videos)).with("name", &view.name)),
+                (requests > 0).then(|| tr("group-brought-requests").with("n", requests)),
+                (left_out > 0).then(|| tr("group-brought-left-out").with("n", left_out)),
+            ];
+            let sentences: Vec<_> = sentences.into_iter().flatten().map(String::from).collect();
+            GroupForms { done: Some(sentences.join(" ")), ..forms }
+        }
+        Err(error) => GroupForms { problem: Some(error.said()), ..forms },
+    })
+}
+
+pub(super) async fn respond(
+    state: &AppState,
+    headers: &HeaderMap,
+    group: &str,
+    done: Result<(), ApiError>,
+) -> PageResult {
+    match done {
+        Ok(()) => {
+            let known = group.parse::<Cid>().is_ok_and(|group| state.groups.get(&group).is_some());
+            Ok(changed(state, &if known { format!("/nodes#group-{group}") } else { "/nodes".to_owned() }))
+        }
+        Err(error) => {
+            let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
+            answer(state, headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+        }
+    }
+}
+
+fn ticket_view(state: &AppState, asked: &InviteForm) -> Result<TicketView, ApiError> {
+    let bad = |message: &str| ApiError::bad("bad-invitation", message);
+    let view = state.memberships.group(&asked.group)?;
+    let days = asked.days.parse::<u64>().ok().filter(|days| (1..=366).contains(days));
+    let days = days.ok_or_else(|| bad("A ticket can be valid for 1 to 366 days."))?;
+    let uses = asked.uses.trim().parse::<u32>().ok().filter(|uses| (1..=USES).contains(uses));
+    let uses = uses.ok_or_else(|| bad("A ticket can admit 1 to 1,000 nodes."))?;
+    let (text, expires) = state.memberships.ticket(&view.id, asked.role, days * 24 * 3600, uses)?;
+    let who = match asked.role.name() {
+        "admin" => tr("ticket-admins"),
+        "follower" => tr("ticket-followers"),
+        _ => tr("ticket-members"),
+    };
+    let what = tr("ticket-what").with("who", who.with("n", uses));
+    let what = what.with("days", count(days as usize, "count-days")).with("date", date(expires.0));
+    Ok(TicketView { text, group: view.name.clone(), what: what.into() })
+}
+
+/// The groups of this node that the viewer may see. The node's own group comes last.
+pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
+    let mut all = Vec::new();
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_some())
+    {
+        all.push(group_view(state, viewer, view).await?);
+    }
+    all.sort_by_key(|group| group.own);
+    Ok(all)
+}
+
+async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
+    let me = state.key.node_id();
+    let members = state.peers.members(view).await?;
+    // Without a connected member this node gets no updates about the others.
+    let hears = members.iter().any(|member| member.connected && !member.here);
+    let videos = videos_in(state, view).await?;
+    let summary = state.jobs.safety().quick_summary()?;
+    let only_on =
+        |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
+    Ok(GroupView {
+        copies: u64::from(view.group.rules.copies) + 1,
+        handovers: if viewer.is(Rank::Admin) { views(state, &view.id) } else { Vec::new() },
+        id: view.id.to_string(),
+        // The genesis has the name that the node had at its first start.
+        name: if view.id == state.feeds.home() { state.name.clone() } else { view.name.clone() },
+        private: !view.group.public,
+        role: state.memberships.role_in(view).to_owned(),
+        own: view.id == state.feeds.home(),
+        may_invite: view.group.may_invite(&me),
+        members_invite: view.group.members_invite,
+        approve: view.group.rules.approve.name().to_owned(),
+        videos,
+        others: state.search.total(Visibility::Trusted)?.saturating_sub(videos),
+        members: members
+            .iter()
+            .map(|member| MemberRow {
+                only_here: only_on(&member.node),
+                can_rule: !member.here && view.group.may_rule(&me, &member.node),
+                ..member_row(member, hears)
+            })
+            .collect(),
+    })
+}
+
+async fn videos_in(state: &AppState, view: &View) -> Result<u64, ApiError> {
+    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
+    Ok(state.search.find(query, Page { skip: 0, limit: 1 }).await?.total)
+}
+
+/// Groups that this node follows, is joining or is no longer in.
+pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
+    let mut rows = Vec::new();
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_none())
+    {
+        let row: Option<GroupRow> = state.store.get(&GROUPS, &view.id.to_bytes())?;
+        let members = count(view.group.members.len(), "members");
+        let what = match view.group.gone.get(&state.key.node_id()) {
+            Some(Gone::Removed) => tr("followed-removed"),
+            Some(Gone::Left) => tr("followed-left"),
+            None if view.group.public => match row {
+                Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
+                None => tr("followed-public").with("members", members),
+            },
+            None => tr("followed-joining"),
+        };
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what: what.into() });
+    }
+    Ok(rows)
+}
+
+/// Pending and rejected tickets. Only admins see them, as they contain names of private groups.
+pub(super) fn join_views(state: &AppState, viewer: Viewer) -> Result<Vec<JoinView>, ApiError> {
+    if !viewer.is(Rank::Admin) {
+        return Ok(Vec::new());
+    }
+    let joins = state.feeds.joins()?.into_iter().map(|(id, row)| JoinView {
+        id: id.to_string(),
+        group: row.ticket.parse::<Ticket>().map(|ticket| ticket.name).unwrap_or_default(),
+        since: ago(row.since.0),
+        reason: row.reason.map_or_else(|| tr("join-asked").into(), |reason| translated(&reason)),
+        ended: row.ended,
+    });
+    Ok(joins.collect())
+}
+
+fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
+    let reach = match (member.here, member.kind) {
+        (true, _) => Link::Here,
+        (_, Some("relayed")) => Link::Relayed,
+        (_, Some(_)) => Link::Direct,
+        (_, None) if hears && member.is_heard_of() => Link::Others,
+        (_, None) => Link::Lost,
+    };
+    let (class, icon, word) = match reach {
+        Link::Lost => ("bad", "warn", "node-not-reached"),
+        _ => ("ok", "okc", "nodes-up"),
+    };
+    let since = match (reach, member.seen) {
+        (Link::Lost, Some(seen)) => tr("node-last-seen").with("ago", ago(seen.0)).into(),
+        (Link::Lost, None) => tr("node-never-seen").into(),
+        (Link::Others, Some(seen)) => tr("node-heard-of").with("ago", ago(seen.0)).into(),
+        _ => String::new(),
+    };
+    MemberRow {
+        id: member.node.to_string(),
+        name: member.name.clone(),
+        role: member.role.name().to_owned(),
+        here: member.here,
+        reach,
+        state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
+        since,
+        version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
+        only_here: 0,
+        holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
+        free: member.free.map(|free| (free, size(free))),
+        forked: member.forked,
+        can_rule: false,
+    }
+}

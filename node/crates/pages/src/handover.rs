@@ -1,0 +1,97 @@
+//! The forms that leave a group or remove a member, and the progress of their handovers.
+
+use std::time::Duration;
+
+use axum::{
+    Form,
+    extract::{Path, State},
+    http::HeaderMap,
+};
+use horahora_http::{
+    params::node_id,
+    services::memberships::handover_failure,
+    state::{AppState, Shared},
+};
+use horahora_ledger::feeds::MembershipError;
+use horahora_protocol::group::GroupId;
+use horahora_replication::handover::Stage;
+use horahora_system::disk::size;
+use horahora_web::{HandoverView, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, groups::respond};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Departure {
+    node: String,
+    /// Not empty if the handover is skipped.
+    force: String,
+}
+
+/// `POST /groups/{group}/leave`
+pub(crate) async fn leave(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    body: axum::body::Bytes,
+) -> PageResult {
+    // The form of earlier versions has no fields, so it may come without a media type.
+    let force = url::form_urlencoded::parse(&body).any(|(name, _)| name == "force");
+    let begin = async {
+        state
+            .memberships
+            .begin_handover((state.memberships.group(&group)?.id, state.key.node_id()), force, Duration::ZERO)
+            .await
+    };
+    let done = begin.await.map(|_| ());
+    respond(&state, &headers, &group, done).await
+}
+
+/// `POST /groups/{group}/remove`
+pub(crate) async fn remove(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<Departure>,
+) -> PageResult {
+    let begin = async {
+        let member = state.memberships.other_member(&group, &form.node)?;
+        state.memberships.begin_handover(member, !form.force.is_empty(), Duration::ZERO).await
+    };
+    let done = begin.await.map(|_| ());
+    respond(&state, &headers, &group, done).await
+}
+
+/// `POST /groups/{group}/stay`
+pub(crate) async fn cancel(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<Departure>,
+) -> PageResult {
+    let member = (state.memberships.group(&group)?.id, node_id(&form.node)?);
+    let done = state.handovers.cancel(member).await.map_err(|error| MembershipError::from(error).into());
+    respond(&state, &headers, &group, done).await
+}
+
+/// The handovers of a group for its card.
+pub(super) fn views(state: &AppState, group: &GroupId) -> Vec<HandoverView> {
+    let mut views = Vec::new();
+    for (node, progress) in state.handovers.of(group) {
+        let (left, bytes) = (progress.remaining.len(), progress.remaining_bytes());
+        let copying = || {
+            let text = tr("handover-copying").with("name", state.names.node(&node)).with("size", size(bytes));
+            text.with("done", progress.videos.saturating_sub(left)).with("all", progress.videos)
+        };
+        views.push(HandoverView {
+            node: node.to_string(),
+            here: node == state.key.node_id(),
+            text: handover_failure(&progress).unwrap_or_else(copying).into(),
+            progress: (progress.stage == Stage::Copying)
+                .then(|| 1.0 - bytes as f64 / progress.bytes.max(1) as f64),
+            remaining: left as u64,
+        });
+    }
+    views
+}

@@ -1,0 +1,108 @@
+//! The watch page's list of nodes with a copy, and the button that keeps a copy on this node.
+
+use horahora_http::{
+    error::ApiError,
+    format::{count, date, doing, reason_text},
+    state::AppState,
+};
+use horahora_protocol::{
+    NodeId,
+    approval::Approve,
+    group::{GroupId, Role},
+    manifest::Manifest,
+};
+use horahora_storage::tables::{State as Stand, VideoRow};
+use horahora_system::disk::size;
+use horahora_web::{HolderRow, Keep, StateView, tr};
+
+/// The nodes with a copy. While a video is being archived, this is the node that works on it.
+pub(super) async fn holder_rows(
+    state: &AppState,
+    row: &VideoRow,
+    manifest: Option<&Manifest>,
+) -> Result<Vec<HolderRow>, ApiError> {
+    if let (None, Some(capture)) = (row.manifest, row.capture) {
+        let maker = state.growing.elsewhere(&capture).map(|elsewhere| elsewhere.node);
+        let mine = maker.is_none() && !state.jobs.growing(&capture)?.is_empty();
+        let name = maker.map(|node| state.names.node(&node)).or_else(|| mine.then(|| state.name.clone()));
+        let made = |node| HolderRow {
+            node,
+            holds: tr("holds-made-so-far").into(),
+            proved: None,
+            here: mine,
+            part: true,
+        };
+        return Ok(name.map(made).into_iter().collect());
+    }
+    let renditions = manifest.map_or(0, |manifest| manifest.renditions.len());
+    let rows = state.copies.holders(row, manifest).await?.into_iter().map(|holder| HolderRow {
+        holds: match renditions {
+            _ if !holder.is_whole() => tr("holds-some").with("n", holder.blobs).with("all", holder.of).into(),
+            0 => tr("holds-words").into(),
+            renditions => {
+                tr("holds-original").with("renditions", count(renditions, "count-renditions")).into()
+            }
+        },
+        proved: proved(state, &holder.node),
+        part: !holder.is_whole(),
+        here: holder.here,
+        node: holder.name,
+    });
+    Ok(rows.collect())
+}
+
+/// Result of the latest storage check of a node.
+fn proved(state: &AppState, node: &NodeId) -> Option<String> {
+    let said = state.catalogue.reputation(node);
+    let failing = said.failing.map(|since| tr("holds-unproved").with("date", date(since.0)));
+    failing.or_else(|| said.proven.map(|at| tr("holds-proved").with("date", date(at.0)))).map(Into::into)
+}
+
+/// Why this node does or does not store a copy, if a group requires copies. For deleted copies the page has its own text.
+pub(super) fn mirror_words(state: &AppState, row: &VideoRow) -> Result<Option<String>, ApiError> {
+    let says = state.copies.wanted(row)? > 0 && state.videos.deleted(&row.id)?.is_none();
+    says.then(|| Ok(state.copies.why_here(row)?.into())).transpose()
+}
+
+/// Whether this node can approve videos before a group shows them.
+pub(super) fn approves(state: &AppState, group: &GroupId) -> bool {
+    state.groups.role(group) >= Some(Role::Member)
+        && state.groups.get(group).is_some_and(|view| view.group.rules.show != Approve::Never)
+}
+
+/// Whether this node keeps a copy of a video that another node archived. None if this node archived it and still has it.
+pub(super) fn keep(
+    state: &AppState,
+    row: &VideoRow,
+    manifest: Option<&Manifest>,
+) -> Result<Option<Keep>, ApiError> {
+    let Some(cid) = row.manifest else { return Ok(None) };
+    let made_here = state.catalogue.manifest(&cid)?.is_none_or(|made| made.by == state.key.node_id());
+    let held = state.catalogue.holding(&cid)?;
+    let total = if held.of_bytes > 0 {
+        held.of_bytes
+    } else {
+        manifest.map_or(0, |manifest| manifest.blobs().iter().map(|blob| blob.bytes).sum())
+    };
+    let of = |key| tr(key).with("size", size(held.bytes)).with("all", size(total)).to_string();
+    if made_here && state.videos.deleted(&row.id)?.is_none() {
+        return Ok(None);
+    }
+    let Some(job) = state.jobs.kept(&row.id)? else {
+        let detail = match held.bytes {
+            _ if held.is_whole() => tr("keep-all-here").into(),
+            0 if total == 0 => tr("keep-fetches").into(),
+            0 => tr("keep-to-fetch").with("size", size(total)).into(),
+            _ => of("keep-some-here"),
+        };
+        return Ok(Some(Keep::Offered { detail }));
+    };
+    if job.state == Stand::Done && held.is_whole() {
+        return Ok(Some(Keep::Kept { detail: size(held.bytes) }));
+    }
+    let now = state.live.of(&job.key.text());
+    let progress = now.as_ref().map_or(held.bytes as f64 / total.max(1) as f64, |now| now.fraction);
+    let detail = now.map(|now| doing(&now.doing)).or_else(|| reason_text(job.code, job.reason.as_ref()));
+    let detail = detail.unwrap_or_else(|| of("keep-progress"));
+    Ok(Some(Keep::Keeping { progress, detail, state: StateView::of(job.state.name()) }))
+}

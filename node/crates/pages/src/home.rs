@@ -1,0 +1,137 @@
+//! The home page.
+
+use axum::{
+    extract::{Query, State},
+    http::HeaderMap,
+    response::{Html, IntoResponse},
+};
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::safety::{SafetyState, Summary};
+use horahora_http::{
+    error::ApiError,
+    format::count,
+    params::{cursor, cursor_text},
+    state::{AppState, Shared, frame::page_frame},
+};
+use horahora_storage::tables::{JobKey, VideoRow};
+use horahora_web::{HomePage, Lede, StateView, tr};
+
+use crate::{
+    PageOptions, PageResult, card,
+    jobs::job_views,
+    library::unfinished,
+    popular::{Rows, add_rankings, add_rescued},
+    safety,
+    setup::is_new,
+};
+
+const CARDS: usize = 48;
+/// Number of running jobs on the page. The Archive page has all.
+const JOBS: usize = 3;
+/// Maximum number of reads from the list of videos until the page is full. More than one is needed if some cannot be played.
+const SEARCHES: usize = 50;
+/// Maximum number of running downloads that the home page counts.
+const MOVING: usize = 200;
+
+/// `GET /`
+pub(crate) async fn home(
+    State(state): Shared,
+    Query(view): Query<PageOptions>,
+    headers: HeaderMap,
+) -> PageResult {
+    let after = view.after.as_deref().map(cursor).transpose()?;
+    let (viewer, first) = (state.auth.viewer(&headers), after.is_none());
+    let (videos, next) = playable(&state, viewer, after, CARDS)?;
+    let mut rows = Rows::default();
+    if first {
+        rows.unfinished = unfinished(&state, &headers, viewer)?;
+        // If all videos fit on the page, a ranking would only repeat them.
+        if next.is_some() {
+            add_rankings(&state, viewer, &mut rows).await?;
+        }
+        add_rescued(&state, viewer, &mut rows).await?;
+    }
+    let mut videos: Vec<_> = videos.iter().map(|video| card(&state, video)).collect();
+    videos.retain(|video| !rows.has(video));
+    // Leave out jobs of videos on this page. The Archive page has them.
+    let mut jobs = if first { job_views(&state, viewer, true).await? } else { Vec::new() };
+    jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
+    jobs.truncate(JOBS);
+    let frame = page_frame(&state, &headers);
+    let summary = state.jobs.safety().quick_summary()?;
+    let page = HomePage {
+        safety: viewer.is_insider().then(|| safety::home_line(&state, &summary)).flatten(),
+        review_sharing: frame.logged_in && state.sharing.needs_review()?,
+        new: frame.logged_in && is_new(&state)?,
+        frame,
+        lede: home_lede(&state, viewer, videos.len(), &summary)?,
+        jobs,
+        videos,
+        unfinished: rows.unfinished,
+        here: rows.here,
+        popular: rows.everywhere,
+        rescued: rows.rescued,
+        older: next.map(|key| format!("/?after={}", cursor_text(&key))),
+    };
+    let html =
+        if view.fragment.is_some() { horahora_web::home_live(&page) } else { horahora_web::home(&page) };
+    Ok(Html(html).into_response())
+}
+
+/// The newest videos that can be watched, and the key of the next page.
+fn playable(
+    state: &AppState,
+    viewer: Viewer,
+    mut after: Option<Vec<u8>>,
+    limit: usize,
+) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
+    let mut videos = Vec::new();
+    for _ in 0..SEARCHES {
+        let (found, next) = state.videos.page(viewer, after.as_deref(), limit - videos.len())?;
+        videos.extend(found.into_iter().filter(|video| video.manifest.is_some()));
+        after = next;
+        if after.is_none() || videos.len() == limit {
+            break;
+        }
+    }
+    // A full page may be the last one.
+    if limit > 1 && after.is_some() {
+        let (older, rest) = playable(state, viewer, after.clone(), 1)?;
+        after = after.filter(|_| !older.is_empty() || rest.is_some());
+    }
+    Ok((videos, after))
+}
+
+/// The sentence at the top. The index counts new videos a few seconds later than the page has them, so `shown` is the least.
+fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) -> Result<Lede, ApiError> {
+    let kept = usize::try_from(state.search.total(viewer.sees())?).unwrap_or(usize::MAX).max(shown);
+    let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
+    let open = state.job_status.open(viewer, MOVING)?;
+    let moving = open.iter().filter(|job| matches!(job.key, JobKey::Capture { .. })).count();
+    let status = match (moving, kept) {
+        (0, 0) => "empty",
+        (0, _) => "done",
+        _ => "running",
+    };
+    let here = usize::try_from(state.catalogue.totals().whole).unwrap_or(usize::MAX);
+    let rest = match (kept, moving) {
+        (_, 0) if here < kept => tr("home-watch").with("here", here),
+        _ if here < kept => tr("home-watch-moving").with("here", here).with("moving", moving),
+        (0, 0) => tr("home-none"),
+        (_, 0) => tr("home-kept"),
+        (_, MOVING..) => tr("home-moving-many").with("n", MOVING),
+        (_, moving) => tr("home-moving").with("n", moving),
+    };
+    let word = match moving {
+        0 if here < kept => "lede-shared",
+        0 if kept == 0 => "lede-empty",
+        0 => "lede-kept",
+        _ => "lede-working",
+    };
+    let mut status = StateView { word: tr(word).into(), ..StateView::of(status) };
+    // Green would contradict the line about safety below.
+    if moving == 0 && summary.count(SafetyState::Safe) < summary.total() {
+        (status.class, status.icon) = (String::new(), "archive".to_owned());
+    }
+    Ok(Lede { state: status, lead: count(kept, "videos"), rest: rest.into() })
+}

@@ -1,0 +1,95 @@
+//! Jobs as rows of a page, with a text about their state.
+
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::jobs::{EXTRAS, REDO};
+use horahora_http::{
+    error::ApiError,
+    format::{doing, host, reason_details, reason_text, until},
+    params::ROWS,
+    services::{archiving::without_path, job_status::job_keys},
+    state::AppState,
+};
+use horahora_net::claims::JobView as Claimed;
+use horahora_storage::tables::{Code, JobKey, JobRow, State as Stand};
+use horahora_web::{JobRow as JobView, StateView, tr};
+
+/// The open jobs, or only those that are running on this node or another member of the group.
+pub(super) async fn job_views(
+    state: &AppState,
+    viewer: Viewer,
+    running_only: bool,
+) -> Result<Vec<JobView>, ApiError> {
+    let open = state.job_status.open(viewer, ROWS)?;
+    let claims = state.claims.views(job_keys(&open)).await;
+    let rows = open.iter().map(|job| {
+        let claimed = claims.get(&job.key.text());
+        job_view(state, job, claimed)
+    });
+    let running = StateView::of(Stand::Running.name());
+    Ok(rows.filter(|view| !running_only || view.state == running).collect())
+}
+
+/// The row of a job, with the progress on this node or on the member that is working on it.
+pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>) -> JobView {
+    let elsewhere = claimed.and_then(|view| view.claimant).is_some_and(|node| node != state.key.node_id());
+    let claimed = claimed.filter(|_| job.state != Stand::Running);
+    let now = state.live.of(&job.key.text());
+    let tools_missing = state.tools.now().is_none() && !matches!(job.key, JobKey::Keep { .. });
+    let said = claimed.and_then(|view| state.job_status.explain(view));
+    let doing = match (&now, &reason_text(job.code, job.reason.as_ref())) {
+        _ if elsewhere => said.unwrap_or_default(),
+        _ if tools_missing => tr("job-waits-tools").into(),
+        (Some(now), _) => tr("job-now").with("name", &state.name).with("doing", doing(&now.doing)).into(),
+        (None, Some(reason)) if matches!(job.code, Some(Code::Paused | Code::Approval)) => reason.clone(),
+        (None, Some(reason)) => {
+            tr("job-again").with("reason", reason).with("when", until(job.not_before.0)).into()
+        }
+        (None, None) => {
+            state.job_status.why_paused(job).or(said).unwrap_or_else(|| tr("job-waits-worker").into())
+        }
+    };
+    let site = job
+        .video
+        .as_ref()
+        .map_or_else(|| host(&job.url), |video| format!("{} {}", video.site(), short(video.site_id())));
+    let what = match &job.key {
+        JobKey::List { .. } => tr("job-listing"),
+        JobKey::Capture { .. } => tr("job-capture"),
+        JobKey::Rendition { rung, .. } => tr("job-rendition").with("what", rung_words(rung)),
+        JobKey::Keep { .. } => tr("job-keep"),
+        JobKey::Look { .. } => tr("job-look"),
+    };
+    let href = job.video.as_ref().map(|video| format!("/watch/{}", video.in_path()));
+    JobView {
+        id: job.key.text(),
+        title: without_path(&job.title),
+        href,
+        what: what.with("site", site).into(),
+        doing,
+        details: reason_details(job.code, job.reason.as_ref()).filter(|_| !elsewhere && now.is_none()),
+        progress: claimed.filter(|_| elsewhere).map(|view| view.progress).or(now.map(|now| now.fraction)),
+        state: StateView::of(if elsewhere { Stand::Running.name() } else { job.state.name() }),
+    }
+}
+
+/// The result of an encoding job: a resolution, an audio track or preview images.
+pub(super) fn rung_words(rung: &str) -> String {
+    match rung.strip_prefix('v') {
+        _ if rung == REDO => tr("rung-redo").into(),
+        _ if rung == EXTRAS => tr("rung-extras").into(),
+        Some(size) => match size.strip_suffix("av1") {
+            Some(height) => tr("rung-av1").with("height", height).into(),
+            None => format!("{size}p"),
+        },
+        None => tr("rung-sound").into(),
+    }
+}
+
+/// The beginning of a long ID.
+fn short(id: &str) -> String {
+    if id.chars().count() <= 24 {
+        id.to_owned()
+    } else {
+        format!("{}…", id.chars().take(12).collect::<String>())
+    }
+}

@@ -1,0 +1,52 @@
+//! The page that shows the group of a ticket before the node joins it.
+
+use axum::{http::HeaderMap, response::Html};
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, frame::page_frame},
+};
+use horahora_system::disk::size;
+use horahora_web::{JoinPage, tr};
+
+/// Asks the group for its figures, and renders them.
+pub(super) async fn preview(
+    state: &AppState,
+    headers: &HeaderMap,
+    ticket: &str,
+) -> Result<Html<String>, ApiError> {
+    let preview = state.memberships.preview(ticket).await?;
+    let mut page = JoinPage {
+        frame: page_frame(state, headers),
+        name: preview.name,
+        ticket: ticket.to_owned(),
+        ..JoinPage::default()
+    };
+    let Some(group) = preview.group else {
+        page.warnings.push(tr("preview-unknown").into());
+        return Ok(Html(horahora_web::join(&page)));
+    };
+    let videos = tr("videos").with("n", group.videos);
+    page.facts = vec![
+        (tr("request-videos").into(), format!("{videos}, {}", size(group.bytes))),
+        (tr("safety-members").into(), group.members.to_string()),
+        (
+            tr("group-read").into(),
+            if group.private { tr("group-read-members") } else { tr("group-read-all") }.into(),
+        ),
+        (tr("mod-copies").into(), (group.copies + 1).to_string()),
+        (
+            tr("preview-space").into(),
+            tr("preview-share")
+                .with("size", size(group.share_bytes))
+                .with("free", size(group.free_bytes))
+                .into(),
+        ),
+    ];
+    let warnings = [
+        (group.share_bytes > group.free_bytes).then(|| tr("preview-too-large")),
+        (!group.private).then(|| tr("preview-public")),
+        (group.copies == 0).then(|| tr("group-no-copies")),
+    ];
+    page.warnings = warnings.into_iter().flatten().map(Into::into).collect();
+    Ok(Html(horahora_web::join(&page)))
+}

@@ -1,0 +1,131 @@
+//! The pages of the web interface. They fill the view structs of the web crate. This file has the parts that several pages share.
+
+use axum::response::Response;
+use horahora_archive::safety::SafetyState;
+use horahora_http::{
+    error::ApiError,
+    format::{date, duration, reason_text},
+    state::AppState,
+};
+use horahora_protocol::group::GroupId;
+use horahora_storage::tables::{State as Stand, VideoRow};
+use horahora_web::{Card, GroupMark, StateView};
+use serde::Deserialize;
+
+mod about_pages;
+mod account;
+mod archive;
+mod assets;
+mod audit;
+mod browsers;
+mod cleanup;
+mod comments;
+mod creators;
+mod deletion;
+mod following;
+mod groups;
+mod handover;
+mod health;
+mod holders;
+mod home;
+mod jobs;
+mod join;
+pub mod library;
+mod lists;
+mod logs;
+mod measures;
+pub mod messages;
+mod moderate;
+mod nodes;
+mod outlook;
+mod people;
+mod popular;
+mod quiet_hours;
+mod replies;
+mod reports;
+mod request_options;
+mod requests;
+pub mod routes;
+mod safety;
+mod search;
+mod selection;
+mod settings;
+mod setup;
+pub mod share;
+mod shared_links;
+mod sharing;
+mod sites;
+mod tokens;
+mod uploads;
+mod watch;
+
+type PageResult = Result<Response, ApiError>;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct PageOptions {
+    pub(crate) fragment: Option<String>,
+    /// The group that is preselected in a form.
+    pub(crate) group: Option<String>,
+    pub(crate) after: Option<String>,
+    /// ID of the list that is playing.
+    pub(crate) list: Option<String>,
+    /// ID of the capture to play instead of the best one.
+    pub(crate) copy: Option<String>,
+    /// Second at which playback begins.
+    pub(crate) t: Option<String>,
+    /// Set after a report was sent.
+    pub(crate) reported: Option<String>,
+    /// `all` to show all comments from the original site.
+    pub(crate) replies: Option<String>,
+}
+
+/// The card of a video, for grids and lists.
+fn card(state: &AppState, video: &VideoRow) -> Card {
+    let assessment = state.jobs.safety().assess(video).ok().flatten();
+    let safety = assessment.as_ref().and_then(|found| match found.state() {
+        SafetyState::Lost if !found.has_any_copy() => Some(safety::lost_state(found)),
+        // Uploads never had a site, so only a removal there is news.
+        SafetyState::LastCopy if video.gone.is_some() => Some(StateView::of("last-copy")),
+        _ => None,
+    });
+    let title = if video.title.is_empty() { video.id.to_string() } else { video.title.clone() };
+    Card {
+        id: video.id.to_string(),
+        href: watch_path(video),
+        title,
+        creator: video.creator.clone(),
+        creator_href: creator_path(video),
+        duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
+        poster: video.manifest.filter(|_| video.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
+        site: video.id.site().to_owned(),
+        year: video.published_at.map(|at| date(at.0)[..4].to_owned()),
+        audio_only: video.audio_only,
+        rescued: video.gone.is_some() && assessment.is_some_and(|found| found.has_any_copy()),
+        state: safety
+            .filter(|_| video.state.ended())
+            .or_else(|| (video.state != Stand::Done).then(|| StateView::of(video.state.name()))),
+        why: reason_text(video.code, video.reason.as_ref())
+            .filter(|_| video.state.ended() && video.state != Stand::Done),
+        tags: Vec::new(),
+        views: None,
+        own: library::own(&video.id),
+    }
+}
+
+/// Path of the creator's page, if the site reported the creator's ID.
+fn creator_path(video: &VideoRow) -> Option<String> {
+    video.creator_id.as_ref().map(|id| creators::path(video.id.site(), id))
+}
+
+fn watch_path(video: &VideoRow) -> String {
+    format!("/watch/{}", video.id.in_path())
+}
+
+/// Name and ID of a group. None for the node's own groups, which pages do not mention.
+fn group_mark(state: &AppState, group: &GroupId) -> Option<GroupMark> {
+    let view = state
+        .groups
+        .get(group)
+        .filter(|view| ![state.feeds.home(), state.groups.local()].contains(&view.id))?;
+    Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
+}

@@ -1,0 +1,258 @@
+//! The pages of the user's own videos: favourites, videos to watch later, unfinished and watched ones.
+
+use std::time::Duration;
+
+use axum::{
+    Form,
+    extract::{FromRequest, Query, Request, State},
+    http::{HeaderMap, Uri, header},
+    middleware::Next,
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{People, PersonRow, Shelf};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    auth::client,
+    error::ApiError,
+    format::ago,
+    queries::library::ShelfQuery,
+    services::videos::{VIDEOS_PER_PAGE, next_page, unknown_video},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_protocol::{NodeId, Timestamp, VideoId};
+use horahora_storage::{db::StoreError, tables::VideoRow};
+use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
+use serde::Deserialize;
+
+use crate::{
+    account::me_or_sign_up,
+    card,
+    lists::{LATER, in_list},
+    watch_path,
+};
+
+mod import;
+mod upload;
+
+/// Number of unfinished videos on the home page.
+const CONTINUED: usize = 12;
+
+tokio::task_local! {
+    /// The account that a page is made for. Cards read its playback state, so that no page has to pass it on.
+    static VIEWER: Option<OwnState>;
+}
+
+struct OwnState {
+    people: People,
+    person: NodeId,
+    kept: Kept,
+}
+
+/// Sets the account for the cards of a page.
+pub async fn for_viewer(State(state): Shared, request: Request, next: Next) -> Response {
+    let own = state.auth.who(request.headers()).person.map(|person| {
+        let is_paused = state.people.is_paused(&person.id).unwrap_or_default();
+        let kept = if is_paused { Kept::Tab } else { Kept::Account };
+        OwnState { people: state.people.clone(), person: person.id, kept }
+    });
+    VIEWER.scope(own, next.run(request)).await
+}
+
+/// The viewer's playback state of a video. Damaged records count as missing, as they must not stop a page.
+pub(super) fn own(video: &VideoId) -> horahora_web::Own {
+    let read = |own: &OwnState| {
+        let progress = own.people.progress(&own.person, video).ok().flatten().unwrap_or_default();
+        horahora_web::Own {
+            kept: own.kept,
+            left_s: Duration::from_millis(progress.resume_ms()).as_secs_f64(),
+            left_at: progress.at.0,
+            share: progress.share(),
+            watched: progress.watched,
+            later: own.people.is_on(&own.person, Shelf::Later, video).unwrap_or_default(),
+        }
+    };
+    VIEWER.try_with(|own| own.as_ref().map(read)).ok().flatten().unwrap_or_default()
+}
+
+/// `GET /library`
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(view): Query<ShelfQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let person = match me_or_sign_up(&state, &headers) {
+        Ok(person) => person,
+        Err(away) => return Ok(away.into_response()),
+    };
+    let page = library_page(&state, &person, viewer, &view, &headers)?;
+    Ok(Html(horahora_web::library(&page)).into_response())
+}
+
+fn path(list: OwnVideos) -> &'static str {
+    match list {
+        OwnVideos::Favourites => "/library",
+        OwnVideos::Later => "/library?of=later",
+        OwnVideos::Unfinished => "/library?of=unfinished",
+        OwnVideos::Watched => "/library?of=history",
+    }
+}
+
+/// Path of the page with the button. Without the host, so that the redirect stays on this node.
+fn previous_page(headers: &HeaderMap) -> String {
+    let from = headers.get(header::REFERER).and_then(|from| from.to_str().ok()?.parse::<Uri>().ok());
+    let path = from.as_ref().and_then(Uri::path_and_query).map(|path| path.as_str());
+    client::local(path).to_owned()
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ShelfForm {
+    /// `add` or `drop` a favourite, `later` or `not-later`, `rewind` an unfinished video, `forget` a watched one, `clear`,
+    /// `rest` or `go-on` with the history.
+    #[serde(rename = "do")]
+    what: String,
+    video: String,
+    /// The page with the form: `watch` for the watch page, otherwise the library.
+    at: String,
+}
+
+/// `POST /library`: the buttons of the page, or the import of another program's watch history.
+pub(crate) async fn change(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
+    if kind.starts_with("multipart/") {
+        let person = state.auth.me(&headers)?;
+        let said = Some(import::import(&state, person.id, request).await?);
+        let view = ShelfQuery { of: "history".to_owned(), from: 0 };
+        let page = LibraryPage { said, ..library_page(&state, &person, viewer, &view, &headers)? };
+        return Ok(Html(horahora_web::library(&page)).into_response());
+    }
+    match Form::from_request(request, &state).await {
+        Ok(Form(change)) => change_shelf(&state, &headers, &change),
+        Err(refused) => Ok(refused.into_response()),
+    }
+}
+
+fn library_page(
+    state: &AppState,
+    person: &PersonRow,
+    viewer: Viewer,
+    view: &ShelfQuery,
+    headers: &HeaderMap,
+) -> Result<LibraryPage, ApiError> {
+    let (list, all) = match view.of.as_str() {
+        "history" => (OwnVideos::Watched, state.people.shelf(&person.id, Shelf::History)?),
+        "later" => (OwnVideos::Later, state.people.shelf(&person.id, Shelf::Later)?),
+        "unfinished" => {
+            let rows = state.people.unfinished(&person.id)?;
+            (OwnVideos::Unfinished, rows.into_iter().map(|(video, row)| (video, row.at)).collect())
+        }
+        _ => (OwnVideos::Favourites, state.people.shelf(&person.id, Shelf::Favourites)?),
+    };
+    let (total, rows) = state.videos.page_of(viewer, all, view.from)?;
+    let page_at = |from: usize| {
+        let path = path(list);
+        format!("{path}{}from={from}", if path.contains('?') { "&" } else { "?" })
+    };
+    let row = |(video, at): &(VideoRow, Timestamp)| LibraryRow {
+        id: video.id.to_string(),
+        card: if list == OwnVideos::Later { in_list(card(state, video), LATER) } else { card(state, video) },
+        when: ago(at.0),
+    };
+    Ok(LibraryPage {
+        frame: page_frame(state, headers),
+        list,
+        paused: state.people.is_paused(&person.id)?,
+        total,
+        said: None,
+        newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
+        older: next_page(view.from, total).map(page_at),
+        rows: rows.iter().map(row).collect(),
+    })
+}
+
+/// The videos that the viewer can continue, for the home page.
+pub(super) fn unfinished(
+    state: &AppState,
+    headers: &HeaderMap,
+    viewer: Viewer,
+) -> Result<Vec<Card>, ApiError> {
+    let Some(person) = state.auth.who(headers).person else { return Ok(Vec::new()) };
+    let mut cards = Vec::new();
+    for (video, _) in state.people.unfinished(&person.id)? {
+        if cards.len() == CONTINUED {
+            break;
+        }
+        if let Some(row) = state.catalogue.video(&video)?
+            && state.visibility.shows(viewer, &row)?
+        {
+            cards.push(card(state, &row));
+        }
+    }
+    Ok(cards)
+}
+
+fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Result<Response, ApiError> {
+    let me = state.auth.me(headers)?.id;
+    let video = || change.video.parse::<VideoId>().map_err(|_| unknown_video());
+    let mut to = path(OwnVideos::Watched).to_owned();
+    match change.what.as_str() {
+        "add" | "drop" => {
+            if change.what == "add" {
+                state.people.put_on(
+                    &me,
+                    Shelf::Favourites,
+                    &state.videos.visible(headers, &change.video)?.id,
+                )?;
+            } else {
+                state.people.take_off(&me, Shelf::Favourites, Some(&video()?))?;
+            }
+            to = match state.videos.get(&change.video) {
+                Ok(row) if change.at == "watch" => watch_path(&row),
+                _ => path(OwnVideos::Favourites).to_owned(),
+            };
+        }
+        // These buttons are on the cards of all pages.
+        "later" | "not-later" | "rewind" => {
+            match change.what.as_str() {
+                "later" => {
+                    state.people.put_on(
+                        &me,
+                        Shelf::Later,
+                        &state.videos.visible(headers, &change.video)?.id,
+                    )?;
+                }
+                "not-later" => state.people.take_off(&me, Shelf::Later, Some(&video()?))?,
+                _ => state.people.rewind(&me, &video()?)?,
+            }
+            to = previous_page(headers);
+        }
+        "forget" => state.people.take_off(&me, Shelf::History, Some(&video()?))?,
+        "clear" => state.people.take_off(&me, Shelf::History, None)?,
+        "rest" | "go-on" => state.people.set_paused(&me, change.what == "rest")?,
+        _ => {
+            return Err(ApiError::bad(
+                "bad-change",
+                "`do` must be add, drop, later, not-later, rewind, forget, clear, rest or go-on.",
+            ));
+        }
+    }
+    if let Ok(video) = video() {
+        state.people.tell_apps(&me, &video);
+    }
+    Ok(Redirect::to(&to).into_response())
+}
+
+pub(super) fn is_favourite(
+    state: &AppState,
+    video: &VideoRow,
+    headers: &HeaderMap,
+) -> Result<bool, StoreError> {
+    let me = state.auth.who(headers).person;
+    me.map_or(Ok(false), |me| state.people.is_on(&me.id, Shelf::Favourites, &video.id))
+}

@@ -1,0 +1,246 @@
+//! The users' lists of videos, and the playing list next to the player.
+
+use axum::{
+    Form,
+    extract::{Path, State},
+    http::HeaderMap,
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{ListChange, Shelf};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    format::{ago, count},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_protocol::{NodeId, VideoId};
+use horahora_storage::tables::{ListRow, VideoRow};
+use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
+use serde::Deserialize;
+
+use crate::{account::me_or_sign_up, card, watch_path};
+
+/// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
+pub(super) const LATER: &str = "later";
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ListForm {
+    /// `make`, `edit`, `add`, `drop`, `up`, `down` or `remove`.
+    #[serde(rename = "do")]
+    what: String,
+    name: String,
+    about: String,
+    public: String,
+    video: String,
+    /// The page with the form: `watch` for the watch page, otherwise the list's page.
+    at: String,
+}
+
+/// `GET /lists`
+pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    let person = match me_or_sign_up(&state, &headers) {
+        Ok(person) => person,
+        Err(away) => return Ok(away.into_response()),
+    };
+    let rows = state.people.lists(&person.id)?;
+    let page = ListsPage {
+        frame: page_frame(&state, &headers),
+        rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
+        error: None,
+    };
+    Ok(Html(horahora_web::lists(&page)).into_response())
+}
+
+/// `POST /lists`: creates a list, with its first video if the form has one.
+pub(crate) async fn make(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(change): Form<ListForm>,
+) -> Result<Response, ApiError> {
+    let me = state.auth.me(&headers)?;
+    let video =
+        if change.video.is_empty() { None } else { Some(state.videos.visible(&headers, &change.video)?) };
+    let new = ListChange {
+        name: Some(change.name),
+        public: Some(!change.public.is_empty()),
+        add: video.as_ref().map(|video| video.id.clone()),
+        ..ListChange::default()
+    };
+    match state.people.make_list(&me, new).await {
+        Ok(id) => Ok(Redirect::to(&back(&change.at, &id, video.as_ref())).into_response()),
+        Err(error) => {
+            let error = ApiError::from(error);
+            let rows = state.people.lists(&me.id)?;
+            let page = ListsPage {
+                frame: page_frame(&state, &headers),
+                rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
+                error: Some(error.said()),
+            };
+            Ok((error.status, Html(horahora_web::lists(&page))).into_response())
+        }
+    }
+}
+
+/// `GET /lists/{list}`
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let me = state.auth.who(&headers).person;
+    let row = state.people.list(&id, me.as_ref().map(|me| &me.id))?;
+    let mut videos = Vec::new();
+    for video in &row.videos {
+        let known = listed(&state, viewer, video)?;
+        videos.push(InList {
+            id: video.to_string(),
+            card: known.as_ref().map(|video| in_list(card(&state, video), &id)),
+        });
+    }
+    let page = ListPage {
+        frame: page_frame(&state, &headers),
+        mine: me.is_some_and(|me| me.id == row.owner),
+        about: row.about.clone(),
+        first: videos.iter().find_map(|video| video.card.as_ref()).map(|card| card.href.clone()),
+        list: list_view(&id, &row),
+        videos,
+    };
+    Ok(Html(horahora_web::list(&page)).into_response())
+}
+
+/// `POST /lists/{list}`
+pub(crate) async fn change(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(change): Form<ListForm>,
+) -> Result<Response, ApiError> {
+    let me = state.auth.me(&headers)?.id;
+    let video = || {
+        change.video.parse::<VideoId>().map_err(|_| ApiError::bad("unknown-video", "This is not a video ID."))
+    };
+    let wanted = match change.what.as_str() {
+        "remove" => {
+            state.people.remove_list(&me, &id)?;
+            return Ok(Redirect::to("/lists").into_response());
+        }
+        "edit" => ListChange {
+            name: Some(change.name.clone()),
+            about: Some(change.about.clone()),
+            public: Some(!change.public.is_empty()),
+            ..ListChange::default()
+        },
+        "add" => ListChange {
+            add: Some(state.videos.visible(&headers, &change.video)?.id),
+            ..ListChange::default()
+        },
+        "drop" => ListChange { drop: Some(video()?), ..ListChange::default() },
+        "up" => ListChange { shift: Some((video()?, -1)), ..ListChange::default() },
+        "down" => ListChange { shift: Some((video()?, 1)), ..ListChange::default() },
+        _ => {
+            return Err(ApiError::bad("bad-change", "`do` must be edit, add, drop, up, down or remove."));
+        }
+    };
+    state.people.change_list(&me, &id, wanted).await?;
+    let at = state.videos.get(&change.video).ok();
+    Ok(Redirect::to(&back(&change.at, &id, at.as_ref())).into_response())
+}
+
+/// A video of a list. None if it was deleted or the viewer may not see it.
+fn listed(state: &AppState, viewer: Viewer, video: &VideoId) -> Result<Option<VideoRow>, ApiError> {
+    let Some(row) = state.catalogue.video(video)? else { return Ok(None) };
+    Ok(state.visibility.shows(viewer, &row)?.then_some(row))
+}
+
+/// The videos that a user wants to watch later, as a list.
+fn later(state: &AppState, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
+    let Some(owner) = person.map(|id| state.people.get(id)).transpose()?.flatten() else {
+        return Ok(None);
+    };
+    let videos = state.people.shelf(&owner.id, Shelf::Later)?;
+    Ok(Some(ListRow {
+        owner: owner.id,
+        owner_name: owner.name,
+        name: tr("own-later").into(),
+        about: String::new(),
+        public: false,
+        at: videos.first().map_or(owner.since, |(_, at)| *at),
+        videos: videos.into_iter().map(|(video, _)| video).collect(),
+    }))
+}
+
+/// The viewer's lists, and whether a video is in each of them.
+pub(super) fn list_choices(
+    state: &AppState,
+    video: &VideoRow,
+    headers: &HeaderMap,
+) -> Result<Vec<ListChoice>, ApiError> {
+    let Some(me) = state.auth.who(headers).person else { return Ok(Vec::new()) };
+    let rows = state.people.lists(&me.id)?;
+    let choice = |(id, row): &(String, ListRow)| ListChoice {
+        id: id.clone(),
+        name: row.name.clone(),
+        on: row.videos.contains(&video.id),
+    };
+    Ok(rows.iter().map(choice).collect())
+}
+
+/// The list that is playing, with the position of the current video.
+pub(super) fn playing(
+    state: &AppState,
+    video: &VideoRow,
+    list: Option<&str>,
+    headers: &HeaderMap,
+    viewer: Viewer,
+) -> Result<Option<PlayList>, ApiError> {
+    let Some(id) = list else { return Ok(None) };
+    let me = state.auth.who(headers).person.map(|me| me.id);
+    let list = if id == LATER { later(state, me.as_ref())? } else { state.people.list(id, me.as_ref()).ok() };
+    // The video still plays if its list was deleted or is private.
+    let Some(row) = list else { return Ok(None) };
+    let mut cards = Vec::new();
+    let mut at = None;
+    for known in &row.videos {
+        let Some(known) = listed(state, viewer, known)? else { continue };
+        if known.id == video.id {
+            at = Some(cards.len());
+        }
+        cards.push(in_list(card(state, &known), id));
+    }
+    let Some(at) = at else { return Ok(None) };
+    let place = tr("list-place").with("at", at + 1).with("all", cards.len()).into();
+    let href = if id == LATER { "/library?of=later".to_owned() } else { path(id) };
+    Ok(Some(PlayList { href, name: row.name, by: row.owner_name, place, at, cards }))
+}
+
+fn path(id: &str) -> String {
+    format!("/lists/{id}")
+}
+
+/// A card whose link also plays the list.
+pub(super) fn in_list(card: Card, id: &str) -> Card {
+    Card { href: format!("{}?list={id}", card.href), ..card }
+}
+
+fn back(at: &str, id: &str, video: Option<&VideoRow>) -> String {
+    match (at, video) {
+        ("watch", Some(video)) => watch_path(video),
+        _ => path(id),
+    }
+}
+
+fn list_view(id: &str, row: &ListRow) -> ListView {
+    ListView {
+        id: id.to_owned(),
+        href: path(id),
+        name: row.name.clone(),
+        by: row.owner_name.clone(),
+        public: row.public,
+        detail: tr("list-detail")
+            .with("videos", count(row.videos.len(), "videos"))
+            .with("ago", ago(row.at.0))
+            .into(),
+    }
+}

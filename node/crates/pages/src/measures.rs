@@ -1,0 +1,230 @@
+//! The page of blocks and takedowns, with shared blocklists. The code calls both measures.
+
+use axum::{
+    Form,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_app::{moderation::MeasureError, services::visibility::Viewer};
+use horahora_http::{
+    auth::audit::actor,
+    error::ApiError,
+    format::ago,
+    services::decisions::{Hide, NewMeasure, node_of, spelled, threshold_text},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_ledger::measures::EffectiveMeasure;
+use horahora_protocol::moderation::{Action, Target};
+use horahora_storage::tables::MeasureRow;
+use horahora_web::{Hidden, MeasureForm, MeasureView, MeasuresPage, ModerationList, measures, tr};
+use serde::Deserialize;
+
+use crate::{creators, reports::desk, watch_path};
+
+/// Number of blocklist entries on the page.
+const SHOWN: usize = 200;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct MeasuresQuery {
+    /// ID of the node whose blocklist is shown.
+    of: String,
+    /// Preselected kind of target in the form.
+    kind: String,
+    id: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct MeasuresForm {
+    /// `decide`, `weight` or `threshold`.
+    #[serde(rename = "do")]
+    what: String,
+    kind: String,
+    id: String,
+    action: String,
+    reason: String,
+    tell: String,
+    node: String,
+    number: String,
+}
+
+/// `POST /watch/{video}/hide`
+pub(crate) async fn form(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(form): Form<Hide>,
+) -> Result<Response, ApiError> {
+    let to = watch_path(&state.videos.get(&id)?);
+    let action = match form.what.as_str() {
+        "show" => "lift",
+        action => action,
+    };
+    let new = NewMeasure {
+        kind: "video".to_owned(),
+        id,
+        action: action.to_owned(),
+        reason: form.reason,
+        tell: !form.tell.is_empty(),
+    };
+    let done = state.decisions.decide(&headers, &new).await?;
+    Ok((axum::Extension(done), Redirect::to(&to)).into_response())
+}
+
+/// `GET /moderate/measures`
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(asked): Query<MeasuresQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let page = measures_page(&state, viewer, &headers, &asked)?;
+    Ok(Html(measures(&page)).into_response())
+}
+
+/// `POST /moderate/measures`: the forms of the page.
+pub(crate) async fn change(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    headers: HeaderMap,
+    Form(form): Form<MeasuresForm>,
+) -> Result<Response, ApiError> {
+    let number = || form.number.trim().parse::<u32>().map_err(|_| ApiError::from(MeasureError::Number));
+    let admin = || {
+        let message = "Only admins of this node can change the trust in blocklists.";
+        viewer
+            .is(Rank::Admin)
+            .then_some(())
+            .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
+    };
+    let new = NewMeasure {
+        kind: form.kind.clone(),
+        id: form.id.clone(),
+        action: form.action.clone(),
+        reason: form.reason.clone(),
+        tell: !form.tell.is_empty(),
+    };
+    let done = match form.what.as_str() {
+        "decide" => state.decisions.decide(&headers, &new).await,
+        "weight" => {
+            admin()?;
+            state.decisions.weigh(&form.node, number()?).await
+        }
+        "threshold" => {
+            admin()?;
+            let threshold = number()?;
+            state.measures.set_threshold(threshold).await?;
+            Ok(threshold_text(threshold))
+        }
+        _ => Err(ApiError::bad("bad-change", "`do` must be decide, weight or threshold.")),
+    };
+    match done {
+        Ok(done) => Ok((axum::Extension(done), Redirect::to("/moderate/measures")).into_response()),
+        // Show the form with its input again, so that nothing is lost.
+        Err(error) if error.status == StatusCode::BAD_REQUEST => {
+            let mut page = measures_page(&state, viewer, &headers, &MeasuresQuery::default())?;
+            page.error = Some(error.said());
+            page.form = MeasureForm {
+                kind: new.kind,
+                id: new.id,
+                action: new.action,
+                reason: new.reason,
+                tell: new.tell,
+            };
+            Ok((error.status, Html(measures(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Why a video is hidden, for the notice that moderators see.
+pub(super) fn hidden(state: &AppState, standing: &EffectiveMeasure) -> Hidden {
+    let lists = || tr("measure-lists").with("names", state.videos.deciding_nodes(standing)).to_string();
+    let by = standing.by.as_deref().map_or_else(lists, actor);
+    let taken_down = standing.action == Action::TakeDown;
+    Hidden { by, reason: standing.reason.clone(), taken_down }
+}
+
+fn measures_page(
+    state: &AppState,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: &MeasuresQuery,
+) -> Result<MeasuresPage, ApiError> {
+    let me = state.key.node_id();
+    let row = |list: &horahora_app::moderation::List| ModerationList {
+        node: list.node.to_string(),
+        name: state.names.node(&list.node),
+        here: list.node == me,
+        weight: list.weight,
+        words: list.words,
+    };
+    let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
+    let shown = match &of {
+        Some(node) => state.measures.words(node, SHOWN)?.iter().map(|row| word_view(state, row)).collect(),
+        None => state.catalogue.standings().all().iter().map(|row| standing_view(state, row)).collect(),
+    };
+    Ok(MeasuresPage {
+        frame: page_frame(state, headers),
+        desk: desk(state, headers, "measures")?,
+        of: of.map(|node| state.names.node(&node)),
+        threshold: state.catalogue.standings().threshold()?,
+        lists: state.measures.lists()?.iter().map(row).collect(),
+        shown,
+        form: MeasureForm {
+            kind: if asked.kind.is_empty() { "video".to_owned() } else { asked.kind.clone() },
+            id: asked.id.clone(),
+            action: "hide".to_owned(),
+            reason: String::new(),
+            tell: true,
+        },
+        operates: viewer.is(Rank::Admin),
+        error: None,
+    })
+}
+
+fn standing_view(state: &AppState, standing: &EffectiveMeasure) -> MeasureView {
+    let mine = standing.nodes == [state.key.node_id()];
+    let by = standing.by.as_deref().map_or_else(|| state.videos.deciding_nodes(standing), actor);
+    let said = tr(match (mine, standing.told) {
+        (true, true) => "measure-told",
+        (true, false) => "measure-alone",
+        (false, _) => "audit-by",
+    });
+    let said = said.with("by", by).with("when", ago(standing.at.0)).to_string();
+    measure_view(state, &standing.target, standing.action, &standing.reason, said)
+}
+
+fn word_view(state: &AppState, row: &MeasureRow) -> MeasureView {
+    let mut view = measure_view(state, &row.target, row.action, &row.reason, ago(row.at.0));
+    view.stands = state.catalogue.standings().of(&row.target).is_some();
+    view
+}
+
+fn measure_view(
+    state: &AppState,
+    target: &Target,
+    action: Action,
+    reason: &str,
+    said: String,
+) -> MeasureView {
+    let (kind, id) = spelled(target);
+    let href = match target {
+        Target::Video(id) => state.catalogue.video(id).ok().flatten().map(|row| watch_path(&row)),
+        Target::Creator { site, id } => Some(creators::path(site, id)),
+        Target::Person(_) | Target::Node(_) => None,
+    };
+    MeasureView {
+        kind: kind.to_owned(),
+        id,
+        what: state.decisions.target_name(target),
+        href,
+        action: action.name().to_owned(),
+        reason: reason.to_owned(),
+        said,
+        stands: true,
+    }
+}

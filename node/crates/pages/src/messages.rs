@@ -1,0 +1,67 @@
+//! Error pages for browsers, and the page that waits while the node restarts.
+
+use axum::{
+    Json,
+    extract::{Request, State},
+    http::{HeaderMap, StatusCode, header},
+    middleware::Next,
+    response::{Html, IntoResponse, Response},
+};
+use horahora_http::{
+    auth::{audit::RestartAfterwards, guard},
+    error::{PageError, Problem},
+    state::{AppState, Shared, frame::page_frame},
+};
+use horahora_web::{MessagePage, StateView, tr};
+
+/// Header that the page scripts send with their requests to the API.
+const PAGE_LANGUAGE: &str = "x-horahora-language";
+
+/// Shows errors as a page in browsers. Page scripts get JSON with the translated text, programs get it with the English message.
+pub async fn errors_for_people(State(state): Shared, request: Request, next: Next) -> Response {
+    let path = request.uri().path();
+    let programs = ["/api/", "/jellyfin/", "/ipfs/", "/metrics", "/oembed", "/healthz"];
+    let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    let reads = accepted.is_some_and(|kinds| kinds.contains("text/html"));
+    let is_page = reads && !programs.iter().any(|part| path.starts_with(part));
+    let is_script = request.headers().contains_key(PAGE_LANGUAGE);
+    let headers = is_page.then(|| request.headers().clone());
+    let mut response = next.run(request).await;
+    let Some(PageError { code, text }) = response.extensions_mut().remove() else { return response };
+    let status = response.status();
+    if is_script {
+        let (mut parts, _) = response.into_parts();
+        parts.headers.remove(header::CONTENT_LENGTH);
+        let body = Json(Problem { code: code.to_owned(), message: text }).into_response().into_body();
+        return Response::from_parts(parts, body);
+    }
+    // A page would reveal the node's name to someone who opened it under an unknown host name.
+    let Some(headers) = headers.filter(|_| status != StatusCode::MISDIRECTED_REQUEST) else {
+        return response;
+    };
+    let mut page = MessagePage {
+        frame: page_frame(&state, &headers),
+        title: tr("message-error").into(),
+        message: text,
+        action: Some((tr("message-all").into(), "/".to_owned())),
+        state: StateView::of("failed"),
+        again: None,
+    };
+    if status == StatusCode::UNAUTHORIZED {
+        page.action = Some((tr("nav-log-in").into(), "/login".to_owned()));
+    }
+    guard::with_security_headers((status, Html(horahora_web::message(&page))).into_response())
+}
+
+/// Restarts the node, and shows a page that waits until the node answers again.
+pub(super) fn restart_page(state: &AppState, headers: &HeaderMap, then: &str) -> Response {
+    let page = MessagePage {
+        frame: page_frame(state, headers),
+        title: tr("message-restart").into(),
+        message: tr("message-restart-why").into(),
+        action: None,
+        state: StateView::of("running"),
+        again: Some(then.to_owned()),
+    };
+    (axum::Extension(RestartAfterwards), Html(horahora_web::message(&page))).into_response()
+}

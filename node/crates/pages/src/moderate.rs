@@ -1,0 +1,427 @@
+//! The page on which moderators approve videos before download and before publishing, and edit the group's rules.
+
+use std::sync::Arc;
+
+use axum::{
+    extract::{Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use bytes::Bytes;
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::requests::{Filter, Queue};
+use horahora_http::{
+    auth::audit::ActionText,
+    error::ApiError,
+    format::{ago, duration},
+    services::approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_ledger::{apply, approval::VerdictRow, groups::View};
+use horahora_protocol::{
+    approval::{Approve, Category, Rules, Ruling, Step, Subject},
+    community::Talk,
+    copying::Exception,
+    group::{GroupId, Role},
+};
+use horahora_storage::tables::VideoRow;
+use horahora_system::secrets;
+use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
+
+use crate::{creator_path, groups::extra_copies, outlook::outlook_words, reports::desk, watch_path};
+
+/// `GET /moderate`
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(asked): Query<ApprovalsQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let page = moderate_page(&state, viewer, &headers, &asked, None)?;
+    Ok(Html(horahora_web::moderate(&page)).into_response())
+}
+
+/// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
+pub(crate) async fn change(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, ApiError> {
+    let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
+    let first = |name: &str| {
+        fields.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone()).unwrap_or_default()
+    };
+    let group = first("group");
+    let done = match first("do").as_str() {
+        "rules" if !viewer.is(Rank::Admin) => Err(ApiError::new(
+            StatusCode::FORBIDDEN,
+            "rank-needed",
+            "Only admins of this node can change the rules of a group.",
+        )),
+        "rules" => keep_rules(&state, &group, &fields).await,
+        // The estimate changes nothing.
+        "outlook" => {
+            let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
+            let mut page = moderate_page(&state, viewer, &headers, &asked, None)?;
+            page.rules = typed(&first, page.rules);
+            let view = state.memberships.group_or_own(&asked.group)?;
+            page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
+                Ok(copies) => outlook_words(&state, &view, copies).await?,
+                Err(error) => vec![error.said()],
+            };
+            return Ok(Html(horahora_web::moderate(&page)).into_response());
+        }
+        word => judge_form(&state, &group, word, &fields, first("reason")).await,
+    };
+    match done {
+        Ok(done) => {
+            let back = Redirect::to(&format!("/moderate?group={group}&step={}", first("step")));
+            Ok((axum::Extension(done), back).into_response())
+        }
+        // Show the form with its input again, so that nothing is lost.
+        Err(error) if error.status == StatusCode::BAD_REQUEST => {
+            let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
+            let mut page = moderate_page(&state, viewer, &headers, &asked, Some(error.said()))?;
+            if first("do") == "rules" {
+                page.rules = typed(&first, page.rules);
+            }
+            Ok((error.status, Html(horahora_web::moderate(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// The form of the rules with the submitted values.
+fn typed(first: &impl Fn(&str) -> String, shown: RulesForm) -> RulesForm {
+    RulesForm {
+        approve: first("approve"),
+        show: first("show"),
+        needed: first("needed"),
+        copies: first("total_copies"),
+        exceptions: first("exceptions"),
+        categories: first("categories"),
+        ..shown
+    }
+}
+
+/// The error for an invalid rule, with its text from the locale files.
+fn wrong_rules(key: &'static str) -> ApiError {
+    ApiError::bad("bad-rules", tr(key)).with_text(tr(key))
+}
+
+async fn judge_form(
+    state: &AppState,
+    group: &str,
+    word: &str,
+    fields: &[(String, String)],
+    reason: String,
+) -> Result<ActionText, ApiError> {
+    let all =
+        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect();
+    let creators: Vec<String> = all("creator");
+    let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
+    let said = Judgement {
+        group: group.to_owned(),
+        ruling: word.to_owned(),
+        videos: all("video"),
+        creators: creators
+            .map(|(site, id)| CreatorName { site: site.to_owned(), id: id.to_owned() })
+            .collect(),
+        tags: all("tag"),
+        reason,
+        step: all("step").into_iter().next().unwrap_or_default(),
+    };
+    if said.videos.is_empty() && said.creators.is_empty() && said.tags.is_empty() {
+        return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
+    }
+    let view = state.memberships.group_or_own(group)?;
+    state.approvals.judge(&view.id, said).await.map(|(_, done)| done)
+}
+
+async fn keep_rules(
+    state: &AppState,
+    group: &str,
+    fields: &[(String, String)],
+) -> Result<ActionText, ApiError> {
+    let view = state.memberships.group_or_own(group)?;
+    let all =
+        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.as_str()).collect();
+    let first = |name: &str| -> &str {
+        let values: Vec<_> = all(name);
+        values.first().copied().unwrap_or_default()
+    };
+    let approve = |name| match first(name) {
+        "never" => Ok(Approve::Never),
+        "new-creators" => Ok(Approve::NewCreators),
+        "always" => Ok(Approve::Always),
+        _ => Err(wrong_rules("error-rules-when")),
+    };
+    let needed = first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
+    let Some(needed) = needed else {
+        return Err(wrong_rules("error-rules-needed"));
+    };
+    let on: Vec<&str> = all("talk");
+    let mut exceptions = exceptions(first("exceptions").lines())?;
+    // The form of earlier versions counts only the extra copies.
+    let copies = match first("copies").trim().parse() {
+        Ok(extra) => extra,
+        Err(_) => {
+            exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
+            extra_copies(Some(first("total_copies")).filter(|total| !total.trim().is_empty()).or(Some("0")))?
+        }
+    };
+    let rules = Rules {
+        approve: approve("approve")?,
+        categories: categories_of(first("categories"))?,
+        show: approve("show")?,
+        further: needed - 1,
+        copies,
+        exceptions,
+        off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
+        ..view.group.rules.clone()
+    };
+    state.feeds.set_rules(&view.id, rules).await?;
+    Ok(ActionText::new(|| tr("did-rules").with("group", &view.name)))
+}
+
+fn moderate_page(
+    state: &Arc<AppState>,
+    viewer: Viewer,
+    headers: &HeaderMap,
+    asked: &ApprovalsQuery,
+    error: Option<String>,
+) -> Result<ModeratePage, ApiError> {
+    // The page opens with the group that other pages preselect.
+    let home = state.feeds.home();
+    let mut groups = state.visibility.groups_for(viewer);
+    groups.retain(|view| state.groups.role(&view.id) >= Some(Role::Member));
+    groups.sort_by_key(|view| (view.id == home, state.memberships.joined_at(&view.id)));
+    let view = match groups.first() {
+        Some(first) if asked.group.is_empty() => Arc::clone(first),
+        _ => state.memberships.group_or_own(&asked.group)?,
+    };
+    let frame = page_frame(state, headers);
+    if !viewer.is(Rank::Moderator) {
+        return Ok(ModeratePage { frame, ..ModeratePage::default() });
+    }
+    let (filter, step) = (asked.filter(), asked.step()?);
+    let queue = state.requests.waiting(&view.id, step, &filter, approvals::SHOWN)?;
+    let needed = state.requests.approvals().needed(&view.id);
+    let group = |known: &Arc<View>| Choice {
+        value: known.id.to_string(),
+        label: known.name.clone(),
+        chosen: known.id == view.id,
+    };
+    let standing = state.requests.approvals().standing(&view.id, step, STANDING)?;
+    Ok(ModeratePage {
+        frame,
+        desk: desk(state, headers, step.name())?,
+        step: step.name().to_owned(),
+        group: view.id.to_string(),
+        groups: groups.iter().map(group).collect(),
+        lead: lead(&queue),
+        policy: policy(&view.group.rules, step, needed, &view.name),
+        categories: categories(&queue, &filter),
+        words: asked.q.clone(),
+        creators: queue.creators.iter().map(creator_choice).collect(),
+        tags: queue
+            .tags
+            .iter()
+            .map(|(tag, count)| Choice {
+                value: tag.clone(),
+                label: format!("{tag} ({count})"),
+                chosen: false,
+            })
+            .collect(),
+        found: queue.found,
+        more: queue.more || queue.found > queue.videos.len() as u64,
+        videos: queue
+            .videos
+            .iter()
+            .map(|(video, category)| waiting_row(state, video, category.as_deref()))
+            .map(|row| with_approvals(state, row, &view.id, step, needed))
+            .collect::<Result<_, _>>()?,
+        standing: standing.iter().map(|row| standing_row(state, row)).collect(),
+        rules: RulesForm {
+            may: viewer.is(Rank::Admin) && view.group.role(&state.key.node_id()) == Some(Role::Admin),
+            approve: view.group.rules.approve.name().to_owned(),
+            show: view.group.rules.show.name().to_owned(),
+            needed: view.group.rules.further.saturating_add(1).to_string(),
+            copies: view.group.rules.copies.saturating_add(1).to_string(),
+            exceptions: view.group.rules.exceptions.iter().map(exception_line).collect(),
+            outlook: Vec::new(),
+            talk: talk(&view.group.rules),
+            categories: lines_of(&view.group.rules.categories),
+        },
+        error,
+    })
+}
+
+/// Adds the number of approvals, if the group requires more than one.
+fn with_approvals(
+    state: &AppState,
+    mut row: WaitingRow,
+    group: &GroupId,
+    step: Step,
+    needed: usize,
+) -> Result<WaitingRow, ApiError> {
+    if let (2.., Ok(id)) = (needed, row.id.parse()) {
+        let approve = state.requests.approvals().approvals(group, step, &id)?;
+        row.approvals = Some(tr("mod-approved-by").with("n", approve).with("needed", needed).into());
+    }
+    Ok(row)
+}
+
+fn waiting_row(state: &AppState, video: &VideoRow, category: Option<&str>) -> WaitingRow {
+    let asked_by =
+        video.requests.first().and_then(|id| apply::requests::find(&state.store, id).ok().flatten());
+    let asked_by = asked_by.map(|(_, row)| row.title.unwrap_or_else(|| secrets::hide(&row.url).into_owned()));
+    WaitingRow {
+        id: video.id.to_string(),
+        title: video.title.clone(),
+        href: watch_path(video),
+        origin: secrets::hide(&video.url).into_owned(),
+        site: video.id.site().to_owned(),
+        creator: video
+            .creator
+            .clone()
+            .or_else(|| video.creator_id.as_ref().map(|id| tr("mod-creator-id").with("id", id).into())),
+        creator_href: creator_path(video),
+        creator_value: video.creator_id.as_ref().map(|id| format!("{}/{id}", video.id.site())),
+        duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
+        category: category.map_or_else(|| tr("mod-general").into(), str::to_owned),
+        tags: video.tags.clone(),
+        approvals: None,
+        asked: asked_by
+            .map(|title| tr("mod-found-in").with("title", title).with("when", ago(video.added.0)).into())
+            .unwrap_or_else(|| ago(video.added.0)),
+    }
+}
+
+fn standing_row(state: &AppState, row: &VerdictRow) -> StandingRow {
+    let (name, value, what) = match &row.subject {
+        Subject::Video(id) => ("video", id.to_string(), state.names.video(id)),
+        Subject::Creator { site, id } => {
+            let names = state.catalogue.creator_names(site, id).unwrap_or_default();
+            let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
+            (
+                "creator",
+                format!("{site}/{id}"),
+                tr("mod-by-creator").with("name", name).with("site", site).into(),
+            )
+        }
+        Subject::Tag(tag) => ("tag", tag.clone(), tr("mod-by-tag").with("tag", tag).into()),
+    };
+    let approved = row.ruling == Ruling::Approved;
+    let reason = if row.reason.is_empty() { String::new() } else { format!(": {}", row.reason) };
+    StandingRow {
+        name: name.to_owned(),
+        value,
+        what,
+        approved,
+        said: tr("mod-by")
+            .with("name", state.names.node(&row.by))
+            .with("when", ago(row.at.0))
+            .with("reason", reason)
+            .into(),
+    }
+}
+
+fn lead(queue: &Queue) -> String {
+    let Some(since) = queue.since.filter(|_| queue.waiting > 0) else { return tr("mod-lead-none").into() };
+    let more = if queue.more { tr("mod-more-than").to_string() } else { String::new() };
+    tr("mod-lead").with("n", queue.waiting).with("more", more).with("since", ago(since.0)).into()
+}
+
+fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
+    let words = match (step, rules.at(step)) {
+        (Step::Fetch, Approve::Never) => "mod-policy-free",
+        (Step::Fetch, Approve::NewCreators) => "mod-policy-new",
+        (Step::Fetch, Approve::Always) => "mod-policy-always",
+        (Step::Show, Approve::Never) => "mod-policy-shown",
+        (Step::Show, Approve::NewCreators) => "mod-policy-show-new",
+        (Step::Show, Approve::Always) => "mod-policy-show-always",
+    };
+    let said = tr(words).with("group", group).to_string();
+    match needed {
+        2.. if rules.at(step) != Approve::Never => {
+            format!("{said} {}", tr("mod-policy-needed").with("n", needed))
+        }
+        _ => said,
+    }
+}
+
+fn talk(rules: &Rules) -> Vec<Choice> {
+    let words = |talk| match talk {
+        Talk::Comments => "mod-talk-comments",
+        Talk::Danmaku => "mod-talk-danmaku",
+        Talk::Votes => "mod-talk-votes",
+        Talk::Views => "mod-talk-views",
+    };
+    let one = |talk: Talk| Choice {
+        value: talk.name().to_owned(),
+        label: tr(words(talk)).into(),
+        chosen: !rules.off.contains(&talk),
+    };
+    Talk::ALL.map(one).into()
+}
+
+fn categories(queue: &Queue, filter: &Filter) -> Vec<Choice> {
+    let general = || tr("mod-general").to_string();
+    let one = |(name, count): (&Option<String>, &u64)| Choice {
+        value: name.clone().unwrap_or_default(),
+        label: format!("{} ({count})", name.clone().unwrap_or_else(general)),
+        chosen: filter.category.as_deref() == Some(name.as_deref().unwrap_or_default()),
+    };
+    let all =
+        Choice { value: "*".to_owned(), label: tr("mod-every").into(), chosen: filter.category.is_none() };
+    std::iter::once(all).chain(queue.categories.iter().map(one)).collect()
+}
+
+fn creator_choice((video, count): &(VideoRow, u64)) -> Choice {
+    let id = video.creator_id.clone().unwrap_or_default();
+    let name = video.creator.clone().unwrap_or_else(|| id.clone());
+    Choice { value: format!("{}/{id}", video.id.site()), label: format!("{name} ({count})"), chosen: false }
+}
+
+/// Parses the categories, one per line: `Music: vocaloid, 音MAD`.
+fn categories_of(text: &str) -> Result<Vec<Category>, ApiError> {
+    let line = |line: &str| {
+        let (name, words) =
+            line.split_once(':').filter(|(name, _)| !name.trim().is_empty()).ok_or_else(|| {
+                let text = || tr("error-rules-category").with("line", line);
+                ApiError::bad("bad-rules", text()).with_text(text())
+            })?;
+        let words = words.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned);
+        Ok(Category { name: name.trim().to_owned(), words: words.collect() })
+    };
+    text.lines().map(str::trim).filter(|text| !text.is_empty()).map(line).collect()
+}
+
+fn lines_of(categories: &[Category]) -> String {
+    let line = |category: &Category| format!("{}: {}\n", category.name, category.words.join(", "));
+    categories.iter().map(line).collect()
+}
+
+/// An exception as a line of the form, which counts all copies.
+fn exception_line(exception: &Exception) -> String {
+    format!("{}\n", Exception { copies: exception.copies.saturating_add(1), of: exception.of.clone() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn categories_are_lines_of_a_name_and_keywords() {
+        let text = " Music: vocaloid, 音MAD ,\n\nGames:RTA\n";
+        let read = categories_of(text).unwrap();
+        assert_eq!(lines_of(&read), "Music: vocaloid, 音MAD\nGames: RTA\n");
+        assert_eq!(categories_of(&lines_of(&read)).unwrap(), read);
+        for wrong in ["Music", ": vocaloid", "Music: a\nvocaloid"] {
+            assert_eq!(categories_of(wrong).unwrap_err().code, "bad-rules", "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,321 @@
+//! The nodes page.
+
+use axum::{
+    Form,
+    extract::{Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_app::services::{peers::KnownNode, visibility::Viewer};
+use horahora_http::{
+    error::ApiError,
+    format::{ago, count},
+    state::{AppState, Shared, frame::page_frame},
+};
+use horahora_ledger::catalogue::Totals;
+use horahora_net::{Flow, Offence, Peer};
+use horahora_protocol::NodeId;
+use horahora_storage::tables::{VIDEOS, VideoRow};
+use horahora_system::{clock, disk::size, process::Strength};
+use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, StateView, TicketView, tr};
+use serde::Deserialize;
+
+use crate::{
+    PageOptions,
+    groups::{followed_rows, group_views, join_views},
+};
+
+/// `GET /nodes`
+pub(crate) async fn nodes(
+    State(state): Shared,
+    Query(view): Query<PageOptions>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
+    let page = nodes_page(&state, &headers, FormOutcome { forms, ..FormOutcome::default() }).await?;
+    let html =
+        if view.fragment.is_some() { horahora_web::nodes_live(&page) } else { horahora_web::nodes(&page) };
+    Ok(Html(html).into_response())
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct AddNodeForm {
+    #[serde(default)]
+    address: String,
+}
+
+/// `POST /nodes`: adds a node by its address.
+pub(crate) async fn add_form(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(add): Form<AddNodeForm>,
+) -> Result<Response, ApiError> {
+    match state.net.add(&add.address).await {
+        Ok(_) => Ok(Redirect::to("/nodes").into_response()),
+        Err(error) => {
+            let message = ApiError::from(error).said();
+            let said = FormOutcome { address: add.address, error: Some(message), ..FormOutcome::default() };
+            let page = nodes_page(&state, &headers, said).await?;
+            Ok((StatusCode::BAD_REQUEST, Html(horahora_web::nodes(&page))).into_response())
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ForgetNodeForm {
+    #[serde(default)]
+    node: String,
+}
+
+/// `POST /nodes/forget`
+pub(crate) async fn forget_form(
+    State(state): Shared,
+    Form(forget): Form<ForgetNodeForm>,
+) -> Result<Response, ApiError> {
+    state.memberships.forget_node(&forget.node).await?;
+    Ok(Redirect::to("/nodes").into_response())
+}
+
+/// Input and result of a form, for the page that is the response to it.
+#[derive(Debug, Default)]
+pub(super) struct FormOutcome {
+    /// Input of "Add a node", and the reason if it was rejected.
+    pub(crate) address: String,
+    pub(crate) error: Option<String>,
+    pub(crate) forms: GroupForms,
+    pub(crate) ticket: Option<TicketView>,
+}
+
+pub(super) async fn nodes_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    said: FormOutcome,
+) -> Result<NodesPage, ApiError> {
+    let viewer = state.auth.viewer(headers);
+    let known = state.peers.known_nodes();
+    let connected = known.iter().filter(|known| known.peer.is_some()).count();
+    let away = known.len() - connected;
+    let status = |class: &str, icon: &str, word: &'static str| StateView {
+        class: class.to_owned(),
+        icon: icon.to_owned(),
+        word: tr(word).into(),
+    };
+    let lede = match (connected, away) {
+        _ if state.feeds.key_use().is_shared() => Lede {
+            state: status("bad", "warn", "nodes-key-shared"),
+            lead: tr("health-key-said").into(),
+            rest: tr("health-key-do").into(),
+        },
+        (0, 0) => Lede {
+            state: status("", "clock", "nodes-alone-word"),
+            lead: tr("nodes-alone-lead").into(),
+            rest: tr("nodes-alone-rest").into(),
+        },
+        (0, away) => Lede {
+            state: status("warn", "warn", "nodes-not-connected"),
+            lead: tr("nodes-none-connected").with("nodes", count(away, "count-known-nodes")).into(),
+            rest: tr("nodes-none-rest").into(),
+        },
+        (connected, 0) => Lede {
+            state: status("ok", "okc", "nodes-connected"),
+            lead: tr("nodes-all-connected").with("nodes", count(connected, "count-nodes")).into(),
+            rest: tr("nodes-all-rest").into(),
+        },
+        (connected, away) => Lede {
+            state: status("ok", "okc", "nodes-connected"),
+            lead: tr("nodes-some-connected")
+                .with("connected", connected)
+                .with("nodes", count(connected + away, "count-nodes"))
+                .into(),
+            rest: tr("nodes-some-rest").into(),
+        },
+    };
+    let here = NodeRow {
+        name: state.name.clone(),
+        id: state.key.node_id().to_string(),
+        here: true,
+        connected: true,
+        state: status("ok", "okc", "nodes-up"),
+        version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
+        holds: holds(state.catalogue.totals()),
+        group: tr("nodes-own-group").with("name", &state.name).into(),
+        ..NodeRow::default()
+    };
+    let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
+    let refused = state.net.refusals().counts();
+    Ok(NodesPage {
+        frame: page_frame(state, headers),
+        lede,
+        here,
+        addresses: state.net.addresses(),
+        address: said.address,
+        error: said.error,
+        groups: group_views(state, viewer).await?,
+        followed: followed_rows(state, viewer)?,
+        joins: join_views(state, viewer)?,
+        forms: GroupForms {
+            make_videos: said.forms.make_videos.or((state
+                .search
+                .total(horahora_ledger::groups::Visibility::Trusted)?
+                > 0)
+            .then_some(true)),
+            ..said.forms
+        },
+        ticket: said.ticket,
+        down: speed(sum(|flow| flow.rate_in)),
+        up: speed(sum(|flow| flow.rate_out)),
+        confined: match Strength::here() {
+            Strength::Whole => tr("sandbox-whole"),
+            Strength::Files => tr("sandbox-files"),
+            Strength::Limits => tr("sandbox-limits"),
+        }
+        .into(),
+        encoder: encoder_words(state),
+        refusals: refused.iter().map(|(reason, n)| (refusal(*reason), *n)).collect(),
+        nodes: known.iter().map(|known| node_row(state, known, viewer)).collect::<Result<_, _>>()?,
+    })
+}
+
+fn encoder_words(state: &AppState) -> String {
+    let n = state.jobs.encoders();
+    match state.tools.now().and_then(|tools| tools.hardware) {
+        _ if n == 0 => tr("encoder-none"),
+        Some(card) => tr("encoder-card").with("n", n).with("card", card.name()),
+        None => tr("encoder-x264").with("n", n),
+    }
+    .into()
+}
+
+/// Current transfers between this node and another: the videos that this node receives, and the amount of data that it sends.
+/// This node does not know which videos it sends, as the other node requests single pieces.
+fn moves(state: &AppState, node: &NodeId, flow: &Flow, viewer: Viewer) -> Result<Vec<MoveRow>, ApiError> {
+    let mut rows = Vec::new();
+    for arrival in state.fetch.arrivals().into_iter().filter(|arrival| arrival.node == *node) {
+        let Some(made) = state.catalogue.manifest(&arrival.manifest)? else { continue };
+        let video: Option<VideoRow> = state.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
+        if video.as_ref().map(|video| state.visibility.shows(viewer, video)).transpose()? == Some(false) {
+            continue;
+        }
+        rows.push(MoveRow {
+            direction: Direction::In,
+            title: video.map_or_else(|| made.video.to_string(), |video| video.title),
+            href: Some(format!("/watch/{}", made.video.in_path())),
+            detail: pieces(arrival.blobs, arrival.bytes),
+            rate: speed(flow.rate_in),
+        });
+    }
+    if flow.rate_out > 0.0 {
+        rows.push(MoveRow {
+            direction: Direction::Out,
+            title: tr("move-asks").into(),
+            href: None,
+            detail: tr("move-since-start").with("pieces", pieces(flow.blobs_out, flow.bytes_out)).into(),
+            rate: speed(flow.rate_out),
+        });
+    }
+    Ok(rows)
+}
+
+fn node_row(state: &AppState, known: &KnownNode, viewer: Viewer) -> Result<NodeRow, ApiError> {
+    let (class, icon, word) = match &known.peer {
+        Some(_) => ("ok", "okc", "nodes-connected"),
+        None => ("", "clock", "nodes-not-connected"),
+    };
+    let (me, groups) = (state.key.node_id(), state.visibility.groups_for(viewer));
+    let (inside, outside): (Vec<_>, Vec<_>) =
+        groups.iter().partition(|view| view.group.members.contains_key(&me));
+    let shared = inside.iter().filter(|view| view.group.members.contains_key(&known.id));
+    let shared: Vec<_> = shared.map(|view| view.name.as_str()).collect();
+    let followed = outside.iter().find(|view| view.group.founder == known.id);
+    let group = match (followed, &known.peer) {
+        _ if !shared.is_empty() => tr("node-in").with("groups", shared.join(", ")).into(),
+        (Some(view), _) => tr("node-followed").with("name", &view.name).into(),
+        (None, Some(peer)) if !peer.is_compatible => tr("node-mute").into(),
+        (None, Some(peer)) if peer.outgoing => tr("node-found").into(),
+        (None, _) => tr("node-came").into(),
+    };
+    let flow = known.flow;
+    let moving = |rate: f64| (rate > 0.0).then(|| speed(rate));
+    Ok(NodeRow {
+        name: state.names.node(&known.id),
+        id: known.id.to_string(),
+        here: false,
+        connected: known.peer.is_some(),
+        state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
+        since: match &known.peer {
+            Some(peer) => length(peer.since.0),
+            None if known.row.seen.0 == 0 => tr("node-never").into(),
+            None => tr("node-last-seen").with("ago", ago(known.row.seen.0)).into(),
+        },
+        // The text contains an IP address, so strangers must not see it.
+        link: known.peer.as_ref().filter(|_| viewer.is_insider()).map(link).unwrap_or_default(),
+        version: known
+            .peer
+            .as_ref()
+            .map(|peer| peer.software.replace("horahora/", "Horahora "))
+            .unwrap_or_default(),
+        holds: state.peers.stored_by(&known.id, viewer).map(holds).unwrap_or_default(),
+        group,
+        down: moving(flow.rate_in),
+        up: moving(flow.rate_out),
+        moving: moves(state, &known.id, &flow, viewer)?,
+        can_forget: known.row.followed,
+    })
+}
+
+fn pieces(blobs: u64, bytes: u64) -> String {
+    tr("pieces-size")
+        .with("pieces", count(usize::try_from(blobs).unwrap_or(0), "count-pieces"))
+        .with("size", size(bytes))
+        .into()
+}
+
+/// The data that a node stores: "212 videos, 3 incomplete, 3.1 GB".
+fn holds(of: Totals) -> String {
+    let whole = count(usize::try_from(of.whole).unwrap_or(usize::MAX), "videos");
+    let held = if of.part > 0 { tr("holds-in-part").with("part", of.part) } else { tr("holds-whole") };
+    held.with("videos", whole).with("size", size(of.bytes)).into()
+}
+
+/// The connection to a node: "direct, QUIC, 192.168.1.5", or "relayed, TCP, 192.0.2.7" with the relay's address.
+fn link(peer: &Peer) -> String {
+    let parts: Vec<&str> = peer.address.split('/').collect();
+    let host = parts.get(2).copied().unwrap_or_default();
+    let transport = if peer.address.contains("/quic-v1") { "QUIC" } else { "TCP" };
+    let way = tr(if peer.kind() == "relayed" { "link-relayed" } else { "link-direct" });
+    way.with("transport", transport).with("host", host).into()
+}
+
+/// A transfer rate: "12 MB/s".
+fn speed(rate: f64) -> String {
+    format!("{}/s", size(rate as u64))
+}
+
+/// The time since a connection was opened: "for 3 min", "for 5 h".
+fn length(since_ms: u64) -> String {
+    match clock::now().0.saturating_sub(since_ms) / 60_000 {
+        0 => tr("ago-now"),
+        minutes if minutes < 120 => tr("for-minutes").with("n", minutes),
+        minutes if minutes < 72 * 60 => tr("for-hours").with("n", minutes / 60),
+        minutes => tr("for-days").with("n", minutes / 60 / 24),
+    }
+    .into()
+}
+
+fn refusal(reason: Offence) -> String {
+    tr(match reason {
+        Offence::WrongBytes => "refused-bytes",
+        Offence::WrongSize => "refused-size",
+        Offence::Oversize => "refused-oversize",
+        Offence::Malformed => "refused-malformed",
+        Offence::BadSignature => "refused-signature",
+        Offence::Forged => "refused-forged",
+        Offence::Stalled => "refused-stalled",
+        Offence::Flood => "refused-flood",
+        Offence::Fork => "refused-fork",
+        Offence::Outsider => "refused-outsider",
+        Offence::StaleTicket => "refused-ticket",
+        Offence::WrongRendition => "refused-rendition",
+    })
+    .into()
+}

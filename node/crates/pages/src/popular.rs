@@ -1,0 +1,88 @@
+//! The home page's lists of popular videos and of videos that their site has deleted.
+
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{error::ApiError, format::count, state::AppState};
+use horahora_search::{Found, Page, Query, Sort};
+use horahora_web::Card;
+
+use crate::card;
+
+/// Number of videos per list.
+const SHOWN: usize = 6;
+/// Number of videos that are looked up for a ranking, as some of them are in another list.
+const FOUND: usize = 2 * SHOWN;
+
+/// Lists that are shown before the newest videos. Each video is in only one of them.
+#[derive(Debug, Default)]
+pub(super) struct Rows {
+    /// Videos that the viewer can continue.
+    pub(super) unfinished: Vec<Card>,
+    /// Most watched on this node.
+    pub(super) here: Vec<Card>,
+    /// Most watched on all nodes.
+    pub(super) everywhere: Vec<Card>,
+    /// No longer on their original site, and saved here.
+    pub(super) rescued: Vec<Card>,
+}
+
+impl Rows {
+    /// Whether a video is in one of the lists.
+    pub(super) fn has(&self, video: &Card) -> bool {
+        let rows = [&self.unfinished, &self.here, &self.everywhere, &self.rescued];
+        rows.into_iter().flatten().any(|card| card.id == video.id)
+    }
+
+    /// The first videos that are not in another list yet.
+    fn others(&self, mut cards: Vec<Card>) -> Vec<Card> {
+        cards.retain(|card| !self.has(card));
+        cards.truncate(SHOWN);
+        cards
+    }
+}
+
+/// Adds the rankings for this viewer. One that would not fill a row is left out.
+pub(super) async fn add_rankings(state: &AppState, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
+    let (here, everywhere) = (popular(state, viewer, true).await?, popular(state, viewer, false).await?);
+    // If no video was watched on other nodes, both rankings are the same.
+    let same = |(one, other): (&Card, &Card)| one.id == other.id && one.views == other.views;
+    let differ = here.len() != everywhere.len() || !here.iter().zip(&everywhere).all(same);
+    let full = |cards: Vec<Card>| if cards.len() < SHOWN { Vec::new() } else { cards };
+    rows.here = full(rows.others(here));
+    if differ {
+        rows.everywhere = full(rows.others(everywhere));
+    }
+    Ok(())
+}
+
+/// Adds the videos that were saved from deletion, however small the archive is.
+pub(super) async fn add_rescued(state: &AppState, viewer: Viewer, rows: &mut Rows) -> Result<(), ApiError> {
+    let query = Query { gone: true, sees: viewer.sees(), ..Query::default() };
+    let found =
+        state.videos.found_rows(viewer, &state.search.find(query, Page { skip: 0, limit: FOUND }).await?)?;
+    rows.rescued =
+        rows.others(found.iter().map(|video| card(state, video)).filter(|card| card.rescued).collect());
+    Ok(())
+}
+
+/// The most watched videos that this viewer may see, by views on this node or on all nodes.
+async fn popular(state: &AppState, viewer: Viewer, here: bool) -> Result<Vec<Card>, ApiError> {
+    let (sort, recent) = match here {
+        true => (Sort::ViewsHere, &state.popular.here),
+        false => (Sort::Views, &state.popular.watched),
+    };
+    let find = async || {
+        let query = Query { sort, sees: viewer.sees(), ..Query::default() };
+        Ok(state.search.find(query, Page { skip: 0, limit: FOUND }).await?.ids)
+    };
+    let ids = recent.get(viewer, find).await?;
+    let mut cards = Vec::new();
+    for row in state.videos.found_rows(viewer, &Found { ids, ..Found::default() })? {
+        let tally = state.community.tally(&row.id)?;
+        let views = if here { tally.viewed_on(&state.key.node_id()) } else { tally.viewed() };
+        if views > 0 {
+            let views = count(usize::try_from(views).unwrap_or(usize::MAX), "count-views");
+            cards.push(Card { views: Some(views), ..card(state, &row) });
+        }
+    }
+    Ok(cards)
+}

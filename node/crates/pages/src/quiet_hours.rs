@@ -1,0 +1,57 @@
+//! The form that pauses and resumes the node, and the notice on the archive page.
+
+use axum::{
+    Form,
+    extract::State,
+    response::{IntoResponse, Redirect, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_net::bandwidth::{QuietPeriod, Why};
+use horahora_system::clock;
+use horahora_web::{Lede, StateView, tr};
+use serde::Deserialize;
+
+/// The fields of the form.
+#[derive(Debug, Deserialize)]
+pub(crate) struct QuietHoursForm {
+    /// `begin` or `end`.
+    r#do: String,
+    /// Number of hours. Empty to pause until someone resumes the node.
+    #[serde(default)]
+    hours: String,
+}
+
+/// `POST /settings/rest`
+pub(crate) async fn change(
+    State(state): Shared,
+    Form(asked): Form<QuietHoursForm>,
+) -> Result<Response, ApiError> {
+    let done = match (asked.r#do.as_str(), asked.hours.as_str()) {
+        ("begin", "") => state.settings.pause(None)?,
+        ("begin", hours) => state.settings.pause(Some(
+            hours.parse().map_err(|_| ApiError::bad("bad-change", "`hours` must be a number."))?,
+        ))?,
+        ("end", _) => state.settings.resume()?,
+        _ => return Err(ApiError::bad("bad-change", "`do` must be begin or end.")),
+    };
+    Ok((axum::Extension(done), Redirect::to("/archive")).into_response())
+}
+
+/// The first sentence of the archive page while the node is paused.
+pub(super) fn rest_lede(state: &AppState) -> Option<Lede> {
+    let QuietPeriod { until, why } = state.rest.now()?;
+    let rest = match why {
+        Why::Said => tr("rest-what"),
+        Why::Hours => tr("rest-what-hours"),
+        Why::Month => tr("rest-what-month"),
+    };
+    let lead = match until.map(|until| clock::local(until).ms / 60_000) {
+        _ if why == Why::Month => tr("rest-until-month"),
+        Some(minute) => tr("rest-until").with("time", format!("{:02}:{:02}", minute / 60, minute % 60)),
+        None => tr("rest-until-said"),
+    };
+    Some(Lede { state: StateView::of("paused"), lead: lead.into(), rest: rest.into() })
+}

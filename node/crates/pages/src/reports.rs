@@ -1,0 +1,117 @@
+//! The forms that report videos and comments, and the moderators' page of reports.
+
+use axum::{
+    Form,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_http::{
+    auth::audit::actor,
+    error::ApiError,
+    format::ago,
+    services::reports::{GivenAnswer, Reported},
+    state::{
+        AppState, Shared,
+        frame::{message_page, page_frame},
+    },
+};
+use horahora_protocol::community::What;
+use horahora_storage::tables::ReportRow;
+use horahora_web::{Desk, ReportView, ReportsPage, reports, tr, tr_find};
+
+use crate::watch_path;
+
+/// Number of answered reports on the page.
+const ANSWERED: usize = 50;
+
+/// `POST /watch/{video}/report`
+pub(crate) async fn form(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(reported): Form<Reported>,
+) -> Result<Response, ApiError> {
+    let to = watch_path(&state.videos.get(&id)?);
+    match state.reports.submit(&headers, &id, &reported).await {
+        Ok(_) => Ok(Redirect::to(&format!("{to}?reported=1")).into_response()),
+        Err(error) if error.status == StatusCode::BAD_REQUEST => {
+            let title = &tr("message-report").to_string();
+            Ok(message_page(&state, &headers, error.status, title, &error.said(), "needs-operator"))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// `GET /moderate/reports`
+pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    Ok(Html(reports(&reports_page(&state, &headers, None)?)).into_response())
+}
+
+/// `POST /moderate/reports`
+pub(crate) async fn answer_form(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(said): Form<GivenAnswer>,
+) -> Result<Response, ApiError> {
+    match state.reports.answer(&headers, &said.report, &said.text).await {
+        Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/reports")).into_response()),
+        Err(error) if error.status.is_client_error() => {
+            let page = reports_page(&state, &headers, Some(error.said()))?;
+            Ok((error.status, Html(reports(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// The navigation of the moderation pages, with the number of open items.
+pub(super) fn desk(state: &AppState, headers: &HeaderMap, here: &str) -> Result<Desk, ApiError> {
+    if !page_frame(state, headers).decides {
+        return Ok(Desk::default());
+    }
+    let open = state.moderation.reports()?.iter().filter(|(_, row)| row.answer.is_none()).count();
+    Ok(Desk { here: here.to_owned(), uploads: state.uploads.waiting()?.len(), reports: open })
+}
+
+fn reports_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    error: Option<String>,
+) -> Result<ReportsPage, ApiError> {
+    let all = state.moderation.reports()?;
+    let (answered, open): (Vec<_>, Vec<_>) = all.iter().partition(|(_, row)| row.answer.is_some());
+    let view = |rows: Vec<&(String, ReportRow)>| {
+        rows.into_iter().map(|(id, row)| report_view(state, id, row)).collect::<Result<Vec<_>, _>>()
+    };
+    Ok(ReportsPage {
+        frame: page_frame(state, headers),
+        desk: desk(state, headers, "reports")?,
+        open: view(open)?,
+        answered: view(answered.into_iter().take(ANSWERED).collect())?,
+        error,
+    })
+}
+
+pub(super) fn report_view(state: &AppState, id: &str, row: &ReportRow) -> Result<ReportView, ApiError> {
+    let video = state.catalogue.video(&row.video)?;
+    let place = row.comment.map(|comment| format!("#c-{comment}")).unwrap_or_default();
+    let said = row.comment.map(|act| state.community.said(&act)).transpose()?.flatten();
+    Ok(ReportView {
+        id: id.to_owned(),
+        href: video.as_ref().map(|video| format!("{}{place}", watch_path(video))),
+        title: video.map_or_else(|| row.video.to_string(), |video| video.title),
+        said: said.and_then(|said| match said.what {
+            What::Comment { text, .. } | What::Danmaku { text, .. } => Some(text),
+            What::Vote(_) | What::Erase { .. } => None,
+        }),
+        kind: kind_words(&row.kind),
+        text: row.text.clone(),
+        by: row.by_name.clone(),
+        when: ago(row.at.0),
+        answer: row.answer.as_ref().map(|answer| (actor(&answer.by), answer.text.clone())),
+    })
+}
+
+pub(super) fn kind_words(kind: &str) -> String {
+    tr_find(&format!("kind-{kind}")).unwrap_or_else(|| kind.to_owned())
+}

@@ -1,0 +1,95 @@
+//! Converts the options of a request to form fields and back.
+
+use horahora_http::{error::ApiError, format::date, services::archiving::apply_options};
+use horahora_protocol::request::{Options, Priority};
+use horahora_system::settings::written;
+use horahora_web::Wish;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+const MEGABYTE: u64 = 1_000_000;
+
+/// The fields of the form. Browsers do not send checkboxes that are off, so these fields are then empty.
+#[derive(Debug, Default, Deserialize)]
+pub(super) struct WishForm {
+    #[serde(default)]
+    follow: String,
+    #[serde(default)]
+    comments: String,
+    #[serde(default)]
+    words: String,
+    #[serde(default)]
+    newest: String,
+    #[serde(default)]
+    since: String,
+    #[serde(default)]
+    title: String,
+    #[serde(default)]
+    max_height: String,
+    #[serde(default)]
+    max_size: String,
+    #[serde(default)]
+    priority: String,
+}
+
+impl WishForm {
+    /// The options, validated like those of the API.
+    pub(crate) fn options(&self) -> Result<Options, ApiError> {
+        let text = |text: &str| if text.trim().is_empty() { Value::Null } else { json!(text.trim()) };
+        // The field is in MB.
+        let size = written::megabytes(&self.max_size).map(|size| json!(size.saturating_mul(MEGABYTE)));
+        let wanted = json!({
+            "follow": !self.follow.is_empty(),
+            "comments": !self.comments.is_empty(),
+            "media": self.words.is_empty(),
+            "newest": text(&self.newest),
+            "since": text(&self.since),
+            "title": text(&self.title),
+            "max_height": text(&self.max_height),
+            "priority": if self.priority.is_empty() { "usual" } else { self.priority.as_str() },
+            "max_bytes": size.unwrap_or_else(|_| text(&self.max_size)),
+        });
+        apply_options(&wanted, Options::default())
+    }
+
+    /// The fields as they were entered, to show them again after an error.
+    pub(crate) fn fields(&self, id: &str) -> Wish {
+        Wish {
+            id: id.to_owned(),
+            follow: !self.follow.is_empty(),
+            comments: !self.comments.is_empty(),
+            words: !self.words.is_empty(),
+            newest: self.newest.clone(),
+            since: self.since.clone(),
+            title: self.title.clone(),
+            max_height: self.max_height.clone(),
+            max_size: self.max_size.clone(),
+            priority: self.priority.clone(),
+        }
+    }
+}
+
+/// The form fields for some options.
+pub(super) fn of(id: &str, options: &Options) -> Wish {
+    let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
+    Wish {
+        id: id.to_owned(),
+        follow: options.follow,
+        comments: options.comments,
+        words: !options.media,
+        newest: number(options.newest.map(u64::from)),
+        since: options.since.map(|at| date(at.0)).unwrap_or_default(),
+        title: options.title.clone().unwrap_or_default(),
+        max_height: number(options.max_height.map(u64::from)),
+        max_size: number(options.max_bytes.map(|bytes| bytes / MEGABYTE)),
+        priority: priority(options.priority).to_owned(),
+    }
+}
+
+fn priority(priority: Priority) -> &'static str {
+    match priority {
+        Priority::Low => "low",
+        Priority::Usual => "usual",
+        Priority::High => "high",
+    }
+}

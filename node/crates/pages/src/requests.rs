@@ -1,0 +1,166 @@
+//! The page of a single request, with its forms.
+
+use axum::{
+    Form,
+    extract::{Path, Query, State},
+    http::HeaderMap,
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::requests::RequestView;
+use horahora_http::{
+    error::ApiError,
+    format::{reason_details, reason_text, translated},
+    params::{cursor, cursor_text},
+    services::archiving::{request_id, unknown_request},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_protocol::request::Stand;
+use horahora_sources::is_too_old;
+use horahora_storage::tables::{Code, State as VideoState, VideoRow};
+use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
+use serde::Deserialize;
+
+use crate::{PageOptions, archive::request_view, request_options::WishForm, watch_path};
+
+/// Number of videos per page.
+const VIDEOS: usize = 100;
+/// Number of videos of a request that are searched for missing ones. Longer lists are rare, and each row costs a read.
+const SEARCHED: usize = 1_000;
+
+/// `GET /archive/{id}`: a request with the state of each of its videos.
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+    Query(view): Query<PageOptions>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let cid = request_id(&id)?;
+    let request = state.requests.get(&cid)?.ok_or_else(unknown_request)?;
+    let after = view.after.as_deref().map(cursor).transpose()?;
+    let (videos, next) = state.requests.videos(&cid, after.as_deref(), VIDEOS)?;
+    let line = |video: &VideoRow| JobRow {
+        id: video.id.to_string(),
+        title: video.title.clone(),
+        href: Some(watch_path(video)),
+        what: video.id.to_string(),
+        doing: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+        details: reason_details(video.code, video.reason.as_ref()),
+        progress: None,
+        state: StateView::of(video.state.name()),
+    };
+    let path = format!("/archive/{id}");
+    let from = view.after.map(|after| format!("&after={after}")).unwrap_or_default();
+    let left_out = request.left_out.clone().unwrap_or_default();
+    let page = RequestPage {
+        frame: page_frame(&state, &headers),
+        here: format!("{path}?fragment=live{from}"),
+        row: request_view(&state, &request, viewer, VIDEOS)?,
+        videos: videos
+            .iter()
+            .filter(|row| state.visibility.shows(viewer, row).unwrap_or(false))
+            .map(line)
+            .collect(),
+        more: next.map(|key| format!("{path}?after={}", cursor_text(&key))),
+        left_out_more: left_out.count.saturating_sub(left_out.first.len() as u64),
+        left_out: left_out.first.into_iter().map(|(name, why)| (name, translated(&why))).collect(),
+    };
+    let html = if view.fragment.is_some() {
+        horahora_web::request_live(&page)
+    } else {
+        horahora_web::request(&page)
+    };
+    Ok(Html(html).into_response())
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct RequestForm {
+    /// `pause`, `resume`, `retry`, `subscribe`, `edit` or `remove`.
+    #[serde(rename = "do")]
+    what: String,
+    #[serde(flatten)]
+    wish: WishForm,
+}
+
+/// `POST /archive/{id}`: the buttons of a request.
+pub(crate) async fn change(
+    State(state): Shared,
+    Path(id): Path<String>,
+    Form(change): Form<RequestForm>,
+) -> Result<Response, ApiError> {
+    let cid = request_id(&id)?;
+    match change.what.as_str() {
+        "pause" => state.requests.change(&cid, Some(Stand::Paused), None).await?,
+        "resume" => state.requests.change(&cid, Some(Stand::Active), None).await?,
+        "remove" => state.requests.change(&cid, Some(Stand::Removed), None).await?,
+        "edit" => state.requests.change(&cid, None, Some(change.wish.options()?)).await?,
+        "retry" => state.requests.retry(&cid).await?,
+        "subscribe" => state.requests.want_too(&cid).await?,
+        _ => {
+            let message = "`do` must be pause, resume, retry, subscribe, edit or remove.";
+            return Err(ApiError::bad("bad-stand", message));
+        }
+    }
+    Ok(Redirect::to(&format!("/archive#request-{id}")).into_response())
+}
+
+/// The videos of a request that could not be archived.
+#[derive(Debug, Default)]
+pub(super) struct Missing {
+    pub(super) first: Vec<MissingVideo>,
+    pub(super) count: u64,
+    /// Number of videos that are left out on purpose, for example by the options of the request.
+    pub(super) skipped: u64,
+}
+
+/// Finds the videos of a list that could not be archived, and names up to `named` of them.
+pub(super) fn missing(
+    state: &AppState,
+    request: &RequestView,
+    viewer: Viewer,
+    named: usize,
+) -> Result<Missing, ApiError> {
+    let mut missing = Missing { count: request.counts.failed, ..Missing::default() };
+    if missing.count == 0 || request.count < 2 {
+        return Ok(Missing::default());
+    }
+    let (videos, _) = state.requests.videos(&request_id(&request.id)?, None, SEARCHED)?;
+    for video in videos.iter().filter(|video| has_failed(video) && !is_too_old(video)) {
+        if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
+            missing.skipped += 1;
+        } else if missing.first.len() < named && state.visibility.shows(viewer, video)? {
+            missing.first.push(MissingVideo {
+                title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
+                href: watch_path(video),
+                why: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
+                details: reason_details(video.code, video.reason.as_ref()),
+                step: next_step(video.code, viewer, &request.id),
+            });
+        }
+    }
+    missing.count = missing.count.saturating_sub(missing.skipped);
+    Ok(missing)
+}
+
+fn has_failed(video: &VideoRow) -> bool {
+    let failed = matches!(
+        video.state,
+        VideoState::NeedsOperator | VideoState::Failed | VideoState::Gone | VideoState::Refused
+    );
+    failed && video.code != Some(Code::Parts)
+}
+
+/// Link to what helps against a failure, if this viewer can do it. The text of a failure names the other ways.
+pub(super) fn next_step(code: Option<Code>, viewer: Viewer, request: &str) -> Option<NextStep> {
+    let (rank, text, href) = match code? {
+        Code::Gone | Code::Legal => (Rank::Viewer, "step-upload", "/upload".to_owned()),
+        Code::Login => (Rank::Admin, "step-cookies", "/sites#cookies".to_owned()),
+        Code::Geo => (Rank::Admin, "step-proxy", "/settings".to_owned()),
+        Code::Approval => (Rank::Moderator, "step-review", "/moderate".to_owned()),
+        Code::Unwanted => (Rank::Moderator, "step-options", format!("/archive/{request}#change")),
+        _ => return None,
+    };
+    viewer.is(rank).then(|| NextStep { text: tr(text).into(), href })
+}

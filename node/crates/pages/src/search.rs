@@ -1,0 +1,187 @@
+//! The search page.
+
+use axum::{
+    extract::{RawQuery, State},
+    http::HeaderMap,
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    format,
+    queries::search::{DEEPEST, SearchQuery},
+    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+};
+use horahora_search::{Found, Length, Page, Sort};
+use horahora_storage::tables::VideoRow;
+use horahora_system::{clock, links};
+use horahora_web::{Check, Choice, PageLink, SearchPage, tr};
+use url::form_urlencoded;
+
+use crate::{
+    following::follow_button,
+    search::words::{group_term, lede, terms},
+};
+
+mod words;
+
+/// Number of tags per search result.
+const TAGS: usize = 6;
+
+/// `GET /search`
+pub(crate) async fn page(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    RawQuery(raw): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let asked = SearchQuery::read(raw.as_deref())?;
+    asked.check_group(&state.visibility, viewer)?;
+    // The search box also accepts links. They lead to the archive page.
+    if let Some(text) = link_in(&asked.text) {
+        let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
+        return Ok(Redirect::to(&format!("/archive?url={url}")).into_response());
+    }
+    let begun = clock::now();
+    let found = state.search.find(asked.query(viewer), asked.window()).await?;
+    // The filter lists all sites, also those that are not selected.
+    let all = SearchQuery { sites: Vec::new(), ..asked.clone() };
+    let sites = match asked.sites.is_empty() {
+        true => found.sites.clone(),
+        false => state.search.find(all.query(viewer), Page { skip: 0, limit: 1 }).await?.sites,
+    };
+    let took = clock::now().ms_since(begun);
+    // Do not reveal the name of a creator without visible videos.
+    let by = asked.by.as_ref().filter(|_| found.total > 0);
+    let by = by.map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
+    let videos = state.videos.found_rows(viewer, &found)?;
+    let mut frame = page_frame(&state, &headers);
+    frame.query.clone_from(&asked.text);
+    let page = SearchPage {
+        frame,
+        lede: lede(&asked, &found, took),
+        terms: terms(&asked, by.as_deref()).into_iter().chain(group_term(&state, &asked)).collect(),
+        group: asked.group.clone().unwrap_or_default(),
+        sites: sites
+            .into_iter()
+            .map(|(site, count)| check(&site, &site, Some(count), asked.sites.contains(&site)))
+            .collect(),
+        lengths: lengths(&asked, &found),
+        from: asked.from.map(|year| year.to_string()).unwrap_or_default(),
+        to: asked.to.map(|year| year.to_string()).unwrap_or_default(),
+        gone: asked.gone,
+        by: asked.by.as_ref().map(|(site, id)| format!("{site}/{id}")).unwrap_or_default(),
+        sorts: sorts(asked.sort),
+        videos: videos.iter().map(|video| card(&state, video)).collect(),
+        pages: pages_of(&asked, found.total),
+        next: next(&asked, found.total),
+        at: asked.href(),
+        feed: asked.feed_href(),
+        follow: follow_button(&state, &headers, &asked, "search")?,
+        filters: asked.filters(),
+        plain: asked.text.is_empty() && asked.filters() == 0,
+    };
+    Ok(Html(horahora_web::search(&page)).into_response())
+}
+
+/// The link in a text, or the whole text if it has several links. None if it is a normal search.
+fn link_in(text: &str) -> Option<String> {
+    let links = links::read(text);
+    // Titles can also contain site names such as example.com.
+    let is_title = links.words && !text.contains("://");
+    match links.found.as_slice() {
+        [] => None,
+        _ if is_title => None,
+        [only] => Some(only.clone()),
+        _ => Some(text.to_owned()),
+    }
+}
+
+fn card(state: &AppState, video: &VideoRow) -> horahora_web::Card {
+    let tags = video.tags.iter().take(TAGS).cloned().collect();
+    horahora_web::Card {
+        tags,
+        year: video.published_at.map(|at| format::date(at.0)),
+        ..crate::card(state, video)
+    }
+}
+
+fn check(value: &str, label: &str, count: Option<u64>, on: bool) -> Check {
+    Check {
+        value: value.to_owned(),
+        label: label.to_owned(),
+        count: count.map(|count| count.to_string()),
+        on,
+    }
+}
+
+fn lengths(asked: &SearchQuery, found: &Found) -> Vec<Check> {
+    let labels = ["length-short", "length-medium", "length-long"];
+    let any = std::iter::once(check("any", &tr("length-any").to_string(), None, asked.length.is_none()));
+    // The search does not count the other lengths if one is selected.
+    let counted = |at: usize| asked.length.is_none().then_some(found.lengths[at]);
+    let each = Length::ALL.iter().zip(labels).enumerate();
+    any.chain(each.map(|(at, ((name, one), label))| {
+        check(name, &tr(label).to_string(), counted(at), asked.length == Some(*one))
+    }))
+    .collect()
+}
+
+fn sorts(chosen: Sort) -> Vec<Choice> {
+    let labels = [
+        "sort-relevance",
+        "sort-archived",
+        "sort-newest",
+        "sort-oldest",
+        "sort-longest",
+        "sort-shortest",
+        "sort-views",
+        "sort-here",
+        "sort-rated",
+    ];
+    let one = |((name, sort), label): (&(&str, Sort), &'static str)| Choice {
+        value: (*name).to_owned(),
+        label: tr(label).into(),
+        chosen: *sort == chosen,
+    };
+    Sort::ALL.iter().zip(labels).map(one).collect()
+}
+
+fn last_page(asked: &SearchQuery, total: u64) -> usize {
+    usize::try_from(total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(asked.limit)
+}
+
+/// Links to the pages near the current one.
+fn pages_of(asked: &SearchQuery, total: u64) -> Vec<PageLink> {
+    let last = last_page(asked, total);
+    let from = asked.page.saturating_sub(2).max(1);
+    let one = |number| PageLink {
+        number,
+        href: SearchQuery { page: number, ..asked.clone() }.href(),
+        here: number == asked.page,
+    };
+    (from..=last.min(from + 4)).map(one).collect()
+}
+
+fn next(asked: &SearchQuery, total: u64) -> Option<String> {
+    (asked.page < last_page(asked, total))
+        .then(|| SearchQuery { page: asked.page + 1, ..asked.clone() }.href())
+}
+
+/// A description of a search: first the keywords, then the filters.
+pub(super) fn words(state: &AppState, asked: &SearchQuery) -> Result<String, ApiError> {
+    let by = asked.by.as_ref().map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
+    let words = terms(asked, by.as_deref()).into_iter();
+    let mut all: Vec<_> = words
+        .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })
+        .collect();
+    all.extend((!asked.sites.is_empty()).then(|| {
+        let or = format!(" {} ", tr("words-or"));
+        tr("words-on").with("sites", asked.sites.join(&or)).into()
+    }));
+    let length = lengths(asked, &Found::default()).into_iter().find(|one| one.on && one.value != "any");
+    all.extend(length.map(|length| length.label.to_lowercase()));
+    all.extend(asked.from.map(|year| tr("words-from").with("year", year.to_string()).into()));
+    all.extend(asked.to.map(|year| tr("words-until").with("year", year.to_string()).into()));
+    all.extend(asked.gone.then(|| tr("words-gone").into()));
+    Ok(all.join(", "))
+}

@@ -1,0 +1,63 @@
+//! The form with which moderators hide several videos at once or edit their tags.
+
+use axum::{
+    extract::State,
+    http::HeaderMap,
+    response::{IntoResponse, Redirect, Response},
+};
+use bytes::Bytes;
+use horahora_app::moderation::Decision;
+use horahora_http::{
+    auth::{
+        audit::{ActionText, why},
+        client::local,
+    },
+    error::ApiError,
+    state::{AppState, Shared},
+};
+use horahora_protocol::moderation::{Action, Target};
+use horahora_web::tr;
+
+/// `POST /moderate/several`: forms of the search page and the watch page. Fields can occur several times, so the body is parsed here.
+pub(crate) async fn form(
+    State(state): Shared,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, ApiError> {
+    let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
+    let all = |name: &str| -> Vec<String> {
+        fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect()
+    };
+    let first = |name: &str| all(name).into_iter().next().unwrap_or_default();
+    let (videos, tags) = (all("video"), |name: &str| tags_of(&all(name).join(",")));
+    let done = match first("do").as_str() {
+        "tags" => state.decisions.retag(&videos, tags("add"), tags("remove")).await?,
+        "hide" => hide_all(&state, &headers, &videos, &first("reason")).await?,
+        _ => return Err(ApiError::bad("bad-change", "`do` must be tags or hide.")),
+    };
+    Ok((axum::Extension(done), Redirect::to(local(Some(&first("back"))))).into_response())
+}
+
+/// Splits a text of tags at its commas.
+fn tags_of(text: &str) -> Vec<String> {
+    text.split([',', '、']).map(|tag| tag.trim().to_owned()).filter(|tag| !tag.is_empty()).collect()
+}
+
+async fn hide_all(
+    state: &AppState,
+    headers: &HeaderMap,
+    videos: &[String],
+    reason: &str,
+) -> Result<ActionText, ApiError> {
+    let ids = state.videos.selected(videos)?;
+    let (by, reason) = (state.auth.sender_name(headers), reason.trim().to_owned());
+    let done = ActionText::new(|| {
+        tr("did-hide").with("what", state.videos.describe_selection(&ids)).with("why", why(&reason))
+    });
+    for id in ids {
+        let (target, action) = (Target::Video(id), Action::Hide);
+        let decision = Decision { target, action, reason: reason.clone(), by: by.clone(), tell: false };
+        state.measures.decide(decision).await?;
+    }
+    Ok(done)
+}

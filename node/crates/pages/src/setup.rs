@@ -1,0 +1,247 @@
+//! The set-up form for a new node: account, name, disk space and group. After an error the form is shown again with its input.
+//! Steps that were already done can safely be repeated.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    Form,
+    extract::State,
+    http::{HeaderMap, HeaderValue, header},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{RegistrationPolicy, SignUp};
+use horahora_http::{
+    auth::{
+        audit::{ActionText, RestartAfterwards},
+        sign_up::Credentials,
+    },
+    error::ApiError,
+    format::translated,
+    state::{AppState, Shared, frame::page_frame},
+};
+use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, Feeds, MembershipError};
+use horahora_net::Joining;
+use horahora_system::{
+    disk::size,
+    settings::{Publish, written::gigabytes},
+};
+use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, tr};
+use serde::Deserialize;
+
+use crate::{groups::extra_copies, join::preview, messages::restart_page};
+
+const MB_OF_GB: f64 = 1_000.0;
+
+/// `GET /setup`
+pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    if !is_new(&state)? {
+        return Ok(Redirect::to("/settings").into_response());
+    }
+    let house = state.people.house()?;
+    let room = state.config.space.room().ok();
+    let form = SetupForm {
+        node: state.name.clone(),
+        total: state.config.space.limit().map_or_else(String::new, |limit| (limit as f64 / 1e9).to_string()),
+        keep_free: room.map_or_else(String::new, |room| (room.keep_free as f64 / 1e9).to_string()),
+        smaller: state.config.encoders > 0,
+        sign_up: house.sign_up.name().to_owned(),
+        visitors: house.visitors,
+        group: "alone".to_owned(),
+        private: true,
+        copies: (DEFAULT_EXTRA_COPIES + 1).to_string(),
+        publish: state.config.given.sets("publish") && state.jobs.audience().publishes() != Publish::Nothing,
+        ..SetupForm::default()
+    };
+    Ok(Html(view(&setup_page(&state, &headers, form, None))).into_response())
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct SetupFields {
+    person: String,
+    password: String,
+    node: String,
+    total: String,
+    keep_free: String,
+    smaller: String,
+    sign_up: String,
+    visitors: String,
+    group: String,
+    group_name: String,
+    private: String,
+    ticket: String,
+    publish: String,
+    total_copies: String,
+    /// Not empty if the group of the ticket is shown before the node joins it.
+    preview: String,
+}
+
+/// `POST /setup`
+pub(crate) async fn begin(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(typed): Form<SetupFields>,
+) -> Result<Response, ApiError> {
+    if !is_new(&state)? {
+        return Ok(Redirect::to("/settings").into_response());
+    }
+    match set_up(&state, &headers, &typed).await {
+        Ok(mut response) => {
+            response.extensions_mut().insert(ActionText::new(|| tr("did-setup")));
+            Ok(response)
+        }
+        Err(error) if error.status.is_client_error() => {
+            let form = SetupForm {
+                person: typed.person,
+                node: typed.node,
+                total: typed.total,
+                keep_free: typed.keep_free,
+                smaller: typed.smaller != "no",
+                sign_up: typed.sign_up,
+                visitors: !typed.visitors.is_empty(),
+                group: typed.group,
+                group_name: typed.group_name,
+                private: !typed.private.is_empty(),
+                ticket: typed.ticket,
+                publish: typed.publish == "public-videos",
+                copies: typed.total_copies,
+            };
+            let mut page = setup_page(&state, &headers, form, Some(error.said()));
+            page.wrong = wrong_field(error.code, &page.form).to_owned();
+            Ok((error.status, Html(view(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// The form's field to which an error belongs. Empty if it belongs to none.
+fn wrong_field(code: &str, form: &SetupForm) -> &'static str {
+    match code {
+        "bad-person-name" | "name-taken" => "person",
+        "bad-password" => "password",
+        "bad-ticket" | "ticket-expired" => "ticket",
+        "bad-setting" if !form.total.trim().is_empty() && gigabytes(&form.total).is_err() => "total",
+        "bad-setting" => "keep_free",
+        _ => "",
+    }
+}
+
+/// Whether the node has no accounts yet.
+pub(super) fn is_new(state: &AppState) -> Result<bool, ApiError> {
+    Ok(state.people.all()?.is_empty())
+}
+
+fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Option<String>) -> SetupPage {
+    let room = state.config.space.room().ok();
+    SetupPage {
+        frame: page_frame(state, headers),
+        form,
+        disk: room.map_or_else(String::new, |room| {
+            tr("setup-room").with("total", size(room.total)).with("free", size(room.free)).into()
+        }),
+        publish_fixed: state.config.given.sets("publish"),
+        name_fixed: state.config.given.sets("name"),
+        room_fixed: state.config.given.sets("keep_free_mb"),
+        total_fixed: state.config.given.sets("total_gb"),
+        error,
+        wrong: String::new(),
+    }
+}
+
+async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> Result<Response, ApiError> {
+    let wish = typed.group.as_str();
+    // A mistyped ticket can be corrected in the form, but only before the account exists.
+    if wish == "ticket" {
+        Feeds::read_ticket(&typed.ticket)?;
+    }
+    let copies = if wish == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
+    let settings = wanted(state, typed)?;
+    let house = RegistrationPolicy {
+        sign_up: SignUp::of(&typed.sign_up).unwrap_or_default(),
+        visitors: !typed.visitors.is_empty(),
+        ..state.people.house()?
+    };
+    state.settings.set(&settings)?;
+    let account = Credentials::of(&typed.person, &typed.password);
+    let (_, cookie) = state.accounts.create(&account, headers).await?;
+    state.people.set_house(house).await?;
+    // The answer also covers videos that were archived before the set-up.
+    if settings.get("publish").is_some_and(|publish| publish == "nothing") {
+        state.sharing.withdraw_all(false).await.map_err(MembershipError::from)?;
+    }
+    // The next page is for the new account, whose session begins with this response.
+    let mut logged_in = headers.clone();
+    let session = cookie.split(';').next().unwrap_or_default();
+    logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
+    if wish == "ticket" && !typed.preview.is_empty() {
+        let page = preview(state, &logged_in, &typed.ticket).await?;
+        let restart = (!state.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
+        return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());
+    }
+    let group = match wish {
+        "new" => state.feeds.create(&typed.group_name, !typed.private.is_empty(), copies).await.map(|_| None),
+        "ticket" => state.sync.join(&typed.ticket).await.map(|joining| match joining {
+            Joining::Refused(why) => Some(translated(&why)),
+            Joining::Joined(_) | Joining::Waiting(_) => None,
+        }),
+        _ => Ok(None),
+    };
+    let trouble = group.unwrap_or_else(|error| Some(ApiError::from(error).said()));
+    let page = match trouble {
+        // The account exists now, so the form cannot be used again. The group can be joined on the nodes page.
+        Some(why) => {
+            let mut message = tr("setup-trouble").with("why", why).to_string();
+            if !state.config.waiting()?.is_empty() {
+                message = format!("{message} {}", tr("setup-restart"));
+            }
+            let page = MessagePage {
+                frame: page_frame(state, &logged_in),
+                title: tr("setup-made").into(),
+                message,
+                action: Some((tr("nav-nodes").into(), "/nodes".to_owned())),
+                state: StateView::of("needs-operator"),
+                again: None,
+            };
+            Html(horahora_web::message(&page)).into_response()
+        }
+        None if !state.config.waiting()?.is_empty() => restart_page(state, headers, "/"),
+        None => Redirect::to("/").into_response(),
+    };
+    Ok(([(header::SET_COOKIE, cookie)], page).into_response())
+}
+
+/// The settings that differ from the current ones.
+fn wanted(state: &AppState, typed: &SetupFields) -> Result<BTreeMap<String, String>, ApiError> {
+    let mut wanted = BTreeMap::new();
+    let given = &state.config.given;
+    let node = typed.node.trim();
+    if !given.sets("name") && !node.is_empty() && node != state.name {
+        wanted.insert("name".to_owned(), node.to_owned());
+    }
+    if !given.sets("total_gb") && !typed.total.trim().is_empty() {
+        let gb = gigabytes(&typed.total).map_err(|_| {
+            let text = || tr("error-total");
+            ApiError::bad("bad-setting", text()).with_text(text())
+        })?;
+        wanted.insert("total_gb".to_owned(), gb.to_string());
+    }
+    let now = state.config.space.room().map_or(0.0, |room| room.keep_free as f64 / 1e6);
+    if !given.sets("keep_free_mb") && !typed.keep_free.trim().is_empty() {
+        let gb = gigabytes(&typed.keep_free).map_err(|_| {
+            let text = || tr("error-keep-free");
+            ApiError::bad("bad-setting", text()).with_text(text())
+        })?;
+        let mb = (gb * MB_OF_GB).round();
+        if (mb - now).abs() >= 1.0 {
+            wanted.insert("keep_free_mb".to_owned(), format!("{mb:.0}"));
+        }
+    }
+    if !given.sets("publish") && !typed.publish.is_empty() {
+        wanted.insert("publish".to_owned(), typed.publish.clone());
+    }
+    let smaller = typed.smaller != "no";
+    if !given.sets("encoders") && smaller != (state.config.encoders > 0) {
+        wanted.insert("encoders".to_owned(), if smaller { String::new() } else { "0".to_owned() });
+    }
+    Ok(wanted)
+}

@@ -1,0 +1,277 @@
+//! Content for other sites and programs: feeds (Atom, RFC 4287), oEmbed (oembed.com 1.0), the embedded player, and link previews (the
+//! Open Graph protocol).
+
+use std::{fmt::Write as _, time::Duration};
+
+use axum::{
+    Json,
+    extract::{Path, Query, RawQuery, State},
+    http::{HeaderMap, StatusCode, header},
+    response::{Html, IntoResponse, Response},
+};
+use horahora_http::{
+    auth::client::base,
+    error::ApiError,
+    oembed::Embedded,
+    queries::search::SearchQuery,
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+use horahora_search::{Page, Sort};
+use horahora_storage::tables::VideoRow;
+use horahora_web::Share;
+use serde::Deserialize;
+
+use crate::{
+    share::ids::{Ids, feed_ids},
+    watch::watch_page,
+    watch_path,
+};
+
+mod ids;
+
+pub use ids::begin_feed_ids;
+
+/// Number of entries in a feed.
+const ENTRIES: usize = 50;
+/// Content security policy of the embedded player. Any page may embed it.
+const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; style-src 'self'; script-src 'self'; \
+    connect-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors *";
+/// Default size of the embedded player, in pixels.
+const SIZE: (u32, u32) = (640, 360);
+/// Maximum time to wait for a thumbnail that is on another node.
+const POSTER_WITHIN: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct OembedQuery {
+    url: String,
+    format: Option<String>,
+    maxwidth: Option<u32>,
+    maxheight: Option<u32>,
+}
+
+/// `GET /oembed?url=…`
+pub(crate) async fn oembed(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(wanted): Query<OembedQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Embedded>, ApiError> {
+    if wanted.format.is_some_and(|format| !["", "json"].contains(&format.as_str())) {
+        let message = "Only JSON is supported. Set `format` to json, or leave it out.";
+        return Err(ApiError::new(StatusCode::NOT_IMPLEMENTED, "json-only", message));
+    }
+    let unknown = || ApiError::not_found("unknown-video", "This node does not have this video.");
+    let path = url::Url::parse(&wanted.url).map(|url| url.path().to_owned()).map_err(|_| unknown())?;
+    let id = path.strip_prefix("/watch/").ok_or_else(unknown)?;
+    let row = state.videos.get(&percent_encoding::percent_decode_str(id).decode_utf8_lossy())?;
+    if !state.visibility.shows(viewer, &row)? || row.manifest.is_none() {
+        return Err(unknown());
+    }
+    let width = wanted.maxwidth.unwrap_or(SIZE.0).min(SIZE.0);
+    let height = (width * SIZE.1 / SIZE.0).min(wanted.maxheight.unwrap_or(SIZE.1));
+    let base = base(&headers);
+    let most = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
+    // oEmbed requires all three thumbnail fields or none.
+    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
+    let source = format!("{base}{}", embed_path(&row));
+    Ok(Json(Embedded {
+        version: "1.0".to_owned(),
+        r#type: "video".to_owned(),
+        thumbnail_url: poster(&base, &row).filter(|_| thumbnail.is_some()),
+        thumbnail_width: thumbnail.map(|size| size.0),
+        thumbnail_height: thumbnail.map(|size| size.1),
+        title: row.title,
+        author_name: row.creator,
+        provider_name: state.name.clone(),
+        provider_url: base,
+        width,
+        height,
+        html: frame_html(&source, width, height),
+    }))
+}
+
+/// `GET /embed/{video}`
+pub(crate) async fn embed(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let row = state.videos.get(&id)?;
+    let page = watch_page(&state, &row, &headers).await?;
+    Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], Html(horahora_web::embed(&page))).into_response())
+}
+
+/// `GET /feeds/search.atom`: the results of a search as a feed, recently archived videos first.
+pub(crate) async fn atom(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    RawQuery(raw): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let mut asked = SearchQuery::read(raw.as_deref())?;
+    if asked.sort == Sort::Relevance {
+        asked.sort = Sort::Added;
+    }
+    asked.check_group(&state.visibility, viewer)?;
+    let found = state.search.find(asked.query(viewer), Page { skip: 0, limit: ENTRIES }).await?;
+    let rows = state.videos.found_rows(viewer, &found)?;
+    let title =
+        if asked.text.is_empty() { state.name.clone() } else { format!("{} · {}", asked.text, state.name) };
+    let feed = feed(&base(&headers), feed_ids(&state)?, &asked, &title, &rows);
+    Ok(([(header::CONTENT_TYPE, "application/atom+xml; charset=utf-8")], feed).into_response())
+}
+
+fn feed(base: &str, ids: Ids, asked: &SearchQuery, title: &str, rows: &[VideoRow]) -> String {
+    let own = format!("{base}{}", asked.feed_href());
+    let updated = rows.iter().map(|row| row.added.0).max().unwrap_or(0);
+    let mut text = format!(
+        "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<feed xmlns=\"http://www.w3.org/2005/Atom\"><id>{id}</id><title>{}</title>\
+         <updated>{}</updated><link rel=\"self\" href=\"{}\"/><link href=\"{}\"/>\n",
+        escape(title),
+        time(updated),
+        escape(&own),
+        escape(&format!("{base}{}", asked.href())),
+        id = escape(&ids.feed(&asked.feed_href(), &own)),
+    );
+    for row in rows {
+        let link = escape(&format!("{base}{}", watch_path(row)));
+        let published =
+            row.published_at.map(|at| format!("<published>{}</published>", time(at.0))).unwrap_or_default();
+        let author = escape(row.creator.as_deref().unwrap_or(row.id.site()));
+        let tags: String =
+            row.tags.iter().map(|tag| format!("<category term=\"{}\"/>", escape(tag))).collect();
+        let _ = writeln!(
+            text,
+            "<entry><id>{}</id><title>{}</title><updated>{}</updated>{published}<author><name>{author}</name></author>\
+             <link href=\"{link}\"/>{tags}</entry>",
+            escape(&ids.entry(base, row)),
+            escape(&row.title),
+            time(row.added.0),
+        );
+    }
+    text + "</feed>\n"
+}
+
+/// RFC 3339.
+fn time(ms: u64) -> String {
+    let at =
+        i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()).unwrap_or_default();
+    at.to_string()
+}
+
+/// Escapes text for XML elements and attributes. Characters that XML does not allow become spaces.
+fn escape(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for letter in text.chars() {
+        match letter {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            letter if letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}') => out.push(' '),
+            letter => out.push(letter),
+        }
+    }
+    out
+}
+
+fn embed_path(row: &VideoRow) -> String {
+    format!("/embed/{}", row.id.in_path())
+}
+
+fn poster(base: &str, row: &VideoRow) -> Option<String> {
+    row.manifest.filter(|_| row.poster).map(|cid| format!("{base}/media/{cid}/poster.jpg"))
+}
+
+fn frame_html(source: &str, width: u32, height: u32) -> String {
+    format!(
+        "<iframe src=\"{source}\" width=\"{width}\" height=\"{height}\" allow=\"fullscreen\" frameborder=\"0\"></iframe>"
+    )
+}
+
+/// Width and height of a video's thumbnail. None if another node has it and does not send it in time.
+async fn poster_size(state: &AppState, row: &VideoRow) -> Option<(u32, u32)> {
+    let cid = row.manifest.filter(|_| row.poster)?.to_string();
+    let read = async {
+        let manifest = state.media.manifest(&cid).await.ok()?;
+        state.media.read(manifest.poster.as_ref()?, state.media.source(&cid).ok()?).await.ok()
+    };
+    let bytes = tokio::time::timeout(POSTER_WITHIN, read).await.ok()??;
+    let size = imagesize::blob_size(&bytes).ok()?;
+    Some((size.width.try_into().ok()?, size.height.try_into().ok()?))
+}
+
+/// Addresses for sharing a video on other sites.
+pub(super) fn share(row: &VideoRow, headers: &HeaderMap) -> Share {
+    let base = base(headers);
+    let url = format!("{base}{}", watch_path(row));
+    let query = url::form_urlencoded::Serializer::new(String::new()).append_pair("url", &url).finish();
+    Share {
+        poster: poster(&base, row),
+        oembed: format!("{base}/oembed?{query}"),
+        embed: frame_html(&format!("{base}{}", embed_path(row)), SIZE.0, SIZE.1),
+        url,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{NodeKey, Timestamp};
+
+    use super::*;
+
+    #[test]
+    fn a_feed_is_valid_xml_with_any_title() {
+        let id = "niconico:sm9".parse().unwrap();
+        let mut row = VideoRow::queued(
+            id,
+            "a < b & \"c\" \u{1}".to_owned(),
+            String::new(),
+            horahora_protocol::Timestamp(0),
+        );
+        row.tags = vec!["<x>".to_owned()];
+        let asked = SearchQuery::read(Some("q=%3Cscript%3E&site=niconico")).unwrap();
+        let ids = Ids { since: Timestamp(0), node: NodeKey::from_secret(&[1; 32]).node_id() };
+        let text = feed("http://127.0.0.1", ids, &asked, "<script>", &[row]);
+        let read = roxmltree::Document::parse(&text).unwrap();
+        let entry = read.descendants().find(|node| node.has_tag_name("entry")).unwrap();
+        let of = |name: &str| {
+            entry
+                .children()
+                .find(|node| node.tag_name().name() == name)
+                .and_then(|node| node.text())
+                .unwrap_or("")
+        };
+        assert_eq!(
+            (of("title"), of("updated"), of("id")),
+            ("a < b & \"c\"  ", "1970-01-01T00:00:00Z", "urn:uuid:c5766d99-0b2c-8790-94c9-ff99538ecee9")
+        );
+        assert!(text.contains("/feeds/search.atom?q=%3Cscript%3E&amp;site=niconico"), "{text}");
+    }
+    #[test]
+    fn ids_do_not_depend_on_the_host_name() {
+        let row = |name: &str, added: u64| {
+            VideoRow::queued(name.parse().unwrap(), String::new(), String::new(), Timestamp(added))
+        };
+        let rows = [row("niconico:sm9", 5), row("niconico:sm10", 20)];
+        let asked = SearchQuery::read(Some("q=a")).unwrap();
+        let node = NodeKey::from_secret(&[1; 32]).node_id();
+        let ids = |base: &str, since: u64| {
+            let text = feed(base, Ids { since: Timestamp(since), node }, &asked, "", &rows);
+            let read = roxmltree::Document::parse(&text).unwrap();
+            let all = read.descendants().filter(|one| one.has_tag_name("id")).filter_map(|id| id.text());
+            all.map(str::to_owned).collect::<Vec<_>>()
+        };
+        let new = ids("http://127.0.0.1:8080", 0);
+        assert_eq!(new, ids("https://videos.example", 0));
+        assert!(
+            new.iter().all(|id| id.starts_with("urn:uuid:")) && new[0] != new[1] && new[1] != new[2],
+            "{new:?}"
+        );
+        // Feed readers know the entries of nodes of the first release by their address.
+        let old = ids("https://videos.example", 10);
+        let known =
+            ["https://videos.example/feeds/search.atom?q=a", "https://videos.example/watch/niconico%3Asm9"];
+        assert_eq!((old[0].as_str(), old[1].as_str(), &old[2]), (known[0], known[1], &new[2]));
+    }
+}

@@ -1,0 +1,78 @@
+//! The form for API tokens on the account page.
+
+use axum::{
+    Form,
+    extract::State,
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_accounts::{PersonRow, TokenRow};
+use horahora_http::{
+    error::ApiError,
+    format::{self, ago, date},
+    services::accounts::NewToken,
+    state::{AppState, Shared},
+};
+use horahora_web::{AccountPage, TokenRow as TokenView, tr};
+use serde::Deserialize;
+
+use crate::account::account_view;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct TokenForm {
+    /// `make` or `end`.
+    #[serde(rename = "do")]
+    what: String,
+    token: String,
+    name: String,
+    may: String,
+    days: String,
+}
+
+/// `POST /account/tokens`
+pub(crate) async fn form(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(change): Form<TokenForm>,
+) -> Result<Response, ApiError> {
+    let me = state.auth.in_person(&headers)?;
+    let TokenForm { what, token, name, may, days } = change;
+    let done = match what.as_str() {
+        "end" => {
+            state.people.end_token(&me.id, &token).await?;
+            return Ok(Redirect::to("/account#tokens").into_response());
+        }
+        "make" => {
+            state.accounts.make_token(&headers, &NewToken { name, may, days: days.trim().parse().ok() }).await
+        }
+        _ => return Err(ApiError::bad("bad-change", "`do` must be make or end.")),
+    };
+    let page = account_view(&state, &me, &headers)?;
+    // No redirect here: a token must not be part of an address.
+    let (status, page) = match done {
+        Ok(secret) => (StatusCode::OK, AccountPage { token: Some(secret), ..page }),
+        Err(error) => (error.status, AccountPage { error: Some(error.said()), ..page }),
+    };
+    Ok((status, Html(horahora_web::account(&page))).into_response())
+}
+
+pub(super) fn token_views(state: &AppState, person: &PersonRow) -> Result<Vec<TokenView>, ApiError> {
+    let all = state.people.tokens_of(&person.id)?;
+    let view = |(id, row): &(String, TokenRow)| TokenView {
+        id: id.clone(),
+        name: row.name.clone(),
+        may: match row.scope.reads {
+            true => tr("token-reads").into(),
+            false => {
+                tr("token-may-what").with("rank", format::rank(row.scope.rank.min(person.rank).name())).into()
+            }
+        },
+        until: date(row.until.0),
+        seen: row.seen.map_or_else(
+            || tr("token-unused").into(),
+            |seen| tr("token-used").with("ago", ago(seen.0)).into(),
+        ),
+    };
+    Ok(all.iter().map(view).collect())
+}

@@ -1,0 +1,329 @@
+//! The upload page, and the moderators' page of uploads that need approval.
+
+use std::{io, sync::Arc};
+
+use axum::{
+    Form,
+    extract::{Multipart, Path, Query, State, multipart::Field},
+    http::{HeaderMap, header},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use futures::stream;
+use horahora_accounts::Rank;
+use horahora_app::uploads::{PICTURE_BYTES, Upload};
+use horahora_http::{
+    error::ApiError,
+    format::{ago, reason_text, translated},
+    services::user_uploads::metadata_from_form,
+    state::{AppState, Shared, frame::page_frame},
+};
+use horahora_storage::tables::UploadStand;
+use horahora_system::disk::size;
+use horahora_web::{
+    StateView, UploadForm, UploadPage, UploadRow, UploadsPage, tr, upload, upload_live, upload_panel, uploads,
+};
+use serde::Deserialize;
+
+use crate::{PageOptions, reports::desk, sharing::choices, watch_path};
+
+/// Maximum size of a text field, in bytes.
+const FIELD_BYTES: usize = 64 << 10;
+
+/// `GET /upload`
+pub(crate) async fn page(
+    State(state): Shared,
+    Query(view): Query<PageOptions>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let page = upload_page(&state, &headers, None).await?;
+    let html = match view.fragment.as_deref() {
+        // Other pages add this form when files are dropped on them.
+        Some("panel") => upload_panel(&page),
+        Some(_) => upload_live(&page),
+        None => upload(&page),
+    };
+    Ok(Html(html).into_response())
+}
+
+/// `POST /upload`: the form for browsers without JavaScript.
+pub(crate) async fn send(
+    State(state): Shared,
+    headers: HeaderMap,
+    mut form: Multipart,
+) -> Result<Response, ApiError> {
+    match read_form(&state, &headers, &mut form).await {
+        Ok(()) => Ok(Redirect::to("/upload").into_response()),
+        Err(error) if error.status.is_client_error() => {
+            let page = upload_page(&state, &headers, Some(error.said())).await?;
+            Ok((error.status, Html(upload(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct UploadEdit {
+    /// `describe` or `remove`.
+    #[serde(rename = "do")]
+    what: String,
+    title: String,
+    description: String,
+    tags: String,
+    group: String,
+}
+
+/// `POST /upload/{upload}`: sets the details of an upload, or removes it.
+pub(crate) async fn change(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Form(change): Form<UploadEdit>,
+) -> Result<Response, ApiError> {
+    state.user_uploads.get(&headers, &id)?;
+    let done = match change.what.as_str() {
+        "remove" => state.uploads.remove(&id).map_err(ApiError::from),
+        "describe" => {
+            let words = metadata_from_form(&change.title, &change.description, &change.tags);
+            let words = state.user_uploads.in_group(words, &change.group)?;
+            state.uploads.describe(&id, words).await.map(|_| ()).map_err(ApiError::from)
+        }
+        _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
+    };
+    match done {
+        Ok(()) => Ok(Redirect::to("/upload").into_response()),
+        Err(error) if error.status.is_client_error() => {
+            let page = upload_page(&state, &headers, Some(error.said())).await?;
+            Ok((error.status, Html(upload(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// `GET /moderate/uploads`
+pub(crate) async fn queue(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+    Ok(Html(uploads(&uploads_page(&state, &headers, None)?)).into_response())
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct VerdictForm {
+    /// `take` or `refuse`.
+    #[serde(rename = "do")]
+    what: String,
+    upload: String,
+    reason: String,
+}
+
+/// `POST /moderate/uploads`
+pub(crate) async fn judge(
+    State(state): Shared,
+    headers: HeaderMap,
+    Form(verdict): Form<VerdictForm>,
+) -> Result<Response, ApiError> {
+    let approved = match verdict.what.as_str() {
+        "take" => true,
+        "refuse" => false,
+        _ => return Err(ApiError::bad("bad-change", "`do` must be take or refuse.")),
+    };
+    match state.user_uploads.judge(&verdict.upload, approved, &verdict.reason).await {
+        Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/uploads")).into_response()),
+        Err(error) if error.status.is_client_error() => {
+            let page = uploads_page(&state, &headers, Some(error.said()))?;
+            Ok((error.status, Html(uploads(&page))).into_response())
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Reads the form. A complete file is kept even if the fields after it have errors, and a rejected file does not stop the
+/// others.
+async fn read_form(state: &Arc<AppState>, headers: &HeaderMap, form: &mut Multipart) -> Result<(), ApiError> {
+    let cut = |_| ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
+    let (mut files, mut refused, mut picture) = (Vec::new(), None, Vec::new());
+    let (mut title, mut description, mut tags, mut group) = <(String, String, String, String)>::default();
+    while let Some(mut field) = form.next_field().await.map_err(cut)? {
+        match field.name().unwrap_or_default() {
+            "title" => title = text(&mut field).await?,
+            "description" => description = text(&mut field).await?,
+            "tags" => tags = text(&mut field).await?,
+            "group" => group = text(&mut field).await?,
+            "thumbnail" => picture = read(&mut field, PICTURE_BYTES + 1).await?,
+            "file" => {
+                let name = field.file_name().unwrap_or_default().to_owned();
+                match take_file(state, headers, &name, field).await {
+                    Ok(id) => files.push((id, name)),
+                    Err(error) => refused = refused.or(Some((name, error))),
+                }
+            }
+            _ => {}
+        }
+    }
+    let words = state.user_uploads.in_group(metadata_from_form(&title, &description, &tags), &group)?;
+    for (id, name) in &files {
+        if !picture.is_empty() {
+            state.uploads.set_thumbnail(id, &picture).await?;
+        }
+        if title.trim().is_empty() || files.len() > 1 {
+            state.uploads.describe_by_file(id, name, words.group).await?;
+        } else {
+            state.uploads.describe(id, words.clone()).await?;
+        }
+    }
+    match refused {
+        Some((name, error)) if !name.is_empty() => {
+            let text = tr("upload-not-taken").with("file", &name).with("why", error.said());
+            let message = format!("{name}: {}", error.message);
+            Err(ApiError { message, ..error }.with_text(text))
+        }
+        Some((_, error)) => Err(error),
+        None if files.is_empty() => Err(ApiError::bad("bad-file", "Choose a file first.")),
+        None => Ok(()),
+    }
+}
+
+async fn take_file(
+    state: &AppState,
+    headers: &HeaderMap,
+    name: &str,
+    file: Field<'_>,
+) -> Result<String, ApiError> {
+    if name.is_empty() {
+        return Err(ApiError::bad("bad-file", "Choose a file first."));
+    }
+    // The size of the file is unknown, but it cannot be larger than the form.
+    let most = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+    let most = most.ok_or_else(|| ApiError::bad("bad-number", "The header Content-Length is missing."))?;
+    let id = state.uploads.begin(&state.user_uploads.sender(headers)?, name, most).await?;
+    let pieces = stream::unfold(file, |mut file| async move {
+        let piece = file.chunk().await.map_err(io::Error::other).transpose()?;
+        Some((piece, file))
+    });
+    match state.uploads.append_all(&id, pieces).await {
+        Ok(()) => Ok(id),
+        // Uploads by form cannot be resumed.
+        Err(error) => {
+            state.uploads.remove(&id)?;
+            Err(error.into())
+        }
+    }
+}
+
+async fn upload_page(
+    state: &Arc<AppState>,
+    headers: &HeaderMap,
+    error: Option<String>,
+) -> Result<UploadPage, ApiError> {
+    Ok(UploadPage {
+        upload: upload_form(state, headers, "").await?,
+        rows: state.user_uploads.own(headers)?.iter().map(|one| upload_row(state, one)).collect(),
+        frame: page_frame(state, headers),
+        error,
+    })
+}
+
+/// The form for files, as the upload page and the archive page have it.
+pub(super) async fn upload_form(
+    state: &Arc<AppState>,
+    headers: &HeaderMap,
+    group: &str,
+) -> Result<UploadForm, ApiError> {
+    let (rank, house) = (state.auth.who(headers).rank, state.people.house()?);
+    let is_trusted = rank >= Some(Rank::Trusted);
+    Ok(UploadForm {
+        may: rank.is_some_and(|rank| house.uploads.takes(rank)),
+        waits: !is_trusted,
+        groups: if is_trusted { choices(state, group, true).await } else { Vec::new() },
+    })
+}
+
+fn uploads_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    error: Option<String>,
+) -> Result<UploadsPage, ApiError> {
+    let waiting = state.uploads.waiting()?;
+    Ok(UploadsPage {
+        desk: desk(state, headers, "uploads")?,
+        rows: waiting.iter().map(|one| upload_row(state, one)).collect(),
+        frame: page_frame(state, headers),
+        error,
+    })
+}
+
+fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
+    let words = one.row.words.clone().unwrap_or_default();
+    let is_trusted = state.uploads.is_trusted(&one.row).unwrap_or(false);
+    let (mut status, mut detail, mut href) = stand_of(one, is_trusted);
+    let mut moves = matches!(one.state(), "waiting" | "reading") && is_trusted;
+    if let UploadStand::Taken(id) = &one.row.stand
+        && let Ok(Some(video)) = state.catalogue.video(id)
+    {
+        href = Some(watch_path(&video));
+        status = StateView::of(video.state.name());
+        detail = reason_text(video.code, video.reason.as_ref()).unwrap_or_default();
+        moves = !video.state.ended();
+    }
+    let edits = match one.row.stand {
+        UploadStand::Open => true,
+        UploadStand::Taken(_) => is_trusted,
+        _ => false,
+    };
+    UploadRow {
+        id: one.id.clone(),
+        file: one.row.name.clone(),
+        title: words.title,
+        description: words.description,
+        tags: words.tags,
+        by: one.row.by_name.clone(),
+        when: ago(one.row.at.0),
+        size: size(one.row.bytes),
+        progress: (!one.is_whole()).then(|| one.offset as f64 / one.row.bytes.max(1) as f64),
+        untitled: one.row.words.is_none() && one.row.stand == UploadStand::Open,
+        moves,
+        edits,
+        href,
+        state: status,
+        detail,
+    }
+}
+
+/// State of an upload, with a detail and a link.
+fn stand_of(one: &Upload, is_trusted: bool) -> (StateView, String, Option<String>) {
+    let (state, word, detail) = match one.state() {
+        "coming" => {
+            let how = tr("upload-coming-how").with("here", size(one.offset)).with("all", size(one.row.bytes));
+            ("running", "upload-coming", how.into())
+        }
+        "untitled" => ("needs-operator", "upload-untitled", tr("upload-untitled-how").into()),
+        "waiting" if !is_trusted => ("waiting", "upload-waiting", tr("upload-waiting-how").into()),
+        "waiting" | "reading" => ("running", "upload-reading", tr("upload-reading-how").into()),
+        "taken" => ("done", "upload-taken", String::new()),
+        "refused" => ("failed", "upload-refused", reason_of(one)),
+        _ => ("failed", "state-failed", reason_of(one)),
+    };
+    (StateView { word: tr(word).into(), ..StateView::of(state) }, detail, None)
+}
+
+fn reason_of(one: &Upload) -> String {
+    match &one.row.stand {
+        UploadStand::Refused(reason) => reason.clone(),
+        UploadStand::Failed(reason) => translated(reason),
+        _ => String::new(),
+    }
+}
+
+async fn text(field: &mut Field<'_>) -> Result<String, ApiError> {
+    Ok(String::from_utf8_lossy(&read(field, FIELD_BYTES).await?).into_owned())
+}
+
+/// The first `most` bytes of a field.
+async fn read(field: &mut Field<'_>, most: usize) -> Result<Vec<u8>, ApiError> {
+    let mut bytes = Vec::new();
+    let cut = |_| ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
+    while let Some(piece) = field.chunk().await.map_err(cut)? {
+        let room = most.saturating_sub(bytes.len());
+        bytes.extend_from_slice(&piece[..piece.len().min(room)]);
+    }
+    Ok(bytes)
+}

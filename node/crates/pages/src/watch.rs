@@ -1,0 +1,459 @@
+//! The watch page of a video, with the player, the details and the stored copies.
+
+use axum::{
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{Html, IntoResponse, Redirect, Response},
+};
+use horahora_app::{moderation::KINDS, services::visibility::Viewer};
+use horahora_http::{
+    apps::{ids::ItemId, videos::app_video},
+    error::ApiError,
+    format::{count, date, doing, reason_details, reason_text},
+    media::is_playable,
+    state::{
+        AppState, Shared,
+        frame::{no_such_video, page_frame},
+        passes::Purpose,
+    },
+};
+use horahora_ledger::in_progress::Elsewhere;
+use horahora_protocol::{
+    NodeId,
+    manifest::{self, Manifest, MediaKind, Storyboard, TextTrack},
+};
+use horahora_search::Found;
+use horahora_storage::tables::{CaptureRow, JobKey, JobRow, State as Stand, VideoRow};
+use horahora_subtitles::{danmaku::READER, languages::track_names};
+use horahora_system::{disk::size, secrets};
+use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
+
+use crate::{
+    PageOptions, card,
+    comments::talk,
+    creator_path,
+    deletion::deletion,
+    following::follow_video,
+    group_mark,
+    holders::{self, approves, holder_rows, mirror_words},
+    jobs::{job_view, rung_words},
+    library::{self, is_favourite},
+    lists::{list_choices, playing},
+    measures::hidden,
+    replies::origin,
+    reports::kind_words,
+    share::share,
+    sharing::audience,
+    watch::{
+        copies::{chosen_copy, other_copies},
+        files::{complete, downloads, missing, original},
+        next::next_videos,
+    },
+    watch_path,
+};
+
+mod copies;
+mod files;
+mod first;
+mod missing_parts;
+mod next;
+mod risk;
+
+const RELATED: usize = 8;
+/// Danmaku files above this size in bytes usually have more comments than the page can list without scrolling.
+const FEW_DANMAKU: u64 = 3_000;
+
+/// `GET /watch/{id}`
+pub(crate) async fn watch(
+    State(state): Shared,
+    Path(id): Path<String>,
+    Query(view): Query<PageOptions>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let row = match state.videos.get(&id) {
+        Ok(row) => row,
+        Err(error) if error.status == StatusCode::NOT_FOUND => return Ok(no_such_video(&state, &headers)),
+        Err(error) => return Err(error),
+    };
+    let chosen = chosen_copy(&state, state.auth.viewer(&headers), &row, view.copy.as_deref())?;
+    let other_copy = chosen.is_some();
+    let row = match chosen {
+        Some(row) => row,
+        None => state.videos.available_version(state.auth.viewer(&headers), row).await?,
+    };
+    let mut page = watch_page(&state, &row, &headers).await?;
+    page.other_copy = other_copy;
+    risk::add(&state, state.auth.viewer(&headers), &row, &mut page).await?;
+    page.playing = playing(&state, &row, view.list.as_deref(), &headers, state.auth.viewer(&headers))?;
+    if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
+        page.next = vec![next];
+    }
+    if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
+        first.segments.clear();
+    }
+    page.reported = view.reported.is_some();
+    if view.replies.is_some() {
+        let (_, manifest) = state.videos.capture(&row).await?;
+        let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
+        page.talk.origin = origin(&state, &row, manifest, true).await?;
+    }
+    let html =
+        if view.fragment.is_some() { horahora_web::watch_live(&page) } else { horahora_web::watch(&page) };
+    Ok(Html(html).into_response())
+}
+
+/// `POST /watch/{id}/keep`
+pub(crate) async fn keep(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+    let row = state.videos.keep(&id).await?;
+    Ok(Redirect::to(&watch_path(&row)).into_response())
+}
+
+/// `POST /watch/{id}/let-go`
+pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+    let row = state.videos.get(&id)?;
+    state.jobs.let_go(&row).await?;
+    Ok(Redirect::to(&watch_path(&row)).into_response())
+}
+
+/// `POST /watch/{id}/look`
+pub(crate) async fn look(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+    let row = state.videos.get(&id)?;
+    state.jobs.look_again(&row)?;
+    Ok(Redirect::to(&watch_path(&row)).into_response())
+}
+
+pub(super) async fn watch_page(
+    state: &AppState,
+    row: &VideoRow,
+    headers: &HeaderMap,
+) -> Result<WatchPage, ApiError> {
+    let (capture, manifest) = state.videos.capture(row).await?;
+    let shown = manifest.as_ref().map(|(cid, _)| *cid).or(row.manifest);
+    let row = &VideoRow { manifest: shown, ..row.clone() };
+    let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
+    let elsewhere = row.capture.and_then(|capture| state.growing.elsewhere(&capture));
+    let elsewhere = elsewhere.filter(|_| row.manifest.is_none());
+    let renditions = match (&capture, manifest) {
+        (Some((cid, capture)), Some(manifest)) => rendition_rows(state, *cid, capture, manifest).await?,
+        _ => Vec::new(),
+    };
+    let maker = capture.as_ref().and_then(|(_, capture)| capture.by).unwrap_or(state.key.node_id());
+    let is_away = row.manifest.is_some() && manifest.is_none();
+    let (reason, doing, progress) = progress(state, row, elsewhere.as_ref(), is_away.then_some(&maker))?;
+    let words_only = manifest.is_some_and(|manifest| manifest.renditions.is_empty());
+    let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
+    let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
+    let (viewer, groups) = (state.auth.viewer(headers), state.videos.groups_of(row)?);
+    let related = related(state, row, viewer).await?;
+    let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
+    let (own, missing_parts) = (library::own(&row.id), missing_parts::note(state, row)?);
+    Ok(WatchPage {
+        safety: None,
+        risk: None,
+        is_lost: false,
+
+        audience: audience(state, viewer, row).await?,
+        frame: page_frame(state, headers),
+        id: row.id.to_string(),
+        href: watch_path(row),
+        title: row.title.clone(),
+        state: missing_parts::state_of(row, missing_parts.as_ref()),
+        missing_parts,
+        details: reason_details(row.code, row.reason.as_ref())
+            .filter(|_| reason == reason_text(row.code, row.reason.as_ref())),
+        reason,
+        progress,
+        doing,
+        words_only,
+        player: match player(state, row, manifest, elsewhere).await? {
+            Some(player) => {
+                let player = with_said(state, player, row, headers);
+                Some(with_elsewhere(state, player, row, headers).await)
+            }
+            None => None,
+        },
+        creator: row.creator.clone(),
+        missing: manifest.and_then(|m| m.renditions.iter().find_map(missing)),
+        gone: row.gone.filter(|_| row.manifest.is_some()).map(|at| date(at.0)),
+        creator_href: creator_path(row),
+        creator_url: creator.and_then(|creator| creator.url.clone()),
+        published: row.published_at.map(|at| date(at.0)),
+        site: row.id.site().to_owned(),
+        origin_url: Some(secrets::hide(&row.url).into_owned()),
+        description: manifest.map(|manifest| manifest.meta.description.clone()).unwrap_or_default(),
+        tags: match manifest {
+            Some(manifest) => state.catalogue.tags(row, &manifest.meta.tags)?,
+            None => row.tags.clone(),
+        },
+        renditions,
+        holders: holder_rows(state, row, manifest).await?,
+        keep: holders::keep(state, row, manifest)?,
+        deleted: deletion(state, row)?,
+        mirror: mirror_words(state, row)?,
+        facts: match manifest {
+            Some(manifest) => facts(state, row, manifest, &maker, viewer)?,
+            None => Vec::new(),
+        },
+        look: !state.catalogue.own_captures(row)?.is_empty() && row.url.starts_with("http"),
+        downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
+        groups: groups
+            .iter()
+            .filter(|group| state.visibility.shows_group(viewer, group))
+            .filter_map(|group| group_mark(state, group))
+            .collect(),
+        share: share(row, headers),
+        talk: Talk { origin: origin(state, row, manifest, false).await?, ..talk(state, row, headers)? },
+        hidden: state.catalogue.standings().of_video(row)?.map(|standing| hidden(state, &standing)),
+        unseen: row.unseen.as_ref().and_then(|hold| reason_text(Some(hold.code), Some(&hold.reason))),
+        approver: groups.iter().find(|group| approves(state, group)).map(ToString::to_string),
+        favourite: is_favourite(state, row, headers)?,
+        lists: list_choices(state, row, headers)?,
+        playing: None,
+        other_copy: false,
+        wrongs: KINDS.iter().map(|(kind, _)| ((*kind).to_owned(), kind_words(kind))).collect(),
+        reported: false,
+        next: next_videos(state, row, viewer, &related).await?,
+        related: related.iter().take(RELATED).map(|video| card(state, video)).collect(),
+        first: manifest
+            .zip(row.manifest)
+            .and_then(|(manifest, cid)| first::first(&format!("/media/{cid}"), manifest, own.left_s == 0.0)),
+        own,
+        follow: follow_video(state, headers, row)?,
+        download: manifest
+            .filter(|manifest| !manifest.original.is_empty())
+            .zip(row.manifest)
+            .map(|(_, cid)| format!("/media/{cid}/download")),
+    })
+}
+
+/// Why the video cannot be played or is not complete, the current step, and the progress from 0 to 1. `away` is the node that
+/// archived the video, if no connected node has it.
+fn progress(
+    state: &AppState,
+    row: &VideoRow,
+    elsewhere: Option<&Elsewhere>,
+    away: Option<&NodeId>,
+) -> Result<(Option<String>, String, Option<f64>), ApiError> {
+    if let Some(made) = elsewhere {
+        let percent = format!("{:.0}", made.progress * 100.0);
+        let doing = tr("watch-makes").with("name", state.names.node(&made.node)).with("percent", percent);
+        return Ok((None, doing.into(), Some(made.progress)));
+    }
+    if let Some(maker) = away {
+        let who = state.names.node(maker);
+        return Ok((Some(tr("watch-no-holder").with("who", who).into()), String::new(), None));
+    }
+    let job: Option<JobRow> = state.jobs.get(&JobKey::Capture { video: row.id.clone() })?;
+    let now = job.and_then(|job| state.live.of(&job.key.text()));
+    let progress = (!row.state.ended()).then(|| state.requests.video_progress(row)).transpose()?;
+    let reason = reason_text(row.code, row.reason.as_ref());
+    Ok((reason, now.map(|now| doing(&now.doing)).unwrap_or_default(), progress))
+}
+
+/// Similar videos. If there are too few, recently archived videos fill the list.
+async fn related(state: &AppState, row: &VideoRow, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
+    let ids = state.search.related(row, viewer.sees(), RELATED).await?;
+    let mut related = state.videos.found_rows(viewer, &Found { ids, ..Found::default() })?;
+    if related.len() < RELATED {
+        let (last, _) = state.videos.page(viewer, None, RELATED + 1)?;
+        let known: Vec<_> = related.iter().map(|video| video.id.clone()).collect();
+        related.extend(last.into_iter().filter(|video| video.id != row.id && !known.contains(&video.id)));
+    }
+    // Failed videos are for those who requested them.
+    related.retain(|video| video.manifest.is_some() || !video.state.ended());
+    Ok(related)
+}
+
+/// Adds the address of the users' danmaku, if there are any or the viewer can write some.
+fn with_said(state: &AppState, player: Player, row: &VideoRow, headers: &HeaderMap) -> Player {
+    let some = state.community.tally(&row.id).is_ok_and(|tally| tally.danmaku > 0);
+    let said = some || state.auth.who(headers).person.is_some();
+    Player { said: said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path())), ..player }
+}
+
+/// Adds an address with which a television can play the video. It has no session, so the address contains a pass. It is
+/// relative, because a reverse proxy can serve the node below a path.
+async fn with_elsewhere(state: &AppState, player: Player, row: &VideoRow, headers: &HeaderMap) -> Player {
+    let (id, who) = (ItemId::of_video(&row.id).to_string(), state.auth.who(headers));
+    let Some(owner) = who.owner().filter(|_| !player.live) else { return player };
+    // Apps find a new video only after the search does, which takes some seconds.
+    if app_video(state, Viewer(who.rank), &id).await.is_err() {
+        return player;
+    }
+    let address =
+        format!("../videos/{id}/master.m3u8?tag={}", state.passes.issue(owner, Purpose::Playback, &row.id));
+    Player { elsewhere: Some(address), ..player }
+}
+
+async fn player(
+    state: &AppState,
+    row: &VideoRow,
+    manifest: Option<&Manifest>,
+    elsewhere: Option<Elsewhere>,
+) -> Result<Option<Player>, ApiError> {
+    let base = Player {
+        mpd: String::new(),
+        live: false,
+        audio_only: row.audio_only,
+        duration_s: row.duration_ms as f64 / 1000.0,
+        ..Player::default()
+    };
+    if manifest.is_some_and(|manifest| manifest.renditions.is_empty())
+        || state.videos.deleted(&row.id)?.is_some()
+    {
+        return Ok(None);
+    }
+    if let (Some(cid), Some(manifest)) = (row.manifest, manifest) {
+        return Ok(Some(Player {
+            mpd: format!("/media/{cid}/manifest.mpd"),
+            poster: row.poster.then(|| format!("/media/{cid}/poster.jpg")),
+            tracks: tracks(&format!("/media/{cid}"), manifest),
+            chapters: chapters(manifest),
+            danmaku: manifest.all_danmaku().next().map(|_| format!("/media/{cid}/danmaku.json?{READER}")),
+            many_danmaku: manifest.all_danmaku().map(|(_, track)| track.file.bytes).sum::<u64>()
+                > FEW_DANMAKU,
+            several_sounds: sounds(manifest) > 1,
+            board: manifest.storyboard.as_ref().map(|board| board_of(&format!("/media/{cid}"), board)),
+            lufs: manifest
+                .renditions
+                .iter()
+                .find_map(|r| r.loudness)
+                .map(|l| f64::from(l.integrated) / 100.0),
+            ..base
+        }));
+    }
+    let Some(capture) = row.capture.filter(|_| row.manifest.is_none()) else { return Ok(None) };
+    let base_path = format!("/media/live/{capture}");
+    if let Some(made) = elsewhere {
+        return Ok(is_playable(&made.renditions).then(|| Player {
+            mpd: format!("{base_path}/manifest.mpd"),
+            live: true,
+            poster: made.summary.poster.map(|_| format!("{base_path}/poster.jpg")),
+            ..base
+        }));
+    }
+    if !is_playable(&state.jobs.growing(&capture)?) {
+        return Ok(None);
+    }
+    let draft = state.media.draft(&capture.to_string()).await?;
+    Ok(Some(Player {
+        mpd: format!("{base_path}/manifest.mpd"),
+        live: true,
+        poster: draft.poster.is_some().then(|| format!("{base_path}/poster.jpg")),
+        tracks: tracks(&base_path, &draft),
+        chapters: chapters(&draft),
+        ..base
+    }))
+}
+
+async fn rendition_rows(
+    state: &AppState,
+    capture: horahora_protocol::Cid,
+    row: &CaptureRow,
+    manifest: &Manifest,
+) -> Result<Vec<RenditionRow>, ApiError> {
+    let made = |id: &str| manifest.renditions.iter().any(|rendition| rendition.id == id);
+    let mut rows: Vec<_> = manifest.renditions.iter().map(complete).collect();
+    let key = |rung: &String| JobKey::Rendition { capture, rung: rung.clone() };
+    let missing: Vec<_> = row.rungs.iter().filter(|rung| !made(rung)).collect();
+    let claims = state.claims.views(missing.iter().map(|rung| key(rung).text()).collect()).await;
+    for rung in missing {
+        let Some(job) = state.jobs.get(&key(rung))?.filter(|job| job.state != Stand::Done) else {
+            continue;
+        };
+        let view = job_view(state, &job, claims.get(&job.key.text()));
+        rows.push(RenditionRow {
+            name: rung_words(rung),
+            detail: if job.state.ended() {
+                reason_text(job.code, job.reason.as_ref()).unwrap_or_default()
+            } else {
+                view.doing
+            },
+            progress: view.progress,
+            state: view.state,
+        });
+    }
+    Ok(rows)
+}
+
+fn facts(
+    state: &AppState,
+    row: &VideoRow,
+    manifest: &Manifest,
+    maker: &NodeId,
+    viewer: Viewer,
+) -> Result<Vec<Fact>, ApiError> {
+    let fact = |label: String, value: String| Fact { label, value, href: None, mono: false };
+    let mut facts = vec![Fact {
+        href: Some(secrets::hide(&row.url).into_owned()),
+        ..fact(tr("fact-origin").into(), row.id.to_string())
+    }];
+    let day = date(manifest.fetched_at.0);
+    let mut captured = tr("fact-captured-by").with("date", &day).with("name", state.names.node(maker));
+    if let Some(first) = manifest.adopted {
+        let from = state.catalogue.manifest(&first)?.map(|made| state.names.node(&made.by));
+        let from = from.unwrap_or_else(|| tr("fact-another-node").into());
+        captured =
+            tr("fact-mirrored").with("date", &day).with("from", from).with("name", state.names.node(maker));
+    }
+    facts.push(fact(tr("fact-captured").into(), captured.into()));
+    facts.extend(other_copies(state, viewer, row)?);
+    if let Some(last) = manifest.looks.last() {
+        let times = count(manifest.looks.len(), "count-times");
+        let value = tr("fact-changed-last").with("times", times).with("date", date(last.at.0));
+        facts.push(fact(tr("fact-changed").into(), value.into()));
+    }
+    for (number, file) in manifest.original.iter().enumerate() {
+        let name = file.chunks.first().map(|chunk| chunk.cid.to_string()).unwrap_or_default();
+        let here = file.chunks.first().filter(|chunk| state.blobs.has(&chunk.cid));
+        let href = here.map(|chunk| format!("/blobs/{}", chunk.cid));
+        let pieces = count(file.chunks.len(), "count-pieces");
+        let value = tr("fact-file").with("name", name).with("size", size(file.bytes)).with("pieces", pieces);
+        facts.push(Fact { mono: true, href, ..fact(original(manifest, number), value.into()) });
+    }
+    let made: Vec<_> = manifest.tools.iter().map(|(tool, version)| format!("{tool} {version}")).collect();
+    facts.push(fact(tr("fact-made-with").into(), made.join(", ")));
+    if let Some(cid) = row.manifest {
+        let href = Some(format!("/blobs/{cid}"));
+        facts.push(Fact { mono: true, href, ..fact(tr("fact-manifest").into(), cid.to_string()) });
+    }
+    Ok(facts)
+}
+
+fn chapters(manifest: &Manifest) -> Vec<Chapter> {
+    let chapter =
+        |part: &manifest::Chapter| Chapter { at_s: part.at_ms as f64 / 1000.0, title: part.title.clone() };
+    manifest.chapters.iter().map(chapter).collect()
+}
+
+fn board_of(base_path: &str, board: &Storyboard) -> Board {
+    Board {
+        src: format!("{base_path}/storyboard/"),
+        width: board.width,
+        height: board.height,
+        columns: board.columns,
+        rows: board.rows,
+        every_ms: board.every_ms,
+        pictures: board.pictures,
+    }
+}
+
+/// Number of audio tracks.
+fn sounds(manifest: &Manifest) -> usize {
+    manifest.renditions.iter().filter(|rendition| rendition.kind == MediaKind::Audio).count()
+}
+
+/// Subtitles in the format that browsers support (WebVTT).
+fn tracks(base_path: &str, manifest: &Manifest) -> Vec<Track> {
+    let numbered: Vec<_> =
+        manifest.subtitles.iter().enumerate().filter(|(_, track)| track.format == "vtt").collect();
+    let named: Vec<_> =
+        numbered.iter().map(|(_, track)| (track.lang.as_str(), track.file.name.as_str())).collect();
+    let labels = track_names(&named, &tr("language-unknown").to_string());
+    let track = |((number, track), label): ((usize, &TextTrack), String)| Track {
+        src: format!("{base_path}/subtitles/{number}"),
+        lang: track.lang.clone(),
+        label,
+    };
+    numbered.into_iter().zip(labels).map(track).collect()
+}

@@ -1,0 +1,42 @@
+//! The note on the watch page about parts that the archive lacks.
+
+use horahora_http::{
+    format::until,
+    services::missing_parts::{Missing, reason},
+    state::AppState,
+};
+use horahora_storage::{
+    db::StoreError,
+    tables::{State, VideoRow},
+};
+use horahora_system::clock;
+use horahora_web::{MissingPartsNote, StateView, tr};
+
+/// Attempts that begin within this time count as running.
+const SOON_MS: u64 = 60_000;
+
+pub(super) fn note(state: &AppState, video: &VideoRow) -> Result<Option<MissingPartsNote>, StoreError> {
+    let Missing { parts, retry_at } = Missing::of(state, video)?;
+    if parts.is_empty() {
+        return Ok(None);
+    }
+    let next = match retry_at {
+        Some(at) if at.ms_since(clock::now()) < SOON_MS => tr("missing-next-now"),
+        Some(at) => tr("missing-next-at").with("when", until(at.0)),
+        None if video.gone.is_some() => tr("missing-next-gone"),
+        None => tr("missing-next-check"),
+    };
+    let details: Vec<_> =
+        parts.iter().map(|part| part.details.as_str()).filter(|text| !text.is_empty()).collect();
+    let details = (!details.is_empty()).then(|| details.join(" · "));
+    Ok(Some(MissingPartsNote { reasons: parts.iter().map(reason).collect(), next: next.into(), details }))
+}
+
+/// The state of a video, which is not complete while parts are missing.
+pub(super) fn state_of(video: &VideoRow, missing: Option<&MissingPartsNote>) -> StateView {
+    StateView::of(if video.state == State::Done && missing.is_some() {
+        "parts-missing"
+    } else {
+        video.state.name()
+    })
+}

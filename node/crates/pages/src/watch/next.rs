@@ -1,0 +1,77 @@
+//! The videos that can play after a video: the next of the list, of the series or of the creator, then related ones.
+
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{error::ApiError, state::AppState};
+use horahora_search::{Page, Query, Sort};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{Card, PlayList};
+
+use crate::card;
+
+/// Number of videos from which the player chooses one that it has not played yet.
+const CHOICE: usize = 6;
+/// Number of later videos by the creator that are compared. Many can have the same date.
+const LATER: usize = 24;
+
+/// Videos to play after `row`, the best first. `related` fills the rest.
+pub(super) async fn next_videos(
+    state: &AppState,
+    row: &VideoRow,
+    viewer: Viewer,
+    related: &[VideoRow],
+) -> Result<Vec<Card>, ApiError> {
+    let mut next: Vec<VideoRow> = next_part(state, row, viewer)?.into_iter().collect();
+    next.extend(later_ones(state, row, viewer).await?);
+    next.extend(related.iter().cloned());
+    let mut cards: Vec<Card> = Vec::new();
+    for video in next.iter().filter(|video| video.id != row.id && video.manifest.is_some()) {
+        if cards.len() < CHOICE && cards.iter().all(|known| known.id != video.id.as_str()) {
+            cards.push(playing(card(state, video)));
+        }
+    }
+    Ok(cards)
+}
+
+/// The next part of a video with several parts, which have IDs such as `BV1GJ411x7h7_p2`.
+fn next_part(state: &AppState, row: &VideoRow, viewer: Viewer) -> Result<Option<VideoRow>, ApiError> {
+    let part =
+        row.id.as_str().rsplit_once("_p").and_then(|(all, part)| Some((all, part.parse::<u32>().ok()?)));
+    let Some((all, part)) = part else { return Ok(None) };
+    let Ok(next) = state.videos.get(&format!("{all}_p{}", part.saturating_add(1))) else { return Ok(None) };
+    Ok(state.visibility.shows(viewer, &next)?.then_some(next))
+}
+
+/// Videos by the same creator that were published later, the earliest first.
+async fn later_ones(state: &AppState, row: &VideoRow, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
+    let (Some(creator), Some(published)) = (&row.creator_id, row.published_at) else {
+        return Ok(Vec::new());
+    };
+    let query = Query {
+        creator: Some((row.id.site().to_owned(), creator.clone())),
+        published: (Some(published.0), None),
+        sees: viewer.sees(),
+        sort: Sort::Oldest,
+        ..Query::default()
+    };
+    let found = state.search.find(query, Page { skip: 0, limit: LATER }).await?;
+    let mut videos = state.videos.found_rows(viewer, &found)?;
+    // Sites often report only the day. IDs of one day have the order of the uploads on most sites.
+    videos.retain(|video| order(video) > order(row));
+    videos.sort_by(|a, b| order(a).cmp(&order(b)));
+    Ok(videos)
+}
+
+fn order(video: &VideoRow) -> (Option<u64>, usize, &str) {
+    (video.published_at.map(|at| at.0), video.id.as_str().len(), video.id.as_str())
+}
+
+/// The next video of a list that is playing.
+pub(super) fn of_list(list: &PlayList) -> Option<Card> {
+    list.cards.get(list.at + 1).cloned().map(playing)
+}
+
+/// A card whose link starts the video even if autoplay is off for pages.
+fn playing(card: Card) -> Card {
+    let sign = if card.href.contains('?') { '&' } else { '?' };
+    Card { href: format!("{}{sign}play=1", card.href), ..card }
+}

@@ -1,0 +1,50 @@
+//! The safety of a video on its watch page.
+
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_archive::safety::SafetyState;
+use horahora_http::{error::ApiError, services::remedy::Remedy, state::AppState};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{StateView, WatchPage, tr};
+
+use crate::safety::{action, copies_text, lost_state};
+
+/// Adds the safety state to a page. A lost video loses its player and everything that looks complete.
+pub(super) async fn add(
+    state: &AppState,
+    viewer: Viewer,
+    video: &VideoRow,
+    page: &mut WatchPage,
+) -> Result<(), ApiError> {
+    let Some(assessment) = state.jobs.safety().assess(video)?.filter(|_| !page.words_only) else {
+        return Ok(());
+    };
+    let (safety, copies) = (assessment.state(), copies_text(state, &assessment));
+    if safety != SafetyState::Lost {
+        page.safety = viewer.is_insider().then(|| StateView::of(safety.name()));
+    } else if video.state.ended() {
+        page.state = lost_state(&assessment);
+    } else if viewer.is_insider() {
+        page.reason.get_or_insert_with(|| format!("{copies} {}", tr("watch-lost-again")));
+    }
+    // A node outside the group may still provide the video.
+    page.is_lost = !assessment.has_any_copy() && page.holders.iter().all(|holder| holder.part);
+    if page.is_lost {
+        (page.player, page.first, page.download, page.gone, page.mirror) = (None, None, None, None, None);
+        page.downloads.clear();
+        if page.deleted.here.is_none() && video.state.ended() {
+            page.reason = Some(copies.clone());
+        }
+    }
+    let is_urgent =
+        safety == SafetyState::Lost || (safety == SafetyState::LastCopy && video.url.starts_with("http"));
+    if is_urgent && assessment.is_ours && !assessment.is_deleted && viewer.is_insider() && video.state.ended()
+    {
+        let remedy = Remedy::of(state, video, &assessment).await;
+        let button = action(&remedy, ("video", video.id.to_string())).filter(|_| viewer.is(Rank::Admin));
+        let text =
+            if page.is_lost { remedy.advice().into() } else { format!("{copies} {}", remedy.advice()) };
+        page.risk = Some((text, button));
+    }
+    Ok(())
+}
