@@ -21,17 +21,11 @@ fn key(person: &NodeId, name: &str) -> Vec<u8> {
 
 impl People {
     /// The settings with this name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn app_settings(&self, person: &NodeId, name: &str) -> Result<Option<String>, StoreError> {
         self.store.get(&APP_SETTINGS, &key(person, name))
     }
 
     /// All settings of a user by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn all_app_settings(&self, person: &NodeId) -> Result<BTreeMap<String, String>, StoreError> {
         let prefix = key(person, "");
         let rows = self.store.scan(&APP_SETTINGS, &prefix, None, usize::MAX)?.into_iter();
@@ -40,9 +34,6 @@ impl People {
     }
 
     /// Saves settings. Returns false if they are too long or the user has too many, and saves nothing then.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn set_app_settings(&self, person: &NodeId, name: &str, text: &str) -> Result<bool, StoreError> {
         let _changing = self.store.changing();
         let is_full = || {

@@ -9,17 +9,11 @@ use super::{HOUSE, HOUSE_KEY, People, RegistrationPolicy};
 
 impl People {
     /// The registration settings.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn house(&self) -> Result<RegistrationPolicy, StoreError> {
         Ok(self.store.get(&HOUSE, HOUSE_KEY)?.unwrap_or_default())
     }
 
     /// Changes the registration settings.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn set_house(&self, house: RegistrationPolicy) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.put(&HOUSE, HOUSE_KEY, &house);
@@ -28,17 +22,11 @@ impl People {
     }
 
     /// The text of a page that admins wrote. None for the default text.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn page(&self, name: &str) -> Result<Option<String>, StoreError> {
         self.store.get(&PAGES, page_key(name).as_bytes())
     }
 
     /// Sets the text of a page. An empty text restores the default one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn set_page(&self, name: &str, text: &str) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         match text.is_empty() {

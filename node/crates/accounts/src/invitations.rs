@@ -28,9 +28,6 @@ pub struct InvitationRow {
 
 impl People {
     /// Creates an invitation and returns its code.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn invite(&self, rank: Rank, uses: u32, days: u64, by: Option<NodeId>) -> Result<String, StoreError> {
         let code = identity::token()[..CODE].to_owned();
         let until = clock::now().plus_ms(days.saturating_mul(clock::DAY_MS));
@@ -41,9 +38,6 @@ impl People {
     }
 
     /// All valid invitations.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn invitations(&self) -> Result<Vec<InvitationRow>, StoreError> {
         let all = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?;
         let now = clock::now();

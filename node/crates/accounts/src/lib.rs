@@ -154,33 +154,21 @@ impl People {
     }
 
     /// One account.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn get(&self, id: &NodeId) -> Result<Option<PersonRow>, StoreError> {
         self.store.get(&PEOPLE, id.public_key())
     }
 
     /// The session or token with an ID, unless it has ended.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn login(&self, id: LoginId) -> Result<Option<Login>, StoreError> {
         id.find(&self.store)
     }
 
     /// Time of the last change of a user's role.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn role_changed(&self, id: &NodeId) -> Result<Option<Timestamp>, StoreError> {
         self.store.get(&ROLE_CHANGES, id.public_key())
     }
 
     /// All accounts, sorted by name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn all(&self) -> Result<Vec<PersonRow>, StoreError> {
         let names = self.store.scan(&NAMES, b"", None, usize::MAX)?;
         let people = names.into_iter().map(|(_, id)| self.get(&id));

@@ -76,9 +76,6 @@ impl People {
     }
 
     /// The lists of a user, last changed first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn lists(&self, owner: &NodeId) -> Result<Vec<(String, ListRow)>, StoreError> {
         let mut all = Vec::new();
         for (id, _) in self.latest_first(owner, LISTS_OF)? {

@@ -76,17 +76,11 @@ pub(super) fn progress_key(person: &NodeId, video: &str) -> Vec<u8> {
 
 impl People {
     /// The playback state of a video. None if the user never played it.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn progress(&self, person: &NodeId, video: &VideoId) -> Result<Option<Progress>, StoreError> {
         self.store.get(&PROGRESS, &progress_key(person, video.as_str()))
     }
 
     /// The playback states of all videos, last changed first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn all_progress(&self, person: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
         let prefix = progress_key(person, "");
         let rows = self.store.scan(&PROGRESS, &prefix, None, usize::MAX)?;
@@ -97,9 +91,6 @@ impl People {
     }
 
     /// The videos that the user began and did not finish, last watched first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn unfinished(&self, person: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
         self.unfinished.of(person, || {
             let mut rows = self.all_progress(person)?;
@@ -109,9 +100,6 @@ impl People {
     }
 
     /// Saves the positions that playback reached. Returns false while the watch history is paused, and saves nothing then.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn play(&self, person: &NodeId, played: &[Playback]) -> Result<bool, StoreError> {
         let _changing = self.store.changing();
         if self.is_paused(person)? {
@@ -126,9 +114,6 @@ impl People {
     }
 
     /// Marks a video as watched or not watched, and resets its position.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn set_watched(&self, person: &NodeId, video: &VideoId, watched: bool) -> Result<(), StoreError> {
         let _changing = self.store.changing();
         let duration_ms = self.progress(person, video)?.map_or(0, |row| row.duration_ms);
@@ -137,9 +122,6 @@ impl People {
     }
 
     /// Resets the position of a video, so that it is no longer unfinished. The watched mark stays.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn rewind(&self, person: &NodeId, video: &VideoId) -> Result<(), StoreError> {
         let watched = self.progress(person, video)?.is_some_and(|row| row.watched);
         if watched {
@@ -150,9 +132,6 @@ impl People {
     }
 
     /// Forgets the position and the watched mark of one video or of all videos.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn forget_progress(&self, person: &NodeId, video: Option<&VideoId>) -> Result<(), StoreError> {
         let _changing = self.store.changing();
         let mut batch = Batch::default();
@@ -171,9 +150,6 @@ impl People {
     }
 
     /// The last time at which any user watched each video. With `to_the_end`, only videos that a user finished.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn last_watched(&self, to_the_end: bool) -> Result<BTreeMap<VideoId, Timestamp>, StoreError> {
         let mut last = BTreeMap::new();
         let mut note = |video: VideoId, at: Timestamp| {

@@ -73,9 +73,6 @@ impl People {
     }
 
     /// Returns the session for the secret of a cookie, unless it has expired.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn session(&self, secret: &str) -> Result<Option<SessionRow>, StoreError> {
         let (key, now) = (session_key(secret), clock::now());
         let row = self.store.get(&SESSIONS, &key)?;
@@ -93,9 +90,6 @@ impl People {
     }
 
     /// Ends the session for the secret of a cookie.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn end_session(&self, secret: &str) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.remove(&SESSIONS, &session_key(secret));
@@ -104,9 +98,6 @@ impl People {
     }
 
     /// The sessions of a user, last used first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn sessions_of(&self, person: &NodeId) -> Result<Vec<SessionView>, StoreError> {
         let mut all = self.sessions(person)?;
         all.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));

@@ -62,9 +62,6 @@ pub(super) fn row_key(person: &NodeId, letter: u8, what: &[u8]) -> Vec<u8> {
 
 impl People {
     /// The videos in a list with the time at which they were added, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn shelf(&self, person: &NodeId, shelf: Shelf) -> Result<Vec<(VideoId, Timestamp)>, StoreError> {
         let rows = self.latest_first(person, shelf.tag())?;
         Ok(rows.into_iter().filter_map(|(id, at)| Some((id.parse().ok()?, at))).collect())
@@ -84,17 +81,11 @@ impl People {
     }
 
     /// The searches that a user follows, in the form of a URL query, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn followed(&self, person: &NodeId) -> Result<Vec<(String, Timestamp)>, StoreError> {
         self.latest_first(person, SEARCHES)
     }
 
     /// Whether a user follows a search.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn follows(&self, person: &NodeId, search: &str) -> Result<bool, StoreError> {
         Ok(self.store.get(&SHELVES, &row_key(person, SEARCHES, search.as_bytes()))?.is_some())
     }
@@ -119,9 +110,6 @@ impl People {
     }
 
     /// Whether a list contains a video.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn is_on(&self, person: &NodeId, shelf: Shelf, video: &VideoId) -> Result<bool, StoreError> {
         Ok(self.store.get(&SHELVES, &key(person, shelf, video.as_str().as_bytes()))?.is_some())
     }
@@ -152,9 +140,6 @@ impl People {
     }
 
     /// Adds imported videos to an empty list, up to its maximum.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn fill(
         &self,
         person: &NodeId,
@@ -172,9 +157,6 @@ impl People {
 
     /// Removes one video or all videos from a list. Videos that leave the watch history also lose their position and watched
     /// mark.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn take_off(&self, person: &NodeId, shelf: Shelf, video: Option<&VideoId>) -> Result<(), StoreError> {
         let _changing = self.store.changing();
         let mut batch = Batch::default();
@@ -191,17 +173,11 @@ impl People {
     }
 
     /// Whether the watch history is paused.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn is_paused(&self, person: &NodeId) -> Result<bool, StoreError> {
         Ok(self.store.get(&SHELVES, &key(person, Shelf::History, PAUSED))?.is_some())
     }
 
     /// Pauses or resumes the watch history.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn set_paused(&self, person: &NodeId, paused: bool) -> Result<(), StoreError> {
         let _changing = self.store.changing();
         let mut batch = Batch::default();

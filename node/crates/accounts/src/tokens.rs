@@ -127,9 +127,6 @@ impl People {
     }
 
     /// Returns the token for a secret, if it is valid.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn token(&self, secret: &str) -> Result<Option<TokenRow>, StoreError> {
         if !secret.starts_with(MARK) {
             return Ok(None);
@@ -150,9 +147,6 @@ impl People {
     }
 
     /// The tokens of a user with their public IDs, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn tokens_of(&self, person: &NodeId) -> Result<Vec<(String, TokenRow)>, StoreError> {
         let mut all: Vec<_> = self
             .tokens(person)?

@@ -126,17 +126,11 @@ struct Facts {
 
 impl Cleanup {
     /// The stored rules.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn rules(&self) -> Result<Rules, StoreError> {
         Ok(self.store.get(&RULES, RULES_KEY)?.unwrap_or_default())
     }
 
     /// Stores the rules. They are on the disk when this returns.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn set_rules(&self, rules: Rules) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.put(&RULES, RULES_KEY, &rules);
@@ -145,9 +139,6 @@ impl Cleanup {
     }
 
     /// Finds the videos that these rules delete now.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn plan(&self, rules: Rules, now: Timestamp) -> Result<Plan, StoreError> {
         let mut plan = Plan::default();
         if !rules.are_on() {

@@ -180,9 +180,6 @@ impl Community {
     }
 
     /// Counts a view. `from` is the viewer's address; repeated views from there within half an hour count once.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn viewed(&self, video: &VideoId, from: &str) -> Result<(), StoreError> {
         if !self.tries.allow(&format!("view {from} {video}"), 1, SAME_VIEW_MS) {
             return Ok(());
@@ -199,53 +196,35 @@ impl Community {
     }
 
     /// The comments below a video, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn comments(&self, video: &VideoId, limit: usize) -> Result<Vec<SaidRow>, StoreError> {
         let rows = self.store.scan(&SAID, &said_prefix(video, 0), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     /// The danmaku comments of a video, in the order of their video time.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn danmaku(&self, video: &VideoId, limit: usize) -> Result<Vec<SaidRow>, StoreError> {
         let rows = self.store.scan(&SAID, &said_prefix(video, 1), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     /// The numbers of votes and views of a video.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn tally(&self, video: &VideoId) -> Result<Tally, StoreError> {
         Ok(self.store.get(&TALLIES, video.as_str().as_bytes())?.unwrap_or_default())
     }
 
     /// The vote of a user on a video.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn vote(&self, video: &VideoId, person: &NodeId) -> Result<Vote, StoreError> {
         let row: Option<VoteRow> = self.store.get(&VOTES, &vote_key(video, person))?;
         Ok(row.map_or(Vote::None, |row| row.vote))
     }
 
     /// A single post.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn said(&self, act: &Cid) -> Result<Option<SaidRow>, StoreError> {
         let key: Option<Block> = self.store.get(&SAID_KEYS, &act.to_bytes())?;
         key.map(|Block(key)| self.store.get(&SAID, &key)).transpose().map(Option::flatten)
     }
 
     /// Whether the groups of a video allow this type of post.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn lets(&self, video: &VideoRow, talk: Talk) -> Result<bool, StoreError> {
         Ok(self.groups.let_talk(&self.catalogue.groups_of_video(video)?, talk))
     }

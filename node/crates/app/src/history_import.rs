@@ -40,9 +40,6 @@ pub struct ImportedHistory {
 
 impl HistoryImport {
     /// Begins an import.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn new(people: People, person: NodeId) -> Result<Self, StoreError> {
         let known = people.shelf(&person, Shelf::History)?.into_iter().map(|(video, _)| video).collect();
         let (missing, deleted, new, played) = Default::default();
@@ -81,9 +78,6 @@ impl HistoryImport {
     }
 
     /// Saves the videos and their positions.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn finish(mut self) -> Result<ImportedHistory, StoreError> {
         let is_deleted =
             |watched: &Watched| watched.record.is_some_and(|record| self.deleted.contains(&record));

@@ -31,9 +31,6 @@ impl Moderation {
     }
 
     /// Adds an entry to the moderation log. `said` contains the text in each language, by language code.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn note(&self, who: &str, said: BTreeMap<String, String>) -> Result<(), StoreError> {
         let mut said: BTreeMap<_, _> = said.into_iter().map(|(lang, what)| (lang, cut(&what))).collect();
         let row = ActionRow {
@@ -48,9 +45,6 @@ impl Moderation {
     }
 
     /// Entries of the moderation log with their keys, newest first. Starts after the key `after`.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn log(&self, after: Option<&[u8]>, limit: usize) -> Result<Vec<(Vec<u8>, ActionRow)>, StoreError> {
         self.store.scan(&ACTIONS, b"", after, limit)
     }

@@ -228,17 +228,11 @@ impl Uploads {
     }
 
     /// The uploads of a user, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn of(&self, by: Option<&NodeId>) -> Result<Vec<Upload>, StoreError> {
         Ok(self.all()?.into_iter().filter(|one| one.row.by.as_ref() == by).collect())
     }
 
     /// The uploads that need approval, oldest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn waiting(&self) -> Result<Vec<Upload>, StoreError> {
         let mut all = self.all()?;
         all.retain(|one| one.state() == "waiting");

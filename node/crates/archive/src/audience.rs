@@ -121,27 +121,18 @@ impl Audience {
     }
 
     /// The placement of an existing request.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn placement_of(&self, request: &RequestRow) -> Result<Placement, StoreError> {
         let group = request.group.unwrap_or_else(|| self.feeds.home());
         Ok(Placement { group, chosen: self.store.get(&CHOSEN, &request.id.to_bytes())? })
     }
 
     /// The groups that users chose for a video through its requests.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn chosen_groups(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let chosen = video.requests.iter().map(|request| self.store.get(&CHOSEN, &request.to_bytes()));
         chosen.filter_map(Result::transpose).collect()
     }
 
     /// The links with secrets through which a video was requested.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn secret_links(&self, video: &VideoRow) -> Result<Vec<String>, StoreError> {
         let (mut links, mut is_from_site) = (Vec::new(), false);
         for request in &video.requests {
@@ -156,9 +147,6 @@ impl Audience {
     }
 
     /// Whether a video is personal: it has no public original, or was kept out of the node's own public group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_personal(&self, video: &VideoRow) -> Result<bool, StoreError> {
         Ok(video.id.site() == "upload"
             || !video.url.starts_with("http")
@@ -167,9 +155,6 @@ impl Audience {
     }
 
     /// Adds a video to a group, unless it was withdrawn from there. Returns whether it is new in the group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn add(&self, video: &mut VideoRow, group: GroupId) -> Result<bool, StoreError> {
         let group = if self.withdrawn(&group).has_video(&video.id)? { self.local() } else { group };
         let is_new = !video.groups.contains(&group);
@@ -184,9 +169,6 @@ impl Audience {
 
     /// The groups of a capture by this node that is in the groups `current`. With `is_new`, it is published for the first time, or
     /// a user has asked for another group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn groups_for(
         &self,
         video: &VideoRow,
@@ -218,9 +200,6 @@ impl Audience {
     }
 
     /// Takes this node's captures of these videos out of a group, with the requests for only one of them, and `requests`.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn withdraw(
         &self,
         group: &GroupId,

@@ -202,9 +202,6 @@ impl Gate {
     }
 
     /// The reason why a video is never deleted automatically, if there is one.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn interest(&self, video: &VideoId) -> Result<Option<Interest>, StoreError> {
         match self.store.get(&KEPT, video.as_str().as_bytes())? {
             Some(_) => Ok(Some(Interest::Pinned)),
@@ -213,17 +210,11 @@ impl Gate {
     }
 
     /// The same without pins.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn user_interest(&self, video: &VideoId) -> Result<Option<Interest>, StoreError> {
         (self.users.0)(video)
     }
 
     /// The versions of a video that a deletion would remove from this node.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn stored_versions(&self, video: &VideoRow) -> Result<Vec<VersionCopies>, StoreError> {
         let mut stored = Vec::new();
         for copies in self.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions) {
@@ -237,9 +228,6 @@ impl Gate {
     }
 
     /// The other connected members that report a copy of a version and are not about to leave.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn staying_holders(&self, copies: &VersionCopies) -> Result<Vec<NodeId>, StoreError> {
         let leaving = handovers::leaving(&self.store, self.catalogue.groups())?;
         let stays = |node: &&NodeId| {

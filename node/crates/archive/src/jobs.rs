@@ -164,9 +164,6 @@ pub struct Deps {
 
 impl Jobs {
     /// Opens the jobs in the database. Interrupted ones are queued again.
-    ///
-    /// # Errors
-    /// If the disk fails.
     pub fn open(deps: Deps) -> anyhow::Result<Self> {
         std::fs::create_dir_all(&deps.dir)?;
         let jobs = Self(Opaque::new(Parts::new(deps)));
@@ -233,9 +230,6 @@ impl Jobs {
     }
 
     /// Publishes this node's captures of these videos in the groups that the videos were added to.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn publish_in_new_groups(&self, videos: &[VideoId]) -> Result<(), Failure> {
         self.0.shared.publisher.share(videos).await
     }
@@ -247,9 +241,6 @@ impl Jobs {
 
     /// Returns a video with a capture that is available. If no reachable node has a complete copy of the shown one, it is
     /// one of `others`.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn available_version(
         &self,
         video: VideoRow,
@@ -259,91 +250,58 @@ impl Jobs {
     }
 
     /// Returns a job.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn get(&self, key: &JobKey) -> Result<Option<JobRow>, StoreError> {
         self.0.shared.queue.get(key)
     }
 
     /// Returns the job with this name.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn named(&self, name: &str) -> Result<Option<JobRow>, StoreError> {
         self.0.shared.queue.named(name)
     }
 
     /// Returns jobs that have not ended: first the running ones, then the oldest of each kind.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn open_jobs(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
         self.0.shared.queue.open_jobs(limit)
     }
 
     /// Whether the capture of a video is still to be made.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
         self.0.shared.queue.is_capturing(video)
     }
 
     /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not
     /// count: any node with the video can make them.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
         self.0.shared.queue.worked_on()
     }
 
     /// Retries an ended or waiting job now.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
         self.0.shared.queue.retry(key)
     }
 
     /// Immediately retries waiting jobs that failed for one of these reasons, because the cause may be gone.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
         self.0.shared.queue.try_again(causes)
     }
 
     /// Retries jobs that wait for a node with a copy, because a node has connected.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn retry_waiting_copies(&self) -> Result<(), StoreError> {
         self.0.shared.queue.retry_waiting_copies()
     }
 
     /// Whether any of these videos was archived, but no node has a complete copy of it any more.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn lost_any(&self, videos: &[VideoId]) -> Result<bool, StoreError> {
         self.0.shared.availability.lost_any(videos)
     }
 
     /// Whether this node, or another one that was online recently, has a complete copy of a video.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn is_held(&self, video: &VideoId) -> Result<bool, StoreError> {
         self.0.shared.availability.is_stored(video)
     }
 
     /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
     /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
         download_again(
             &self.0.deps.store,
@@ -357,17 +315,11 @@ impl Jobs {
 
     /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
     /// encoded.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn growing(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
         playable_renditions(&self.0.deps.store, capture)
     }
 
     /// Whether files of a video were imported on this node. No site is known to offer the same files.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_imported(&self, video: &VideoId) -> Result<bool, StoreError> {
         is_imported(&self.0.deps.store, &self.0.shared.queue, video)
     }
@@ -395,50 +347,32 @@ impl Jobs {
 
     /// Checks this node's captures of a video and encodes outdated renditions again. Returns the number of captures to
     /// check.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn redo(&self, video: &VideoRow) -> Result<usize, StoreError> {
         queue_redo(&self.0.deps.catalogue, &self.0.shared.queue, video)
     }
 
     /// Keeps a complete copy of a video on this node, including later revisions. The decision is on the disk when this
     /// returns.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn keep(&self, video: &VideoRow) -> Result<(), StoreError> {
         self.0.shared.pins.pin(video).await
     }
 
     /// Keeps a complete copy of a video because the group chose this node to store one.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn mirror(&self, video: &VideoRow) -> Result<(), StoreError> {
         self.0.shared.pins.mirror(video).await
     }
 
     /// Fetches the data of a video that the disk lost. Only for this node's `own` videos and those that it keeps.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn bring_back(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
         self.0.shared.pins.restore(video, own).await
     }
 
     /// Stops keeping a video. Its data stays until the space is needed.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub async fn let_go(&self, video: &VideoRow) -> Result<(), StoreError> {
         self.0.shared.pins.unpin(video).await
     }
 
     /// Returns the job that keeps a video, or `None` if the video is not kept.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn kept(&self, video: &VideoId) -> Result<Option<JobRow>, StoreError> {
         self.0.shared.pins.job_of(video)
     }
@@ -449,17 +383,11 @@ impl Jobs {
     }
 
     /// Checks an archived video for changes now. Returns false if this node did not download it.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn look_again(&self, video: &VideoRow) -> Result<bool, StoreError> {
         self.0.rechecks.queue_now(video)
     }
 
     /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.
-    ///
-    /// # Errors
-    /// If the disk or the database fails.
     pub async fn describe(
         &self,
         video: &VideoId,

@@ -114,9 +114,6 @@ pub enum RequestError {
 
 impl Requests {
     /// Opens the requests in this database.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn open(
         store: Store,
         feeds: Feeds,
@@ -289,9 +286,6 @@ impl Requests {
     }
 
     /// Returns one request, or `None` if the id is unknown.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn get(&self, id: &Cid) -> Result<Option<RequestView>, StoreError> {
         find(&self.store, id)?.map(|(_, row)| self.views.view(&row)).transpose()
     }
@@ -317,9 +311,6 @@ impl Requests {
     }
 
     /// Returns requests, newest first, and the key of the next page.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn page(
         &self,
         after: Option<&[u8]>,
@@ -450,9 +441,6 @@ impl Requests {
     }
 
     /// Returns the request for one of these sources in these groups. One that archives new videos comes first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn for_any(&self, sources: &[String], groups: &[GroupId]) -> Result<Option<RequestView>, StoreError> {
         let found = creators::request_for_any(&self.store, sources, groups)?;
         found.map(|row| self.views.view(&row)).transpose()
@@ -473,9 +461,6 @@ impl Requests {
     }
 
     /// Returns the videos of a group that wait for approval.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn waiting(
         &self,
         group: &GroupId,
@@ -487,17 +472,11 @@ impl Requests {
     }
 
     /// Returns the followed sources that have stopped working.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn failing_sources(&self) -> Result<Vec<RequestRow>, StoreError> {
         self.checks.failing_sources()
     }
 
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn video_progress(&self, video: &VideoRow) -> Result<f64, StoreError> {
         self.views.video_progress(video)
     }

@@ -169,33 +169,21 @@ impl Safety {
     }
 
     /// Assesses one video. `None` if nothing of it was archived.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
         self.census().assess(video)
     }
 
     /// Counts the states of all videos. This blocks; a large archive returns a result that may be some minutes old.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn summary(&self) -> Result<Arc<Summary>, StoreError> {
         summary::cached(self, false)
     }
 
     /// The same for pages that must not wait: a large archive returns the latest result.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn quick_summary(&self) -> Result<Arc<Summary>, StoreError> {
         summary::cached(self, true)
     }
 
     /// Stops reporting the lost versions of a video. They count again if a copy appears.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn give_up(&self, video: &VideoRow) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         for copies in
@@ -224,9 +212,6 @@ pub struct Census<'a> {
 
 impl Census<'_> {
     /// Assesses a video. `None` if nothing of it was archived.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
         let Safety { catalogue, store, .. } = self.safety;
         let all = catalogue.versions(video)?;

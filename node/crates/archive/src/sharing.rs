@@ -136,18 +136,12 @@ impl Sharing {
     }
 
     /// Whether this node has public videos from an earlier version, which its admin has not looked at.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn needs_review(&self) -> Result<bool, StoreError> {
         let has_public = self.catalogue.totals_in(&self.feeds.home()).whole > 0;
         Ok(has_public && self.store.get(&REVIEWED, REVIEWED_KEY)?.is_none())
     }
 
     /// Records that the admin knows what strangers can see.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn mark_reviewed(&self) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.put(&REVIEWED, REVIEWED_KEY, &true);
@@ -155,9 +149,6 @@ impl Sharing {
     }
 
     /// The public groups in which this node has published a video.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn public_groups_of(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = self.own_groups_of(video)?;
         groups.retain(|group| self.catalogue.is_public_group(group));
@@ -165,9 +156,6 @@ impl Sharing {
     }
 
     /// Withdraws this node's captures of a video from all public groups.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn withdraw(&self, video: &VideoRow) -> Result<(), FeedsError> {
         for group in self.public_groups_of(video)? {
             self.jobs.audience().withdraw(&group, std::slice::from_ref(&video.id), &[]).await?;
@@ -177,9 +165,6 @@ impl Sharing {
     }
 
     /// Withdraws everything from the node's own public group, or only what is personal. Returns the number of archived videos.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn withdraw_all(&self, only_personal: bool) -> Result<usize, FeedsError> {
         let PublicContent { videos, archived, personal, requests } = self.public_content().await?;
         let (count, videos) = if only_personal { (personal.len(), personal) } else { (archived, videos) };
@@ -193,9 +178,6 @@ impl Sharing {
     }
 
     /// Everything that strangers can see in the node's own public group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn public_content(&self) -> Result<PublicContent, StoreError> {
         self.blocking(|sharing| {
             let (home, mut content) = (sharing.feeds.home(), PublicContent::default());

@@ -34,9 +34,6 @@ pub mod withdrawal;
 
 impl Catalogue {
     /// Adds the effects of another node's entry to the transaction.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn apply(
         &self,
         view: &View,
@@ -127,9 +124,6 @@ impl Catalogue {
     }
 
     /// Records whether an archived video is still available on its original site.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn apply_origin(
         &self,
         (at, by): (Timestamp, NodeId),
@@ -278,9 +272,6 @@ impl Catalogue {
     }
 
     /// Shows a video that another node is capturing, unless something better is known.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn show_in_progress(&self, record: &Growing) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         let known: Option<VideoRow> = self.store.get(&VIDEOS, record.video.as_str().as_bytes())?;
@@ -304,9 +295,6 @@ impl Catalogue {
     }
 
     /// Marks a capture of another node as abandoned, after no update arrived for a while.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn mark_abandoned(&self, capture: &Cid, video: &VideoId, who: &str) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         tx.remove(&ELSEWHERE, &capture.to_bytes());
@@ -326,9 +314,6 @@ impl Catalogue {
     }
 
     /// Adds the changes to the transaction that undo an entry which no longer counts for its group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn revert(
         &self,
         group: &GroupId,
@@ -395,9 +380,6 @@ impl Catalogue {
     }
 
     /// Removes the captures of a group, except those that are partly stored here or also belong to another group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {

@@ -85,9 +85,6 @@ impl Approvals {
 
     /// Reason why no group allows a video to be fetched now, as it will be once `batch` is written. The approval of one
     /// group is enough.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn hold(&self, batch: &Batch, video: &VideoRow) -> Result<Option<ApprovalHold>, StoreError> {
         let mut held: Option<ApprovalHold> = None;
         for group in &video.groups {
@@ -111,9 +108,6 @@ impl Approvals {
     }
 
     /// Reason why a captured video is not visible to everyone. `None` if one of the capture's groups shows it.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn unseen(&self, batch: &Batch, video: &VideoRow) -> Result<Option<ApprovalHold>, StoreError> {
         if video.manifest.is_none() || !self.any_to_show() {
             return Ok(None);
@@ -214,9 +208,6 @@ impl Approvals {
     }
 
     /// Number of members of a group that approve the video itself.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn approvals(&self, group: &GroupId, step: Step, video: &VideoId) -> Result<usize, StoreError> {
         let key = subject_key(group, step, &Subject::Video(video.clone()));
         Ok(self.store.get(&VERDICTS, &key)?.map_or(0, |row: VerdictRow| self.count_votes(group, &row).1))
@@ -276,9 +267,6 @@ impl Approvals {
     }
 
     /// Adds a member's verdict to the batch.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn apply(
         &self,
         group: &GroupId,
@@ -307,9 +295,6 @@ impl Approvals {
     }
 
     /// Current verdicts of a group on creators and tags, and its rejected videos, up to `limit` of each, newest first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn standing(&self, group: &GroupId, step: Step, limit: usize) -> Result<Vec<VerdictRow>, StoreError> {
         let about = |key: &[u8]| match key.get(group.to_bytes().len()) {
             Some(3..) => Step::Show,

@@ -78,9 +78,6 @@ pub struct Catalogue {
 
 impl Catalogue {
     /// Opens the catalogue and computes data that an earlier version did not store.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn open(
         store: Store,
         blobs: Blobs,
@@ -150,9 +147,6 @@ impl Catalogue {
     }
 
     /// Whether a video was taken down on this node, so that nobody may receive it.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_taken_down(&self, video: &VideoId) -> Result<bool, StoreError> {
         // This is called for each requested blob, and usually there are no measures.
         if self.standings.is_empty() {
@@ -163,18 +157,12 @@ impl Catalogue {
     }
 
     /// Groups of a capture. Captures made by an earlier version have none and were all public.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         Ok(row.map_or_else(Vec::new, |row| row.groups))
     }
 
     /// Groups in which a video is archived or wanted.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn groups_of_video(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let captured = video.capture.map(|capture| self.groups_of(&capture)).transpose()?;
         let mut groups = captured.unwrap_or_default();
@@ -184,9 +172,6 @@ impl Catalogue {
     }
 
     /// Groups of a manifest.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
         self.manifest(manifest)?.map_or(Ok(Vec::new()), |made| self.groups_of(&made.capture))
     }
@@ -199,17 +184,11 @@ impl Catalogue {
     }
 
     /// Whether a video is public, because at least one of its groups is.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_public(&self, video: &VideoRow) -> Result<bool, StoreError> {
         Ok(self.visibility(video)? == Visibility::Public)
     }
 
     /// The widest audience of a video: that of the shown capture, or else that of the groups that want it.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn visibility(&self, video: &VideoRow) -> Result<Visibility, StoreError> {
         let groups = video.capture.map(|capture| self.groups_of(&capture)).transpose()?.unwrap_or_default();
         Ok(self.groups.visibility(if groups.is_empty() { &video.groups } else { &groups }))
@@ -222,9 +201,6 @@ impl Catalogue {
     }
 
     /// BLAKE3 hash of a group's members, rules and captures. Nodes with the same entries get the same hash.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn state_digest(&self, view: &View) -> Result<blake3::Hash, StoreError> {
         let mut hash = blake3::Hasher::new();
         hash.update(&view.group.digest());
@@ -247,25 +223,16 @@ impl Catalogue {
     }
 
     /// Row of a video.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn video(&self, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {
         self.store.get(&VIDEOS, id.as_str().as_bytes())
     }
 
     /// Author and capture of a manifest, or `None` if it is not in the catalogue.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn manifest(&self, cid: &Cid) -> Result<Option<ManifestRow>, StoreError> {
         self.store.get(&MANIFESTS, &cid.to_bytes())
     }
 
     /// Name of a node according to its feed.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn name(&self, node: &NodeId) -> Result<Option<String>, StoreError> {
         self.store.get(&PROFILES, node.public_key())
     }
@@ -289,9 +256,6 @@ impl Catalogue {
     }
 
     /// Whether a manifest belongs to a capture in one of these groups.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_in_groups(&self, manifest: &Cid, groups: &[GroupId]) -> Result<bool, StoreError> {
         Ok(self.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))
     }
@@ -317,18 +281,12 @@ impl Catalogue {
     }
 
     /// Manifests of a capture, oldest first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn revisions(&self, capture: &Cid) -> Result<Vec<Cid>, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         Ok(row.map_or_else(Vec::new, |row| row.revisions))
     }
 
     /// Node that made a capture.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn maker(&self, capture: &Cid) -> Result<Option<NodeId>, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         Ok(row.map(|row| row.by.unwrap_or(self.me)))

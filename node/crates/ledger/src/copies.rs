@@ -129,9 +129,6 @@ pub struct Copies {
 
 impl Copies {
     /// Loads the known copies from the database.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
         let mut all = All::new();
         for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
@@ -150,9 +147,6 @@ impl Copies {
     }
 
     /// Removes the reports of nodes for which `counts` is false.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn forget(&self, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
@@ -321,9 +315,6 @@ impl Copies {
     }
 
     /// Stores the report of another node.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn apply(&self, said: &Holdings, shelves: &[ToldShelf]) -> Result<CopiesUpdate, StoreError> {
         let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
         let nodes = all.entry(said.group).or_default();

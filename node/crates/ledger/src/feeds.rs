@@ -113,9 +113,6 @@ impl Feeds {
     }
 
     /// Opens the node's feeds. The first start creates the node's own group and publishes its profile.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn open(
         key: Arc<NodeKey>,
         store: Store,
@@ -320,9 +317,6 @@ impl Feeds {
     }
 
     /// Handles another node's report of this node's feed head. `None` means that the node knows the same head.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn vouched(&self, group: &GroupId, theirs: Option<Head>) -> Result<(), FeedsError> {
         let ours = self.own.lock().await.get(group).and_then(|own| own.head);
         let later = theirs.is_some_and(|theirs| {

@@ -147,9 +147,6 @@ impl View {
 
 impl Groups {
     /// Loads all known groups from the database.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
         let groups =
             Self { me: key.node_id(), local: local_genesis(key).block().0, store, known: Arc::default() };
@@ -166,9 +163,6 @@ impl Groups {
     }
 
     /// Adds a group with its stored changes.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn add(&self, genesis: &[u8]) -> Result<(), StoreError> {
         let Some(mut view) = View::new(genesis) else { return Ok(()) };
         for (key, Block(body)) in self.store.scan(&CHANGES, &view.id.to_bytes(), None, usize::MAX)? {

@@ -43,9 +43,6 @@ pub fn apply(group: &GroupId, (since, by): (Timestamp, NodeId), handover: &Hando
 }
 
 /// The members that are about to leave.
-///
-/// # Errors
-/// When the database fails.
 pub fn leaving(store: &Store, groups: &Groups) -> Result<Vec<Leaving>, StoreError> {
     let read = |(key, row): (Vec<u8>, HandoverRow)| {
         let (group, node) = key.split_last_chunk()?;

@@ -24,9 +24,6 @@ use horahora_storage::{
 };
 
 /// Stores a measure of another node, unless a later one is known.
-///
-/// # Errors
-/// When the database fails.
 pub fn record(store: &Store, node: NodeId, measure: &Measure, batch: &mut Batch) -> Result<(), StoreError> {
     let row = MeasureRow {
         node,
@@ -79,9 +76,6 @@ pub struct EffectiveMeasures {
 
 impl EffectiveMeasures {
     /// Loads the measures from the database.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
         let standings = Self { store, me, found: Arc::default(), number: Arc::default() };
         standings.import_hidden()?;
@@ -105,17 +99,11 @@ impl EffectiveMeasures {
     }
 
     /// Total weight of trusted lists that must agree on a measure.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn threshold(&self) -> Result<u32, StoreError> {
         Ok(self.store.get(&THRESHOLD, THRESHOLD_KEY)?.unwrap_or(DEFAULT_THRESHOLD))
     }
 
     /// Recomputes all measures. Returns the targets whose measure changed.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn refresh(&self) -> Result<Vec<Target>, StoreError> {
         let threshold = self.threshold()?;
         let trust: BTreeMap<Vec<u8>, _> =
@@ -196,9 +184,6 @@ impl EffectiveMeasures {
 
     /// Measure in effect for a video. One against the video itself takes precedence over those against its creator or
     /// the node that archived it.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn of_video(&self, video: &VideoRow) -> Result<Option<EffectiveMeasure>, StoreError> {
         if self.is_empty() {
             return Ok(None);

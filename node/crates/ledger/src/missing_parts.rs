@@ -28,17 +28,11 @@ pub fn forget(capture: &[u8], maker: &NodeId, batch: &mut Batch) {
 }
 
 /// The latest entry of `maker` about its capture, unless the capture is complete.
-///
-/// # Errors
-/// When the database fails.
 pub fn of_capture(store: &Store, capture: &Cid, maker: &NodeId) -> Result<Option<MissingParts>, StoreError> {
     store.get(&MISSING_PARTS, &key(capture, maker))
 }
 
 /// Whether the site withheld better formats from a capture, as it will be once the batch is written.
-///
-/// # Errors
-/// When the database fails.
 pub fn lacks_formats(
     store: &Store,
     batch: &Batch,
@@ -50,9 +44,6 @@ pub fn lacks_formats(
 }
 
 /// The parts that the shown capture of a video lacks. `me` is this node.
-///
-/// # Errors
-/// When the database fails.
 pub fn of_video(store: &Store, video: &VideoRow, me: &NodeId) -> Result<Vec<MissingPart>, StoreError> {
     let Some(capture) = video.capture.filter(|_| video.manifest.is_some()) else { return Ok(Vec::new()) };
     // Most captures are complete, and their rows are much larger than this search.

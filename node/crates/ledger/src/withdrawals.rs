@@ -35,17 +35,11 @@ impl<'a> Withdrawn<'a> {
     }
 
     /// Whether a video stays out of the group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn has_video(&self, video: &VideoId) -> Result<bool, StoreError> {
         self.has(video.as_str().as_bytes())
     }
 
     /// Whether a request was taken out of the group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
         self.has(&request.to_bytes())
     }
@@ -109,18 +103,12 @@ pub fn note_kept_copy(batch: &mut Batch) {
 }
 
 /// Whether this node has ever kept a copy of a withdrawn capture.
-///
-/// # Errors
-/// When the database fails.
 pub fn has_kept_copies(store: &Store) -> Result<bool, StoreError> {
     Ok(store.get(&WITHDRAWN, KEPT_COPIES)?.is_some())
 }
 
 /// Removes the bodies of those entries of a public feed that are about something withdrawn. With `own_group`, also those of
 /// requests with a secret in their link, which earlier versions published.
-///
-/// # Errors
-/// When the database fails.
 pub fn hide_bodies(
     store: &Store,
     feed: &FeedId,

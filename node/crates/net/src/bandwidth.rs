@@ -66,9 +66,6 @@ pub enum Why {
 
 impl QuietHours {
     /// Creates the pauses from the settings, the data usage and the stored override.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn open(store: Store, tuned: LiveSettings, meter: DataUsage) -> Result<Self, StoreError> {
         let said = store.get(&REST, REST_KEY)?;
         Ok(Self { store, tuned, meter, said: Arc::new(watch::Sender::new(said)) })
@@ -127,18 +124,12 @@ impl QuietHours {
     }
 
     /// Pauses the node for a time, or until it is resumed.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn begin(&self, for_ms: Option<u64>) -> Result<(), StoreError> {
         let until = for_ms.map(|ms| clock::now().plus_ms(ms));
         self.say(Some(Override { rests: true, until, over: Vec::new() }))
     }
 
     /// Resumes the node. Overrides quiet hours until they end, and a reached data limit for one day.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn end(&self) -> Result<(), StoreError> {
         let now = clock::now();
         let over: Vec<_> = self.set(now).into_iter().flatten().collect();

@@ -117,9 +117,6 @@ impl Audits {
 
     /// Checks a random sample of the blobs that a node claims to store, and records the result. Returns `None` if the
     /// node is not connected or has no complete capture in common with this node.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn audit(&self, node: &NodeId) -> Result<Option<Outcome>, StoreError> {
         let (audits, of) = (self.clone(), *node);
         let Ok(shared) = tokio::task::spawn_blocking(move || audits.shared(&of)).await else {

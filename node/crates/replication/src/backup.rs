@@ -49,9 +49,6 @@ const COOKIES: &str = "cookies";
 const DATABASE: &str = "database";
 
 /// Creates a backup of a running node. Returns a temporary file, which is deleted when it is closed.
-///
-/// # Errors
-/// When the disk fails.
 pub fn make(dir: &Path, store: &Store) -> Result<File> {
     let out = BufWriter::new(tempfile::tempfile_in(dir)?);
     let mut file = pack(dir, &FILES, out, |records| store.dump(records))?;
@@ -62,9 +59,6 @@ pub fn make(dir: &Path, store: &Store) -> Result<File> {
 }
 
 /// Creates a small backup of the running node `me`, without the key and without data that is in feeds.
-///
-/// # Errors
-/// When the disk fails.
 pub fn small(dir: &Path, store: &Store, me: &NodeId) -> Result<Vec<u8>> {
     let tables = tables_from(&[Origin::Database, Origin::Blobs]);
     let corrected = store.readable(&TAGS)?.into_iter().filter(|(_, row)| row.is_by(me));

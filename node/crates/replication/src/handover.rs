@@ -105,9 +105,6 @@ pub struct Handovers {
 
 impl Handovers {
     /// Creates the handle, and continues the handovers that a restart interrupted.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn start(deps: Deps) -> Result<Self, StoreError> {
         let all = Self { deps: Arc::new(deps), known: Arc::default() };
         let leaving = handovers::leaving(&all.deps.store, all.deps.catalogue.groups())?;
@@ -158,9 +155,6 @@ impl Handovers {
     }
 
     /// Ends a handover. The member stays in the group.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn cancel(&self, member: Membership) -> Result<(), FeedsError> {
         let Some((progress, stop)) = self.known().remove(&member) else { return Ok(()) };
         stop.cancel();
@@ -180,9 +174,6 @@ impl Handovers {
     }
 
     /// The videos of a group with a version that only this member has, and the sizes of these versions.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
         let deps = Arc::clone(&self.deps);
         spawn_blocking(move || deps.sole_copies(member))

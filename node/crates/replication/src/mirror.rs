@@ -327,9 +327,6 @@ impl Mirror {
     }
 
     /// Reason why a video is stored on this node or not.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn why(&self, video: &VideoRow) -> Result<Why, StoreError> {
         self.why_at(video, &self.snapshot())
     }

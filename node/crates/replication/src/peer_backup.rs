@@ -92,9 +92,6 @@ impl Deposits {
     }
 
     /// Last backup that was sent to members.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn left(&self) -> Result<Option<StoredBackup>, StoreError> {
         self.0.store.get(&DEPOSIT, DEPOSIT_KEY)
     }

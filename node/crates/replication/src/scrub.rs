@@ -164,17 +164,11 @@ impl Scrub {
     }
 
     /// The current or last round, or `None` before the first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn round(&self) -> Result<Option<Round>, StoreError> {
         self.0.store.get(&SCRUB, SCRUB_KEY)
     }
 
     /// Starts a round without pauses now. A running one is restarted.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn now(&self) -> Result<Round, StoreError> {
         let round = self.begin(true)?;
         self.0.asked.notify_one();

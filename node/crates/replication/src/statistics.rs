@@ -83,9 +83,6 @@ impl History {
     }
 
     /// All samples, oldest first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn all(&self) -> Result<Vec<Sample>, StoreError> {
         Ok(self.store.scan(&HISTORY, b"", None, usize::MAX)?.into_iter().map(|(_, sample)| sample).collect())
     }
@@ -97,9 +94,6 @@ impl History {
     }
 
     /// Current values, with the traffic since the last sample.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn now(&self) -> Result<Sample, StoreError> {
         let ((received, sent), before) = (self.transferred(), *self.last());
         let summary = self.safety.summary()?;

@@ -36,9 +36,6 @@ pub struct Report {
 }
 
 /// Verifies all data, or only one video.
-///
-/// # Errors
-/// When the database fails.
 pub async fn verify(
     store: &Store,
     blobs: &Blobs,

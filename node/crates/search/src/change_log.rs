@@ -94,9 +94,6 @@ impl ChangeLog {
     }
 
     /// Reads up to `limit` changes, oldest first, and moves the cursor behind them.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn read(&self, cursor: &mut Cursor, limit: usize) -> Result<Vec<(VideoId, Listing)>, StoreError> {
         let mut changes = Vec::new();
         for (key, video) in self.store.scan(&CHANGES, b"", Some(&cursor.0), limit)? {

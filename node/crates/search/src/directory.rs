@@ -71,9 +71,6 @@ impl Kept {
 
 impl Search {
     /// All creators, the most used tags, and all videos in order. In a large archive they can be some seconds old.
-    ///
-    /// # Errors
-    /// If the index fails.
     pub async fn directory(&self) -> Result<Arc<Directory>, SearchError> {
         match self.directory.get() {
             Some(last) if self.is_fresh(&last) => Ok(last.directory),

@@ -256,9 +256,6 @@ pub struct Search {
 
 impl Search {
     /// Opens the index below `dir`. An unreadable index is rebuilt.
-    ///
-    /// # Errors
-    /// If the disk fails.
     pub fn open(store: Store, catalogue: Catalogue, live: Events, dir: &Path) -> Result<Self, SearchError> {
         let form = dir.join(FORMAT);
         let index = SearchIndex::open(&form).or_else(|error| {
@@ -336,25 +333,16 @@ impl Search {
     }
 
     /// Searches for videos.
-    ///
-    /// # Errors
-    /// If the index fails.
     pub async fn find(&self, query: Query, page: Page) -> Result<Found, SearchError> {
         self.clone().run_blocking(move |search| Ok(search.index.find(&query, page)?)).await
     }
 
     /// Finds a video by the first eight bytes of the BLAKE3 hash of its ID.
-    ///
-    /// # Errors
-    /// If the index fails.
     pub async fn by_key(&self, key: u64) -> Result<Option<VideoId>, SearchError> {
         self.clone().run_blocking(move |search| Ok(search.index.by_key(key)?)).await
     }
 
     /// Finds related videos by tags and creator. Rare tags have more influence.
-    ///
-    /// # Errors
-    /// If the index fails.
     pub async fn related(
         &self,
         video: &VideoRow,
@@ -371,9 +359,6 @@ impl Search {
     }
 
     /// The number of videos that can be watched: those that a viewer with this access sees.
-    ///
-    /// # Errors
-    /// If the index fails.
     pub fn total(&self, sees: Visibility) -> Result<u64, SearchError> {
         Ok(if sees == Visibility::Trusted {
             self.count.load(Ordering::Relaxed)

@@ -235,9 +235,6 @@ pub struct Ingest {
 
 impl Ingest {
     /// Opens the access to source sites with these settings. Writes Horahora's yt-dlp plugins into the data folder.
-    ///
-    /// # Errors
-    /// If the disk or the database fails.
     pub fn open(
         tools: Tools,
         tuned: LiveSettings,
@@ -387,9 +384,6 @@ impl Ingest {
     }
 
     /// Deletes the saved cookies of a site.
-    ///
-    /// # Errors
-    /// If the disk fails.
     pub fn forget_cookies(&self, site: &str) -> Result<(), CookiesError> {
         cookies::forget(&self.options(), site)
     }

@@ -115,9 +115,6 @@ impl From<io::Error> for BlobError {
 
 impl Blobs {
     /// Opens or creates the folder and deletes temporary files that a crash left behind.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn open(dir: &Path) -> Result<Self, BlobError> {
         let temporary = dir.join("tmp");
         fs::create_dir_all(dir)?;
@@ -194,9 +191,6 @@ impl Blobs {
     }
 
     /// Waits until all blobs written so far would survive a power cut.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn sync(&self) -> Result<(), BlobError> {
         let blobs = self.clone();
         blocking(move || Ok(blobs.write_out.sync(&blobs.dir)?)).await
@@ -285,9 +279,6 @@ impl Blobs {
     }
 
     /// Removes a blob. Does nothing if it is absent.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn remove(&self, cid: &Cid) -> Result<(), BlobError> {
         let path = self.path(cid);
         self.remove_folder(&delta::folder(&path))?;
@@ -301,9 +292,6 @@ impl Blobs {
 
     /// Makes a damaged blob count as absent. Its bytes are kept under another name until the blob is stored again,
     /// because most of them may be intact.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn set_aside(&self, cid: &Cid) -> Result<(), BlobError> {
         let path = self.path(cid);
         let aside = |file: PathBuf| match fs::rename(file, path.with_extension(ASIDE)) {

@@ -43,9 +43,6 @@ pub struct DataUsage {
 
 impl DataUsage {
     /// Loads the stored counter.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn open(store: Store) -> Result<Self, StoreError> {
         let used = store.get(&METER, METER_KEY)?.unwrap_or_default();
         let meter = Self { store, used: Arc::new(Mutex::new(used)) };
@@ -91,9 +88,6 @@ impl DataUsage {
     }
 
     /// Stores the counter now.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn keep(&self) -> Result<(), StoreError> {
         let used = *self.locked();
         self.write(&used)

@@ -274,9 +274,6 @@ impl Store {
     }
 
     /// Returns all readable records of a table.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn readable<V: DeserializeOwned>(&self, table: &Table<V>) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
         let keys = self.keys(table, None, usize::MAX)?.into_iter();
         let read = |key: Vec<u8>| if_readable(self.get(table, &key)).map(|row| row.map(|row| (key, row)));
@@ -308,9 +305,6 @@ impl Store {
     }
 
     /// Returns up to `limit` keys of a table that are greater than `after`, in order.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn keys<V>(
         &self,
         table: &Table<V>,
@@ -324,9 +318,6 @@ impl Store {
     }
 
     /// Writes all changes of `batch` in one transaction.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn write(&self, batch: Batch) -> Result<(), StoreError> {
         let _writing = match self.quiet.try_read() {
             Ok(writing) => writing,
@@ -385,9 +376,6 @@ impl Store {
     }
 
     /// Waits until everything written so far would survive a crash and a power cut.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn durable(&self) -> Result<(), StoreError> {
         let (db, files) = (self.db.clone(), Arc::clone(&self.files));
         // Not `flush_async`: it waits in the same few threads that sled writes with, so seven calls at once would wait
@@ -442,9 +430,6 @@ fn blocking_wait<T>(wait: impl FnOnce() -> T) -> T {
 }
 
 /// Treats a damaged record as absent, where it must not stop the others. The health page reports the damage.
-///
-/// # Errors
-/// When the disk fails.
 pub fn if_readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
     match found {
         Err(StoreError::Damaged { .. }) => Ok(None),

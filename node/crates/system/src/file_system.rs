@@ -16,9 +16,6 @@ use super::file_name;
 const FUSE: rustix::fs::FsWord = 0x6573_5546;
 
 /// Waits until all data of the file system with `dir` is on the disk.
-///
-/// # Errors
-/// If the disk fails.
 pub fn sync(dir: &Path) -> io::Result<()> {
     let folder = File::open(dir)?;
     rustix::fs::syncfs(&folder)?;
@@ -30,9 +27,6 @@ pub fn sync(dir: &Path) -> io::Result<()> {
 }
 
 /// Moves a file to another folder. It appears there complete or not at all.
-///
-/// # Errors
-/// If the disk fails.
 pub fn move_file(from: &Path, to: &Path) -> io::Result<()> {
     match (fs::rename(from, to), to.parent()) {
         // mergerfs can store the two folders on different disks.

@@ -153,9 +153,6 @@ impl Measures {
     }
 
     /// The known blocklists, most trusted first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn lists(&self) -> Result<Vec<List>, StoreError> {
         let mut words = std::collections::BTreeMap::<NodeId, usize>::new();
         for (_, row) in self.store.scan(&MEASURES, b"", None, usize::MAX)? {
@@ -177,9 +174,6 @@ impl Measures {
     }
 
     /// The entries of a node's blocklist, newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn words(&self, node: &NodeId, limit: usize) -> Result<Vec<MeasureRow>, StoreError> {
         let rows = self.store.scan(&MEASURES, b"", None, usize::MAX)?.into_iter().map(|(_, row)| row);
         let mut words: Vec<_> =

@@ -104,9 +104,6 @@ impl Moderation {
     }
 
     /// All reports with their IDs: open ones first, then answered ones, each newest first.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn reports(&self) -> Result<Vec<(String, ReportRow)>, StoreError> {
         let rows = self.store.scan(&REPORTS, b"", None, usize::MAX)?;
         let mut all: Vec<_> =

@@ -52,9 +52,6 @@ impl Uploads {
     }
 
     /// Whether the files of the user who sent this upload need no approval.
-    ///
-    /// # Errors
-    /// If the database fails.
     pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
         let Some(by) = &row.by else { return Ok(true) };
         let rank = self.0.people.get(by)?.as_ref().and_then(PersonRow::allowed);

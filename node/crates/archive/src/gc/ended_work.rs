@@ -19,9 +19,6 @@ use super::{GarbageCollector, GarbageError};
 const ENDED: &str = "left";
 
 /// Marks the job in a folder as over. The next collection checks the blobs in its journal.
-///
-/// # Errors
-/// If the disk fails.
 pub fn end_journal(collector: &GarbageCollector, folder: &Path) -> io::Result<()> {
     let name = folder.file_name().and_then(OsStr::to_str).unwrap_or_default();
     let ended = collector.work.join(format!("{name}-{}.{ENDED}", clock::now().0));

@@ -50,9 +50,6 @@ pub async fn find_garbage_of<'a>(
 
 /// Moves damaged manifests of a video out of the way. An unreadable manifest might link any blob, so it blocks all
 /// deletion, even that of its own video.
-///
-/// # Errors
-/// If the disk or the database fails.
 pub async fn set_aside_damaged_manifests(
     collector: &GarbageCollector,
     video: &VideoRow,

@@ -196,9 +196,6 @@ fn without_secrets(request: &RequestRow, text: &str, item: &Item) -> String {
 }
 
 /// Adds the details from its feed to the downloaded info.json of an episode. The file of an episode has none.
-///
-/// # Errors
-/// If the disk or the database fails.
 pub(super) fn describe_episode(
     store: &Store,
     catalogue: &Catalogue,

@@ -28,9 +28,6 @@ pub struct Source {
 }
 
 /// Adds the effects of a member's entry to the batch. Returns the videos that changed.
-///
-/// # Errors
-/// When the database fails.
 pub fn apply_said(
     store: &Store,
     source: Source,

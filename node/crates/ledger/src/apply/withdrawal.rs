@@ -13,9 +13,6 @@ use crate::{
 };
 
 /// Adds the effects of an entry by `author` in `group` to the transaction.
-///
-/// # Errors
-/// When the database fails.
 pub fn apply(
     catalogue: &Catalogue,
     (group, author): (&GroupId, &NodeId),

@@ -55,9 +55,6 @@ impl Catalogue {
     }
 
     /// DHT keys under which other nodes may have announced a blob, its manifest or its video.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn keys(&self, blob: &Cid, manifest: Option<&Cid>) -> Result<Vec<Vec<u8>>, StoreError> {
         let Some(manifest) = manifest else { return Ok(vec![Names::public().blob(blob)]) };
         let video = self.manifest(manifest)?.map(|made| made.video);
@@ -74,9 +71,6 @@ impl Catalogue {
     }
 
     /// Announces everything stored on this node after a start, as far as the budget allows.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn announce_all(&self) -> Result<(), StoreError> {
         let rows: Vec<(Vec<u8>, Holding)> = self.store.scan(&HOLDINGS, b"", None, usize::MAX)?;
         let held = rows.into_iter().filter(|(_, row)| row.blobs > 0);

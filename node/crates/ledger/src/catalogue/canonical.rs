@@ -93,9 +93,6 @@ impl Catalogue {
     }
 
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
         let mut among = Vec::new();
         for (capture, row) in self.captures_of(video, batch)? {
@@ -121,9 +118,6 @@ impl Catalogue {
     }
 
     /// Latest manifest of a member's capture of a video in a group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn captured(
         &self,
         video: &VideoRow,
@@ -139,18 +133,12 @@ impl Catalogue {
     }
 
     /// Whether a group has a capture of a video, as it will be once the batch is written.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn has_in(&self, video: &VideoRow, group: &GroupId, batch: &Batch) -> Result<bool, StoreError> {
         let of = self.captures_of(video, batch)?;
         Ok(of.iter().any(|(_, row)| !row.disputed && (row.groups.is_empty() || row.groups.contains(group))))
     }
 
     /// Whether each of these groups has a capture of a video. Without groups, whether there is any capture.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn has_in_all(&self, video: &VideoRow, groups: &[GroupId]) -> Result<bool, StoreError> {
         let batch = Batch::default();
         for group in groups {
@@ -162,18 +150,12 @@ impl Catalogue {
     }
 
     /// Authors and latest manifests of other nodes' captures of a video, the shown one first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn others_captures(&self, video: &VideoRow) -> Result<Vec<(NodeId, Cid)>, StoreError> {
         let made = |(_, row): (Cid, CaptureRow)| Some((row.by?, *row.revisions.last()?));
         Ok(self.captures(video)?.into_iter().filter_map(made).filter(|(by, _)| *by != self.me).collect())
     }
 
     /// Known captures of a video that have a manifest, the shown one first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut of = self.captures_of(video, &Batch::default())?;
         of.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
@@ -181,9 +163,6 @@ impl Catalogue {
     }
 
     /// This node's own captures of a video.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn own_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut of = self.captures(video)?;
         of.retain(|(_, row)| row.by.is_none());
@@ -192,9 +171,6 @@ impl Catalogue {
 
     /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed captures
     /// are skipped.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn different_copies(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let (mut known, mut found) = (BTreeSet::new(), Vec::new());
         for (capture, row) in self.without_clips(video)?.into_iter().filter(|(_, row)| !row.disputed) {
@@ -208,17 +184,11 @@ impl Catalogue {
     }
 
     /// First blob of each original file of a capture. Empty if its manifest has no summary.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn original_of(&self, capture: &Cid, manifest: &Cid) -> Result<Vec<Cid>, StoreError> {
         Ok(self.store.get(&TOLD, &told_key(capture, manifest))?.unwrap_or_default().original)
     }
 
     /// Latest manifests of all known captures of a video, the shown one first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn manifests_of(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let of = self.captures(video)?;
         Ok(of.iter().filter_map(|(_, row)| row.revisions.last().copied()).collect())

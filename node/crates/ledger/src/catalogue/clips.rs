@@ -20,9 +20,6 @@ pub fn id_of_clip(capture: &Cid) -> VideoId {
 
 impl Catalogue {
     /// The captures of a video without those that have become separate videos. The shown one is first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn without_clips(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut copies = Vec::new();
         for (capture, row) in self.captures(video)? {

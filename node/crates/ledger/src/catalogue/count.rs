@@ -63,9 +63,6 @@ impl Totals {
 
 impl Catalogue {
     /// Recomputes all totals.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn recount(&self) -> Result<(), StoreError> {
         let mut totals = self.locked();
         totals.clear();
@@ -94,9 +91,6 @@ impl Catalogue {
     }
 
     /// Whether a later revision is stored completely. Its count includes the blobs of this one.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_replaced(&self, cid: &Cid, capture: &Cid) -> Result<bool, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         let revisions = row.map_or_else(Vec::new, |row| row.revisions);
@@ -117,9 +111,6 @@ impl Catalogue {
     }
 
     /// Stored part of a manifest.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn holding(&self, manifest: &Cid) -> Result<Holding, StoreError> {
         Ok(self.store.get(&HOLDINGS, &manifest.to_bytes())?.unwrap_or_default())
     }
@@ -131,9 +122,6 @@ impl Catalogue {
     }
 
     /// Counts the stored blobs of a manifest and saves the result, which replaces those of older revisions.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn count(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
         let mut totals = self.locked();
         let mut row = Holding::default();
@@ -176,9 +164,6 @@ impl Catalogue {
     }
 
     /// Updates the counts after one more blob of a manifest was stored.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn gained(&self, manifest: &Cid, blob: &Cid, bytes: u64) -> Result<(), StoreError> {
         let mut totals = self.locked();
         let Some(old) = self.store.get(&HOLDINGS, &manifest.to_bytes())? else { return Ok(()) };
@@ -203,9 +188,6 @@ impl Catalogue {
     }
 
     /// Whether parts of an earlier revision are stored here.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn holds_earlier(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         for revision in row.iter().flat_map(|row| &row.revisions).filter(|revision| *revision != manifest) {
@@ -218,9 +200,6 @@ impl Catalogue {
 
     /// Removes the counts of manifests whose blobs are about to be deleted. They are not announced to other nodes until they are
     /// recounted, even after a crash.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn uncount(&self, manifests: impl IntoIterator<Item = (Cid, Cid)>) -> Result<(), StoreError> {
         for (cid, capture) in manifests {
             let mut totals = self.locked();

@@ -147,9 +147,6 @@ impl Catalogue {
     }
 
     /// Known names of a creator, newest first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn creator_names(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
         let rows = self.store.scan(&CREATOR_NAMES, &self.key_of_creator(site, id)?, None, MAX_NAMES)?;
         let mut names: Vec<NameRow> = rows.into_iter().map(|(_, row)| row).collect();
@@ -158,9 +155,6 @@ impl Catalogue {
     }
 
     /// Videos of a creator after a key, newest first, each with its own key.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn creator_videos(
         &self,
         site: &str,

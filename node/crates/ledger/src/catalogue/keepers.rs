@@ -19,9 +19,6 @@ impl Catalogue {
     }
 
     /// Members of a video's groups that have a complete copy of the shown capture, according to their latest reports.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn keepers(&self, video: &VideoRow) -> Result<Vec<NodeId>, StoreError> {
         let Some(capture) = video.capture else { return Ok(Vec::new()) };
         let groups = self.groups_of(&capture)?;
@@ -32,9 +29,6 @@ impl Catalogue {
     }
 
     /// Number of additional copies that a group's rules require for a video.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn copies_of(&self, rules: &Rules, video: &VideoRow) -> Result<u32, StoreError> {
         let tally = self.store.get(&TALLIES, video.id.as_str().as_bytes())?;
         Ok(rules.copies_of(video.about(tally.map_or(0, |tally| tally.up))))
@@ -66,9 +60,6 @@ impl Catalogue {
     }
 
     /// Captures of a group that this node refuses to store: those taken down, then those deleted here, newest first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
@@ -91,9 +82,6 @@ impl Catalogue {
     }
 
     /// Size of all blobs of a video's manifest according to its author; 0 if unknown.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn size_of(&self, video: &VideoRow) -> Result<u64, StoreError> {
         let Some((capture, manifest)) = video.capture.zip(video.manifest) else { return Ok(0) };
         let told = self.store.get(&TOLD, &told_key(&capture, &manifest))?;

@@ -102,9 +102,6 @@ impl Catalogue {
     }
 
     /// Author and address of a rendition that the capture's manifest does not include yet.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn rendered(&self, capture: &Cid, rung: &str) -> Result<Option<RenderedRow>, StoreError> {
         self.store.get(&RENDERED, &rung_prefix(capture, rung))
     }

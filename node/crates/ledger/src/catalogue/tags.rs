@@ -78,9 +78,6 @@ fn groups_of(store: &Store, video: &VideoRow, batch: &Batch) -> Result<Vec<Group
 }
 
 /// Applies the corrections to the tags from the original site.
-///
-/// # Errors
-/// When the database fails.
 pub(super) fn corrected(
     store: &Store,
     video: &VideoRow,
@@ -94,18 +91,12 @@ pub(super) fn corrected(
 
 impl Catalogue {
     /// Applies the corrections to a video's tags.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn tags(&self, video: &VideoRow, tags: &[String]) -> Result<Vec<String>, StoreError> {
         corrected(&self.store, video, tags, &Batch::default())
     }
 
     /// Adds tag corrections by a group or by moderators of this node to the transaction. Corrections of a group apply only to
     /// its own videos, including later ones.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn apply_tags(
         &self,
         said: (Timestamp, NodeId),

@@ -73,9 +73,6 @@ pub fn is_same_length(one_ms: u64, other_ms: u64) -> bool {
 
 impl Catalogue {
     /// The versions of a video, the shown one first. Captures with only details are no version beside one with media.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
         let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
         for (id, row) in self.without_clips(video)? {
@@ -135,9 +132,6 @@ impl Catalogue {
     }
 
     /// Whether this node has a complete copy of a version.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn is_stored(&self, version: &Version) -> Result<bool, StoreError> {
         for capture in &version.captures {
             // The report of this node also covers the time until it has fetched a new revision.

@@ -28,9 +28,6 @@ pub(super) fn read(store: &Store) -> Result<Audits, StoreError> {
 
 impl Copies {
     /// Records the result of a storage check and publishes it.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn audited(&self, node: NodeId, proven: bool) -> Result<Audited, StoreError> {
         let now = clock::now();
         let mut audits = self.own_audits();

@@ -42,9 +42,6 @@ impl Feeds {
     }
 
     /// Applies changes to groups before the feeds with these entries arrive again.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn remember<'a>(&self, entries: impl Iterator<Item = &'a EntryBlocks>) -> Result<(), StoreError> {
         for EntryBlocks { entry, body } in entries {
             let signed = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES);

@@ -99,9 +99,6 @@ impl Feeds {
     }
 
     /// Returns the id of the local group, and creates the group if necessary.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn local_group(&self) -> Result<GroupId, FeedsError> {
         let _one = self.accepting.lock().await;
         let local = self.groups.local();
@@ -281,18 +278,12 @@ impl Feeds {
     }
 
     /// Tickets that are being redeemed or have failed.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn joins(&self) -> Result<Vec<(Cid, JoinRow)>, StoreError> {
         let rows = self.store.scan(&JOINS, b"", None, usize::MAX)?;
         Ok(rows.into_iter().filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect())
     }
 
     /// Records why a ticket was not redeemed yet. `ended` means that there will be no further attempt.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn not_joined(&self, id: &Cid, reason: &str, ended: bool) -> Result<(), StoreError> {
         let Some(row) = self.store.get(&JOINS, &id.to_bytes())? else { return Ok(()) };
         let mut batch = Batch::default();
@@ -301,9 +292,6 @@ impl Feeds {
     }
 
     /// Removes a ticket.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn forget_join(&self, id: &Cid) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.remove(&JOINS, &id.to_bytes());

@@ -11,9 +11,6 @@ const FOLDER: &str = "deposits";
 const LEFT_MS: u64 = 90 * clock::DAY_MS;
 
 /// Stores a part of a member's backup. The last part completes it, and it replaces the previous backup.
-///
-/// # Errors
-/// When the disk fails.
 pub(crate) fn take(
     dir: &Path,
     node: &NodeId,

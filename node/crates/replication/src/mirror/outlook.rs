@@ -41,9 +41,6 @@ pub struct Part {
 impl Mirror {
     /// Forecast for a group that wants `copies` in addition to the first one. It assumes the current state. In reality
     /// members decide one video after the other, while nodes come and go.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, StoreError> {
         let rules = Rules { copies, ..view.group.rules.clone() };
         let (snapshot, mut outlook, mut after) = (self.snapshot(), Outlook::default(), None::<Vec<u8>>);

@@ -20,9 +20,6 @@ pub struct Journal(Arc<Mutex<fs::File>>);
 
 impl Journal {
     /// Opens or creates the journal at `path`.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = fs::OpenOptions::new().create(true).append(true).open(path)?;
         Ok(Self(Arc::new(Mutex::new(file))))
@@ -30,9 +27,6 @@ impl Journal {
 
     /// Records that `cid` is about to be written. The line survives a crash of the process but not a power cut. An
     /// unlisted blob after a power cut only wastes space.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn note(&self, cid: &Cid) -> io::Result<()> {
         let mut file = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         file.write_all(format!("{cid}\n").as_bytes())

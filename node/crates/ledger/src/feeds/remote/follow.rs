@@ -24,9 +24,6 @@ pub struct Followed {
 
 impl Feeds {
     /// Groups that this node is in or follows, except its own first one.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn followed(&self) -> Result<Vec<Followed>, StoreError> {
         let rows = self.store.scan(&GROUPS, b"", None, usize::MAX)?;
         let read = |(key, row): (Vec<u8>, GroupRow)| Some(Followed { id: Cid::from_bytes(&key).ok()?, row });
@@ -34,9 +31,6 @@ impl Feeds {
     }
 
     /// Follows a public group announced by `via`. Returns whether the group is new.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn follow(&self, genesis: &[u8], via: NodeId) -> Result<bool, StoreError> {
         let _one = self.accepting.lock().await;
         let id = Cid::of(Codec::DagCbor, genesis);
@@ -67,9 +61,6 @@ impl Feeds {
 
     /// Stops following the groups founded by a node, and removes their data except for videos stored here. Groups that
     /// this node is in are kept.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn unfollow(&self, founder: &NodeId) -> Result<(), StoreError> {
         for group in self.followed()?.into_iter().filter(|group| group.row.founder == *founder) {
             if self.groups.role(&group.id).is_none() {
@@ -80,9 +71,6 @@ impl Feeds {
     }
 
     /// Removes a group and its data, except for videos stored here.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn drop_group(&self, group: &GroupId) -> Result<(), StoreError> {
         let _one = self.accepting.lock().await;
         let mut batch = Batch::default();

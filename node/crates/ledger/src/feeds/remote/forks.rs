@@ -13,9 +13,6 @@ use crate::feeds::{Feeds, feed_id};
 
 impl Feeds {
     /// Applies the proof of a fork: entries from the fork on no longer count. Returns the node if the fork is new.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn apply_fork(&self, group: &GroupId, proof: &[u8]) -> Result<Option<NodeId>, StoreError> {
         let _one = self.accepting.lock().await;
         let mut batch = Batch::default();

@@ -20,9 +20,6 @@ use crate::{
 
 impl Feeds {
     /// Known feeds of all groups that `reader` may read, this node's own first group first.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn heads(&self, reader: &NodeId) -> Result<Vec<(GroupId, GroupHeads)>, StoreError> {
         let own = self.own.lock().await.clone();
         let mut views = self.groups.all();
@@ -49,9 +46,6 @@ impl Feeds {
     }
 
     /// Heads of a group's feeds on this node, except for the feed that this node writes now.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn remote_heads(&self, group: &GroupId) -> Result<Vec<(FeedId, Head)>, StoreError> {
         let rows = self.store.scan(&FEEDS, &group.to_bytes(), None, usize::MAX)?;
         Ok(rows.into_iter().filter_map(|(key, head)| Some((feed_of(&key)?, head))).collect())
@@ -64,9 +58,6 @@ impl Feeds {
     }
 
     /// Stored head of another node's feed.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn head(&self, feed: &FeedId) -> Result<Option<Head>, StoreError> {
         self.store.get(&FEEDS, &feed_key(feed))
     }
@@ -81,18 +72,12 @@ impl Feeds {
     }
 
     /// Signed entry with this number in a feed, if it is stored here.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn entry(&self, feed: &FeedId, seq: u64) -> Result<Option<Vec<u8>>, StoreError> {
         Ok(self.store.get(&ENTRIES, &entry_key(feed, seq))?.map(|row| row.entry.into_vec()))
     }
 
     /// Entries of a feed starting with number `from`, as many as fit into one batch. Empty if `reader` may not read the
     /// group.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub fn entries(&self, reader: &NodeId, feed: &FeedId, from: u64) -> Result<Vec<EntryBlocks>, StoreError> {
         if !self.groups.may_read(&feed.group, reader) {
             return Ok(Vec::new());

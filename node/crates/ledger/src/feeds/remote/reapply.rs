@@ -17,9 +17,6 @@ use crate::{catalogue::Transaction, feeds::Feeds};
 impl Feeds {
     /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
     /// member yet, because only members share the work.
-    ///
-    /// # Errors
-    /// When the database fails.
     pub async fn reapply(&self, group: &GroupId) -> Result<(), StoreError> {
         if self.has_reapplied(group)? {
             return Ok(());
