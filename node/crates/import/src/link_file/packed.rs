@@ -300,7 +300,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    pub fn zip(files: &[(&str, &str)]) -> Vec<u8> {
+    pub(crate) fn zip(files: &[(&str, &str)]) -> Vec<u8> {
         let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
         for (name, text) in files {
             archive.start_file(*name, SimpleFileOptions::default()).unwrap();
@@ -309,7 +309,7 @@ pub(super) mod tests {
         archive.finish().unwrap().into_inner()
     }
 
-    pub fn opened(bytes: &[u8]) -> (File, Unpacker) {
+    pub(crate) fn opened(bytes: &[u8]) -> (File, Unpacker) {
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(bytes).unwrap();
         (file, Unpacker { python: Some("python3".into()), folder: std::env::temp_dir() })
