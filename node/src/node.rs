@@ -139,7 +139,8 @@ pub async fn run(
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
     let recovery = recovery(&sync_deps, &jobs, &config);
     let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
-    let state = AppState::new(NodeParts {
+    // The state is too large to be a part of every future that passes it on.
+    let state = Arc::new(AppState::new(NodeParts {
         key,
         sharing,
         handovers,
@@ -179,7 +180,7 @@ pub async fn run(
         logs,
         config: config.clone(),
         again: CancellationToken::new(),
-    });
+    }));
     start_claims(&state, commands, &tasks);
     run_until_exit(listener, state, dir, shutdown, &tasks, announce).await
 }
@@ -342,7 +343,7 @@ fn open_uploads(
 /// Starts the tasks that need the whole node, and serves the web interface until a shutdown or a restart is requested.
 async fn run_until_exit(
     listener: TcpListener,
-    state: AppState,
+    state: Arc<AppState>,
     dir: &Path,
     shutdown: impl Future<Output = ()>,
     tasks: &Tasks,
@@ -370,7 +371,7 @@ async fn run_until_exit(
 /// Serves the web interface until the shutdown, then stops all tasks.
 async fn serve_web_interface(
     listener: TcpListener,
-    state: AppState,
+    state: Arc<AppState>,
     dir: &Path,
     shutdown: impl Future<Output = ()>,
     tasks: &Tasks,
@@ -379,7 +380,7 @@ async fn serve_web_interface(
     let page = format!("http://{}", reachable(listener.local_addr()?));
     let login = format!("{page}/login?key={}", state.auth.login_key());
     let stop = tasks.stopping();
-    let state = Arc::new(state);
+
     state.start_tasks(tasks);
     let serve = crate::router::serve(listener, state, stop.clone());
     let file = dir.join(ADDRESS_FILE);
