@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use horahora_accounts::Rank;
 use horahora_http::{apps::ids::ItemId, state::AppState};
 use horahora_ledger::groups::Visibility;
 use horahora_protocol::Timestamp;
@@ -61,8 +62,8 @@ impl ChangeReader {
     pub(super) fn new(state: &AppState, user: &AppUser, since: Timestamp) -> Result<Self, StoreError> {
         let role_changed = state.people.role_changed(user.me())?.filter(|changed| *changed >= since);
         let cursor = Cursor::at(if role_changed.is_some() { Timestamp(0) } else { since });
-        // Every role above that of a viewer sees private groups.
-        let was_insider_until = role_changed.filter(|_| !user.viewer.is_insider());
+        // Every role above that of a viewer sees private groups. A token can have a viewer's rights although no role was lowered.
+        let was_insider_until = role_changed.filter(|_| user.person.rank == Rank::Viewer);
         Ok(Self { cursor, since, sees: user.viewer.sees(), was_insider_until, signed_up: user.person.since })
     }
 

@@ -164,3 +164,18 @@ async fn the_sync_queue_follows_the_role_and_names_no_private_video_to_viewers()
     let queue = ada.get(&node, &since).await.unwrap();
     assert_eq!((&queue["ItemsUpdated"], &queue["ItemsRemoved"]), (&shared, &private));
 }
+
+#[tokio::test]
+async fn token_with_a_viewers_rights_gets_no_private_ids_after_a_promotion() {
+    let node = node_with_private_videos().await;
+    let browser = Browser::invited(&node, "ada", "viewer").await;
+    let body = json!({ "name": "script", "may": "viewer" });
+    let made: Value = browser.send(Method::POST, "/api/v1/account/tokens", &body).await.json().await.unwrap();
+    let account: Value = browser.get("/api/v1/account").await.json().await.unwrap();
+    let account = format!("/api/v1/people/{}", account["id"].as_str().unwrap());
+    node.post(&account, &json!({ "rank": "trusted" })).await.unwrap().error_for_status().unwrap();
+
+    let request = node.http_request(Method::GET, QUEUE).bearer_auth(made["token"].as_str().unwrap());
+    let queue: Value = request.send().await.unwrap().json().await.unwrap();
+    assert_eq!(queue["ItemsRemoved"], json!([]));
+}
