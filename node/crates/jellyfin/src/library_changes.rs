@@ -72,7 +72,7 @@ impl ChangeReader {
         self.cursor = Cursor::at(Timestamp(0));
     }
 
-    /// The next portion, which can be empty. None if there are no more changes for now.
+    /// The next portion, which can be empty. None when all changes so far have been read.
     pub(super) fn next(&mut self, state: &AppState) -> Result<Option<LibraryChanges>, StoreError> {
         let listings = state.search.change_log().read(&mut self.cursor, PORTION)?;
         if listings.is_empty() {

@@ -123,7 +123,7 @@ async fn deleted_video_is_restored_by_an_import() {
     import_folder(&node, dir.path(), None).await;
     let idle =
         async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
-    node.until("the video has no more jobs", idle).await.unwrap();
+    node.until("the video has no open jobs", idle).await.unwrap();
     // The video can be deleted even if the list of its parts is damaged on the disk.
     let manifest = node.get_as_admin(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let folders = std::fs::read_dir(node.data().join("blobs")).unwrap().flatten();

@@ -133,7 +133,7 @@ async fn deleted_video_is_not_shared_with_a_group() {
         let response = delete.json(&json!({ "reason": "no room", "last": true })).send().await?;
         Ok(response.status() == StatusCode::OK)
     };
-    node.until("the video has no more jobs and is deleted", deleted).await.unwrap();
+    node.until("the video has no open jobs and is deleted", deleted).await.unwrap();
     node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
     assert_eq!(
         node.cli_json(&["group", "bring", GROUP]).await.unwrap(),

@@ -58,7 +58,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let followed = barn.post("/api/v1/nodes", &json!({ "address": from })).await.unwrap();
     assert!(followed.status().is_success());
     let told = async || Ok(barn.log().contains("a member has an earlier backup of this node"));
-    barn.until_within(Duration::from_secs(150), "it hears of the backup", told).await.unwrap();
+    barn.until_within(Duration::from_secs(150), "the member reports the backup", told).await.unwrap();
     barn.stop().await.unwrap();
     fs::remove_dir_all(barn.data()).unwrap();
     fs::create_dir(barn.data()).unwrap();
