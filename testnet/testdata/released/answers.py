@@ -2,8 +2,9 @@
 
 import hashlib
 import json
+from typing import Any
 
-from nodes import quote, until
+from nodes import Check, Node, quote, until
 
 PEOPLE = {'a': ('tanuki', 'kitsune', 'usagi', 'うみねこ'), 'b': ('kappa',)}
 OF_THE_NODE = """node videos videos?limit=3 requests groups nodes jobs health house invitations people reports reports?state=open rest scrub settings
@@ -14,42 +15,47 @@ OF_AN_ACCOUNT = ('', '/export', '/favourites', '/following', '/following/videos'
 FOR_EVERYBODY = '/ /search?q=海 /archive /nodes /login /sign-up /pages/about /api /app.webmanifest /creators/niconico/4242'.split()
 FOR_ADMINS = """/account /library /library?of=history /following /lists /upload /moderate /moderate/log /moderate/reports /moderate/uploads
     /moderate/measures /people /settings /settings/health /settings/log /sites""".split()
+OF_AN_APP = """/System/Info/Public /System/Info /Users/Me /UserViews /UserItems/Resume /Items/Latest /Items/Counts /Genres /Persons
+    /Search/Hints?searchTerm=海 /DisplayPreferences/usersettings?client=emby /DisplayPreferences/home?client=tv""".split()
+OF_AN_ITEM = ('/Items/{}', '/UserItems/{}/UserData', '/Items/{}/PlaybackInfo', '/Items/{}/Images/Primary', '/Videos/{}/master.m3u8')
 
 
 class Asked:
     """The answers of a node. Their names consist of the requester and the path."""
 
-    def __init__(self, node):
-        self.node, self.made, self.found, self.asks = node, node.check.made, {}, {}
+    def __init__(self, node: Node) -> None:
+        self.node, self.made = node, node.check.made
+        self.found: dict[str, Any] = {}
+        self.asks: dict[str, tuple[str, str]] = {}
 
-    def ask(self, who, path, called):
+    def ask(self, who: str, path: str, called: str) -> None:
         name = f'{called} {path}'
         self.asks[name] = who, path
         self.again(name)
 
-    def again(self, name):
+    def again(self, name: str) -> None:
         if name not in self.asks:
             return
         who, path = self.asks[name]
         status, body, headers = self.node.send('GET', path, who=who)
         kind = headers.get('content-type', '').split(';')[0]
-        answer = {'status': status}
+        answer: dict[str, Any] = {'status': status}
         if status == 200:
             answer['type'] = kind
         if kind.endswith('json') and body:
             answer['body'] = json.loads(body)
         self.found[name] = answer
 
-    def nobody(self, *paths):
+    def nobody(self, *paths: str) -> None:
         for path in paths:
             self.ask('', path, 'nobody')
 
-    def program(self, *paths):
+    def program(self, *paths: str) -> None:
         for path in paths:
             self.ask(self.node.token, path, 'node')
 
 
-def ask_all(node):
+def ask_all(node: Node) -> Asked:
     asked, made = Asked(node), node.check.made
     videos = [video['id'] for video in node.get('/api/v1/videos?limit=200')['items']]
     requests = [request['id'] for request in node.get('/api/v1/requests?limit=200')['items']]
@@ -78,10 +84,52 @@ def ask_all(node):
         asked.ask(cookie, '/api/v1/uploads', person)
     if node.name == 'a':
         of_the_first_node(asked, people['tanuki'])
+    if 'apps' in made:
+        since_schema_4(asked, people)
     return asked
 
 
-def of_the_first_node(asked, admin):
+def since_schema_4(asked: Asked, people: dict[str, str]) -> None:
+    """Requests playback positions, Watch later, clean-up rules, the copies of a video, and the data for apps."""
+    node, made = asked.node, asked.made
+    asked.program('/api/v1/settings/cleanup')
+    for person, cookie in people.items():
+        for part in ('/later', '/progress', *(f'/progress/{quote(video)}' for video in made['played'])):
+            asked.ask(cookie, '/api/v1/account' + part, person)
+    for person, app in made['apps'][node.name].items():
+        of_an_app(asked, person, app)
+    if node.name == 'a':
+        asked.ask(made['revoked_app'], '/api/v1/account', 'a logged-out app')
+        for path in ('/library?of=later', '/library?of=unfinished'):
+            asked.ask(people['うみねこ'], path, 'うみねこ')
+        asked.nobody(*(f'/watch/{quote(made["copies"]["video"])}?copy={capture}' for capture in made['copies']['captures']))
+
+
+def of_an_app(asked: Asked, person: str, app: dict[str, Any]) -> None:
+    """Sends the requests of an app for Jellyfin, with the token and the IDs that the release gave it."""
+    node, token = asked.node, app['token']
+
+    def listed(path: str, field: str = 'Items') -> list[Any]:
+        return list((node.get(path, token) or {}).get(field, []))
+
+    videos = '/Items?Recursive=true&IncludeItemTypes=Movie,Video&SortBy=SortName'
+    paths = [*OF_AN_APP, f'/Users/{app["user"]}/Views']
+    paths += [f'{videos}&Filters={name}' for name in ('IsPlayed', 'IsFavorite', 'IsResumable')]
+    paths += [f'/Items?ParentId={view["Id"]}&SortBy=SortName' for view in listed('/UserViews')]
+    paths += [f'/Playlists/{playlist["Id"]}/Items' for playlist in listed('/Items?Recursive=true&IncludeItemTypes=Playlist')]
+    for item in app['items']:
+        paths += [path.format(item) for path in OF_AN_ITEM]
+        for source in listed(f'/Items/{item}/PlaybackInfo', 'MediaSources')[:1]:
+            subtitles = [stream['Index'] for stream in source['MediaStreams'] if stream['Type'] == 'Subtitle']
+            paths += [f'/Videos/{item}/{item}/Subtitles/{index}/Stream.{extension}' for index in subtitles for extension in ('vtt', 'ass')]
+        status, body, _ = node.send('GET', f'/Videos/{item}/stream?static=true', who=token)
+        if status == 200:
+            asked.found[f'the app of {person} plays {item}'] = hashlib.sha256(body).hexdigest()
+    for path in paths:
+        asked.ask(token, path, 'the app of ' + person)
+
+
+def of_the_first_node(asked: Asked, admin: str) -> None:
     """Requests data that only the first node has (a public list, uploads and tokens), and the pages."""
     node, made = asked.node, asked.made
     asked.nobody('/api/v1/lists/' + made['list'])
@@ -102,9 +150,9 @@ def of_the_first_node(asked, admin):
         asked.ask(admin, path, 'tanuki')
 
 
-def media(node):
+def media(node: Node) -> dict[str, Any]:
     """The hashes of all media files of each complete video. For files that the node generates, status and type."""
-    found = {}
+    found: dict[str, Any] = {}
     for video in node.get('/api/v1/videos?limit=200')['items']:
         if video['held'] != 'whole' or not video['manifest']:
             continue
@@ -127,15 +175,15 @@ def media(node):
     return found
 
 
-def meet(check, binary):
+def meet(check: Check, binary: str) -> tuple[Node, Node]:
     """Starts both nodes of the release with the clock of that time. Waits until they are connected and have found the tools."""
     one = check.start(binary, 'a', then=True)
     other = check.start(binary, 'b', [one.address], then=True)
 
-    def linked():
+    def linked() -> bool:
         return all(any(known['connected'] for known in node.get('/api/v1/nodes')['items']) for node in (one, other))
 
-    def at_work():
+    def at_work() -> bool:
         found = all(node.get('/api/v1/search?q=海')['total'] for node in (one, other))
         return found and all(node.get('/api/v1/node')['tools'].get('yt-dlp') for node in (one, other))
 

@@ -1,9 +1,17 @@
 """Compares answers with those of the release. Additions are allowed. Missing, renamed or changed fields are faults."""
 
 import json
+import re
+from collections.abc import Callable
+from typing import Any
+
+# Receives the description of a difference.
+Differs = Callable[[str], object]
 
 # In the expected answers, `{"~": [types]}` stands for a value that differs between runs. Only its type is compared.
 ANY = '~'
+# With this key beside it, the value must be a text that is not empty and contains the given one.
+CONTAINS = 'contains'
 # Fields with texts for people, or with values of a single run. Only their types are compared.
 LOOSE = set(
     """why says help label said todo what message software version fixed waiting doing next ticket agent seen last_seen free connected
@@ -12,35 +20,60 @@ LOOSE = set(
 )
 # Fields that depend on the computer or on timing, by another field of the same object that identifies its kind.
 OF_THE_MACHINE = {'keep_free': 'total', 'todo': 'state', 'parts': 'bytes', 'single': 'held', 'of_bytes': 'of_bytes'}
-# Amounts that may be larger than expected, because the node continues to work during the check.
-GROWING = {'held', 'whole', 'blobs', 'bytes', 'videos', 'keys'}
-# Amounts that change for a while after a start, so their values are not compared.
-UNDER_WAY = {'told'}
-HELD = ('none', 'part', 'whole')
+# Apps for Jellyfin get these tags again with each item, so they may expire.
+IMAGE_TAG = re.compile(r'(^|tag=)[0-9a-f]{48}(&|$)')
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
-def kind(value):
+def kind(value: Any) -> str:
     kinds = {type(None): 'null', bool: 'bool', int: 'number', float: 'number', str: 'text', list: 'list', dict: 'object'}
     return kinds[type(value)]
 
 
-def short(value):
+def short(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False)[:80]
 
 
-def is_any(value):
+def is_any(value: Any) -> bool:
     return isinstance(value, dict) and ANY in value
 
 
-def any_like(value):
+def any_like(value: Any) -> Any:
     return value if is_any(value) else {ANY: [kind(value)]}
 
 
-def named(items):
+def any_text(containing: str = '') -> dict[str, Any]:
+    return {ANY: ['text'], CONTAINS: containing}
+
+
+def with_allowed_changes(value: Any) -> Any:
+    """Replaces the expected values that a later version may change. README.md gives the reason for each."""
+    if isinstance(value, list):
+        return [with_allowed_changes(item) for item in value]
+    if isinstance(value, str) and IMAGE_TAG.search(value):
+        return any_text()
+    if not isinstance(value, dict):
+        return value
+    found = {name: with_allowed_changes(item) for name, item in value.items()}
+    if value.get('usual') is True and 'page' in value:
+        found['text'] = any_text()
+    if 'reply_to' in value and isinstance(value.get('gone'), str):
+        found['gone'] = any_text(containing=value['gone'].partition(': ')[2])
+    if isinstance(value.get('announced'), dict):
+        found['announced']['told'] = any_like(value['announced']['told'])
+    if value.get('who') == 'the clean-up rules' and 'what' in value:
+        found['who'] = any_text()
+    if 'DisplayTitle' in value:
+        found['DisplayTitle'] = any_like(value['DisplayTitle'])
+    if 'ProductName' in value and 'Version' in value:
+        found['Version'] = any_text()
+    return found
+
+
+def named(items: list[Any]) -> dict[str | None, Any] | None:
     """Converts a list to an object with the items' names as keys. None if an item has no name or two have the same."""
 
-    def name(item):
+    def name(item: Any) -> str | None:
         if isinstance(item, dict):
             return next((json.dumps(item[key]) for key in NAMES if isinstance(item.get(key), (str, int))), None)
         return None
@@ -49,11 +82,14 @@ def named(items):
     return dict(zip(names, items, strict=True)) if items and None not in names and len(set(names)) == len(names) else None
 
 
-def compare(want, got, at, differs):
+def compare(want: Any, got: Any, at: str, differs: Differs) -> None:
     """Calls `differs` for each difference, with its position in the answer (`at`)."""
     if '/api/v1/logs.' in at and kind(want) == kind(got) in ('text', 'number'):
         return  # Log lines are for people, and their times differ in each run.
-    if is_any(want):
+    if is_any(want) and CONTAINS in want:
+        if not (isinstance(got, str) and got and want[CONTAINS] in got):
+            differs(f'{at} is {short(got)}, was a text that contains {short(want[CONTAINS])}')
+    elif is_any(want):
         if got is not None and kind(got) not in want[ANY] and want[ANY] != ['null']:
             differs(f'{at} is {kind(got)}, was {"/".join(want[ANY])}')
     elif kind(want) != kind(got):
@@ -66,17 +102,11 @@ def compare(want, got, at, differs):
                 differs(f'{at}.{key} is missing')
     elif isinstance(want, list):
         compare_lists(want, got, at, differs)
-    elif want != got and at.rsplit('.', 1)[-1] not in UNDER_WAY and not has_grown(want, got, at):
+    elif want != got:
         differs(f'{at} is {short(got)}, was {short(want)}')
 
 
-def has_grown(want, got, at):
-    if at.rsplit('.', 1)[-1] not in GROWING:
-        return False
-    return HELD.index(got) > HELD.index(want) if want in HELD and got in HELD else not isinstance(want, str) and got > want
-
-
-def compare_lists(want, got, at, differs):
+def compare_lists(want: Any, got: Any, at: str, differs: Differs) -> None:
     old, new = named(want), named(got)
     if old is not None and new is not None:
         for name, value in old.items():
@@ -98,7 +128,7 @@ def compare_lists(want, got, at, differs):
             compare(value, got[number], f'{at}[{number}]', differs)
 
 
-def kept(value, key=''):
+def kept(value: Any, key: str = '') -> Any:
     """Converts an answer to the form in `expected.json`: values that are not compared are replaced by their types."""
     if key in LOOSE and not isinstance(value, dict):
         return any_like(value)
@@ -118,7 +148,7 @@ def kept(value, key=''):
     return found
 
 
-def common(one, other):
+def common(one: Any, other: Any) -> Any:
     """The values that are equal in two runs. All others are replaced by their types."""
     if is_any(one) or is_any(other):
         return {ANY: sorted({*any_like(one)[ANY], *any_like(other)[ANY]})}

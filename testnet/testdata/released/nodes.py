@@ -14,6 +14,8 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Callable, Sequence
+from typing import Any
 
 # HTTP port, peer port and name of the two nodes of a release. Their data contains these addresses.
 PLACES = {'a': (47181, 47151, 'atelier'), 'b': (47182, 47152, 'bodega')}
@@ -21,7 +23,7 @@ START_S = 90
 ALONE = 'RELEASED_ALONE'
 
 
-def be_alone():
+def be_alone() -> None:
     """Restarts this program in its own network namespace. The nodes connect to stored addresses, which may belong to others by now. All
     processes in the namespace end with this one."""
     if ALONE in os.environ:
@@ -37,40 +39,40 @@ def be_alone():
     os.execvpe(space[0], [*space, *up, sys.executable, '-B', *sys.argv], {**os.environ, ALONE: '1'})
 
 
-def faketime(made):
-    """The command that runs a program with a clock set to ten minutes after the data was written: sessions and invitations expire after days."""
+def faketime(made: dict[str, Any]) -> list[str]:
+    """The command that runs a program with a clock set to shortly after the data was written: sessions and invitations expire after days."""
     program = shutil.which('faketime')
     if not program:
         sys.exit('faketime is missing: install the package faketime (testnet/test.sh does it)')
-    return [program, '-f', time.strftime('@%Y-%m-%d %H:%M:%S', time.localtime(made['made_at'] / 1000 + 600))]
+    return [program, '-f', time.strftime('@%Y-%m-%d %H:%M:%S', time.localtime(made['made_at'] / 1000 + made.get('then_s', 600)))]
 
 
-def until(condition, seconds):
-    """Waits until the condition returns a true value, and returns its last value."""
+def until(condition: Callable[[], object], seconds: float) -> bool:
+    """Waits until the condition returns a true value. False if the time is over before that."""
     end = time.monotonic() + seconds
     while not (found := condition()) and time.monotonic() < end:
         time.sleep(0.2)
-    return found
+    return bool(found)
 
 
-def quote(text):
+def quote(text: str) -> str:
     return urllib.parse.quote(text, safe='')
 
 
 class Refuses(http.server.BaseHTTPRequestHandler):
     """A proxy that refuses all requests, so that no video site is contacted."""
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         self.send_error(503)
 
     do_CONNECT = do_POST = do_HEAD = do_GET
 
-    def log_message(self, *_):
+    def log_message(self, *_: object) -> None:
         pass
 
 
 class NoRedirect(urllib.request.HTTPRedirectHandler):
-    def redirect_request(self, *_):
+    def redirect_request(self, *_: object) -> None:
         return None
 
 
@@ -80,49 +82,55 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}), NoRedirect
 class Check:
     """A run of the check, with its nodes and the differences found."""
 
-    def __init__(self, release, tools):
+    def __init__(self, release: str, tools: str) -> None:
         self.release, self.tools = release, tools
         self.made = json.loads(self.read('made.json'))
         self.then = faketime(self.made)
         self.folder = tempfile.mkdtemp(prefix='released-')
-        self.nodes, self.differences = [], []
+        self.nodes: list[Node] = []
+        self.differences: list[str] = []
         proxy = http.server.ThreadingHTTPServer(('127.0.0.1', 0), Refuses)
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         self.proxy = f'http://127.0.0.1:{proxy.server_port}'
 
-    def read(self, name):
+    def read(self, name: str) -> str:
         with open(f'{self.release}/{name}', encoding='utf-8') as file:
             return file.read()
 
-    def differs(self, what):
+    def differs(self, what: str) -> None:
         self.differences.append(what)
 
-    def new_folder(self, name):
+    def new_folder(self, name: str) -> str:
         return tempfile.mkdtemp(prefix=name + '-', dir=self.folder)
 
-    def run(self, *command, **options):
+    def unpack(self, name: str) -> str:
+        """Extracts an archive of the release into a new folder."""
+        folder = self.new_folder(name)
+        with lzma.open(f'{self.release}/{name}.tar.xz') as archive:
+            subprocess.run(['tar', '--no-same-owner', '-x', '-C', folder], input=archive.read(), check=True)
+        return folder
+
+    def run(self, *command: str, **options: Any) -> subprocess.CompletedProcess[str]:
         return subprocess.run(command, text=True, capture_output=True, check=False, **options)
 
-    def start(self, binary, name, peers=(), data=None, then=False):
+    def start(self, binary: str, name: str, peers: Sequence[str] = (), data: str | None = None, then: bool = False) -> 'Node':
         """Starts a node with the data folder `data`, or else with a copy of the released node `name`. `then` sets its clock to the time of the
         release."""
         if not data:
-            data = self.new_folder(name)
-            with lzma.open(f'{self.release}/node-{name}.tar.xz') as archive:
-                subprocess.run(['tar', '--no-same-owner', '-x', '-C', data], input=archive.read(), check=True)
+            data = self.unpack('node-' + name)
         node = Node(self, binary, name, data, peers, self.then if then else [])
         self.nodes.append(node)
         node.ready()
         return node
 
-    def end(self):
+    def end(self) -> None:
         for node in self.nodes:
             node.stop()
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
 class Node:
-    def __init__(self, check, binary, name, data, peers, before):
+    def __init__(self, check: Check, binary: str, name: str, data: str, peers: Sequence[str], before: list[str]) -> None:
         self.check, self.name, self.data = check, name, data
         number = len(check.nodes)
         self.port, self.peer_port, called = PLACES.get(name, (47200 + number, 47300 + number, name))
@@ -144,7 +152,7 @@ class Node:
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, start_new_session=True, env=plain
             )
 
-    def ready(self):
+    def ready(self) -> None:
         until(lambda: self.process.poll() is not None or self.send('GET', '/healthz')[0] == 200, START_S)
         if self.process.poll() is not None or self.send('GET', '/healthz')[0] != 200:
             with open(self.log, encoding='utf-8', errors='replace') as log:
@@ -153,9 +161,11 @@ class Node:
             self.token = token.read().strip()
         self.address = f'/ip4/127.0.0.1/tcp/{self.peer_port}/p2p/' + self.get('/api/v1/node')['node_id']
 
-    def send(self, method, path, body=None, who='', headers=(), raw=None):
+    def send(
+        self, method: str, path: str, body: Any = None, who: str = '', headers: dict[str, str] | None = None, raw: bytes | None = None
+    ) -> tuple[int, bytes, dict[str, str]]:
         """Returns the status, body and headers of the answer. The status is 0 if there is none. `who` is a token, a cookie, or empty."""
-        headers = dict(headers)
+        headers = dict(headers or {})
         if who.startswith('horahora_session'):
             headers |= {'Cookie': who, 'Origin': self.base}
         elif who:
@@ -175,27 +185,27 @@ class Node:
         with answer:
             return answer.code, answer.read(), {key.lower(): value for key, value in answer.headers.items()}
 
-    def get(self, path):
-        status, body, _ = self.send('GET', path, who=self.token)
+    def get(self, path: str, who: str | None = None) -> Any:
+        status, body, _ = self.send('GET', path, who=who or self.token)
         try:
             return json.loads(body) if status == 200 else None
         except ValueError:
             return None
 
-    def post(self, path, body, who=None):
+    def post(self, path: str, body: Any, who: str | None = None) -> tuple[int, Any]:
         status, answer, _ = self.send('POST', path, body, self.token if who is None else who)
         return status, json.loads(answer) if answer[:1] in (b'{', b'[') else None
 
-    def login(self, person):
+    def login(self, person: str) -> str:
         """Logs in with the password from the release, and returns the session cookie."""
-        said = {'name': person, 'password': self.check.made['password']}
-        status, body, headers = self.send('POST', '/api/v1/session', said)
+        credentials = {'name': person, 'password': self.check.made['password']}
+        status, body, headers = self.send('POST', '/api/v1/session', credentials)
         if status != 200:
-            self.check.differs(f'{self.name}: {person} cannot log in any more: {status} {body[:100]}')
+            self.check.differs(f'{self.name}: {person} cannot log in any more: {status} {body[:100]!r}')
             return 'nobody'
         return headers['set-cookie'].split(';')[0]
 
-    def stop(self):
+    def stop(self) -> None:
         if self.process.poll() is None:
             os.killpg(self.process.pid, signal.SIGTERM)
             try:

@@ -1,73 +1,78 @@
-"""Compares the other interfaces that people and programs use: commands, options, settings, metrics, routes and the description of the API."""
+"""Compares the other interfaces that people and programs use: commands, options, settings, metrics, routes, the description of the API
+and the public items of the protocol crate."""
 
-import glob
 import json
 import os
 import re
 import shutil
 import tomllib
+from pathlib import Path
+from typing import Any
 
-from compare import compare, kind
+from compare import Differs, compare, kind
+from nodes import Check, Node
 
 METHODS = ('get', 'post', 'put', 'delete', 'patch', 'head', 'options')
+REPOSITORY = Path(__file__).resolve().parents[3]
 
 
-def commands(check, binary):
+def commands(check: Check, binary: str) -> dict[str, Any]:
     """Reads the subcommands, options and arguments of all commands from their --help."""
     plain = {key: value for key, value in os.environ.items() if not key.startswith('HORAHORA_')}
-    found, todo = {}, [()]
+    found: dict[str, Any] = {}
+    todo: list[tuple[str, ...]] = [()]
     while todo:
         command = todo.pop(0)
         text = check.run(binary, *command, '--help', env={**plain, 'COLUMNS': '200'}).stdout
-        inner = re.search(r'\nCommands:\n(.*?)(\n\n|$)', text, re.S)
-        inner = [name for name in re.findall(r'^  ([a-z][\w-]*)(?: |$)', inner[1], re.M) if name != 'help'] if inner else []
-        usage = re.sub(r'\[[^\]]*\]', '', re.search(r'Usage: (.*)', text)[1])
+        section = re.search(r'\nCommands:\n(.*?)(\n\n|$)', text, re.DOTALL)
+        inner = [name for name in re.findall(r'^  ([a-z][\w-]*)(?: |$)', section[1], re.MULTILINE) if name != 'help'] if section else []
+        usage = re.sub(r'\[[^\]]*\]', '', re.findall(r'Usage: (.*)', text)[0])
         found[' '.join(command)] = {
             'commands': inner,
-            'options': dict(re.findall(r'^ +(?:-\w, )?(--[\w-]+)(?:[ =]\[?(<[^>]*>(?:\.\.\.)?))?', text, re.M)),
+            'options': dict(re.findall(r'^ +(?:-\w, )?(--[\w-]+)(?:[ =]\[?(<[^>]*>(?:\.\.\.)?))?', text, re.MULTILINE)),
             'values': values(text),
             'needed': re.findall(r'(?<!\[)<[A-Z_]+>(?:\.\.\.)?', usage),
-            'args': re.findall(r'^  ([<\[][A-Z_]+[>\]])', text, re.M),
+            'args': re.findall(r'^  ([<\[][A-Z_]+[>\]])', text, re.MULTILINE),
             'env': sorted(set(re.findall(r'\[env: (\w+)', text))),
         }
         todo += [(*command, name) for name in inner]
     return found
 
 
-def values(text):
+def values(text: str) -> dict[str, list[str]]:
     """The allowed values of options that have a list of them."""
     found = {}
     for block in re.split(r'\n(?= +(?:-\w, )?--)', text):
         option, inline = re.match(r' +(?:-\w, )?(--[\w-]+)', block), re.search(r'\[possible values: ([^\]]*)\]', block)
-        possible = re.findall(r'^ +- (\w+):', block, re.M) or (inline[1].split(', ') if inline else [])
+        possible = re.findall(r'^ +- (\w+):', block, re.MULTILINE) or (inline[1].split(', ') if inline else [])
         if option and possible:
             found[option[1]] = possible
     return found
 
 
-def compare_commands(check, binary):
+def compare_commands(check: Check, binary: str) -> None:
     new = commands(check, binary)
     for name, old in json.loads(check.read('surface/commands.json')).items():
-        now, differs = new.get(name), lambda what, name=name: check.differs(f'horahora {name}: {what}')
+        now, at = new.get(name), f'horahora {name}:'
         if not now:
-            differs('is gone')
+            check.differs(f'{at} is gone')
             continue
         for part in ('commands', 'args', 'env'):
             if gone := set(old[part]) - set(now[part]):
-                differs(f'{part} lack {sorted(gone)}')
+                check.differs(f'{at} {part} lack {sorted(gone)}')
         for option, value in old['options'].items():
             if option not in now['options']:
-                differs(f'{option} is gone')
+                check.differs(f'{at} {option} is gone')
             elif bool(value) != bool(now['options'][option]):
-                differs(f'{option} takes {now["options"][option] or "nothing"}, took {value or "nothing"}')
+                check.differs(f'{at} {option} takes {now["options"][option] or "nothing"}, took {value or "nothing"}')
         for option, possible in old['values'].items():
             if gone := set(possible) - set(now['values'].get(option, possible)):
-                differs(f'{option} lacks the values {sorted(gone)}')
+                check.differs(f'{at} {option} lacks the values {sorted(gone)}')
         if len(now['needed']) > len(old['needed']):
-            differs(f'now needs {now["needed"]}')
+            check.differs(f'{at} now needs {now["needed"]}')
 
 
-def settings(check, binary):
+def settings(check: Check, binary: str) -> dict[str, str]:
     """The settings in the default `config.toml`, and their types."""
     text = check.run(binary, 'config', 'default', '--data-dir', check.new_folder('none')).stdout
     lines = [line[2:] for line in text.split('\n') if re.match(r'# (\w+ = |\[)', line)]
@@ -76,7 +81,7 @@ def settings(check, binary):
     return found | {f'sites.*.{key}': kind(value) for site in read.get('sites', {}).values() for key, value in site.items()}
 
 
-def compare_settings(check, binary):
+def compare_settings(check: Check, binary: str) -> None:
     folder = check.new_folder('settings')
     shutil.copy(f'{check.release}/surface/config.toml', folder)
     done = check.run(binary, '--data-dir', folder, 'config', 'check')
@@ -85,40 +90,39 @@ def compare_settings(check, binary):
     compare(json.loads(check.read('surface/config-keys.json')), settings(check, binary), 'config.toml', check.differs)
 
 
-def metrics(node):
+def metrics(node: Node) -> dict[str, str]:
     text = node.send('GET', '/metrics', who=node.token)[1].decode()
-    return dict(re.findall(r'^# TYPE (\S+) (\S+)', text, re.M))
+    return dict(re.findall(r'^# TYPE (\S+) (\S+)', text, re.MULTILINE))
 
 
-def methods(node, path):
+def methods(node: Node, path: str) -> list[str]:
     """The methods that a path accepts. The answer to TRACE, which no path accepts, lists them."""
     status, _, headers = node.send('TRACE', re.sub(r'\{[^}]*\}', 'x', path), who=node.token)
     return sorted(re.split(r', ?', headers.get('allow', ''))) if status == 405 else []
 
 
-def routes(node):
-    """The routes in the source code of this repository, with their methods."""
-    source, found = os.path.dirname(os.path.abspath(__file__)) + '/../../../node', {}
-    for file in glob.glob(f'{source}/**/*.rs', recursive=True):
-        with open(file, encoding='utf-8') as text:
-            found |= {path: methods(node, path) for path in re.findall(r'\.route\(\s*"([^"]+)"', text.read())}
-    return {path: taken for path, taken in found.items() if taken}
+def routes(node: Node) -> dict[str, list[str]]:
+    """The routes in the description of the API and in the source code, with their methods. Apps send their paths without `/jellyfin`."""
+    paths = set(description(node)['paths'])
+    for file in (REPOSITORY / 'node').rglob('*.rs'):
+        paths |= {path.removeprefix('/jellyfin') for path in re.findall(r'\.route\(\s*"([^"]+)"', file.read_text('utf-8'))}
+    return {path: taken for path in sorted(paths) if (taken := methods(node, path))}
 
 
-def compare_routes(node, old, differs):
+def compare_routes(node: Node, old: Any, differs: Differs) -> None:
     for path, taken in old.items():
         if gone := set(taken) - set(methods(node, path)):
             differs(f'the route {path} no longer accepts {sorted(gone)}')
 
 
-def form(document, schema, depth=0):
+def form(document: Any, schema: Any, depth: int = 0) -> dict[str, Any]:
     """Converts a schema of the API's description to types and fields. References are resolved."""
     while isinstance(schema, dict) and '$ref' in schema:
         schema = document['components']['schemas'][schema['$ref'].rsplit('/', 1)[1]]
     if not isinstance(schema, dict) or depth > 8:
         return {'type': ['any']}
     types = schema.get('type', 'any')
-    found = {'type': types if isinstance(types, list) else [types]}
+    found: dict[str, Any] = {'type': types if isinstance(types, list) else [types]}
     if 'enum' in schema or 'const' in schema:
         found['enum'] = schema.get('enum') or [schema['const']]
     if 'properties' in schema:
@@ -129,7 +133,7 @@ def form(document, schema, depth=0):
     return found
 
 
-def compare_forms(old, new, at, is_sent, differs):
+def compare_forms(old: Any, new: Any, at: str, is_sent: bool, differs: Differs) -> None:
     """Compares two schemas. Clients send this data if `is_sent`: then new versions may accept more. Otherwise clients read it: then new versions
     may not add types or omit fields."""
     wide, narrow = (new, old) if is_sent else (old, new)
@@ -151,13 +155,13 @@ def compare_forms(old, new, at, is_sent, differs):
         compare_forms(old['items'], new.get('items', {'type': ['any']}), at + '[]', is_sent, differs)
 
 
-def compare_descriptions(old, new, differs):
+def compare_descriptions(old: Any, new: Any, differs: Differs) -> None:
     """Two descriptions of the API (OpenAPI)."""
 
-    def bodies(document, body):
+    def bodies(document: Any, body: Any) -> dict[str, Any]:
         return {kind: form(document, content.get('schema', {})) for kind, content in (body or {}).get('content', {}).items()}
 
-    def both(one, other, at, is_sent):
+    def both(one: Any, other: Any, at: str, is_sent: bool) -> None:
         before, after = bodies(old, one), bodies(new, other)
         for kind_of, schema in before.items():
             if kind_of in after:
@@ -189,13 +193,50 @@ def compare_descriptions(old, new, differs):
                     both(answer, after['responses'][code], f'{at} {code}', False)
 
 
-def description(node):
+def description(node: Node) -> Any:
     return json.loads(node.send('GET', '/api/v1/openapi.json', who=node.token)[1])
 
 
-def compare_surface(check, binary, node):
+def protocol_sources() -> dict[str, str]:
+    """The files of the protocol crate, without their tests."""
+    folder = REPOSITORY / 'protocol/src'
+    return {str(file.relative_to(folder)): file.read_text('utf-8').split('#[cfg(test)]')[0] for file in folder.rglob('*.rs')}
+
+
+def public_items(sources: dict[str, str]) -> list[str]:
+    """The declarations of public items and fields, each in one line. The names of parameters are left out, because callers do not use them."""
+    found = set()
+    for file, text in sources.items():
+        for item in re.findall(r'^ *(pub (?:const )?fn [^{]*|pub use [^;]*|pub [^\n]*)', text, re.MULTILINE):
+            line = re.sub(r'\( |,? \)', lambda bracket: bracket[0].strip(', '), ' '.join(item.split())).rstrip(' {;,')
+            if line.startswith('pub use '):
+                found |= {f'{file}: pub use {name}' for name in re.findall(r'(\w+)(?=,|\}| \}|$)', line)}
+            else:
+                name, bracket, parameters = line.partition('(')
+                found.add(f'{file}: {name}{bracket}' + re.sub(r'(^|(?<=, ))(mut )?[a-z_]\w*: ', '', parameters))
+    return sorted(found)
+
+
+def compare_protocol(released: list[str], sources: dict[str, str], differs: Differs) -> None:
+    """A renamed type counts as the released one if `pub use New as Old` or `pub type Old = New` keeps its old name."""
+    code = '\n'.join(sources.values())
+    exports = ' '.join(re.findall(r'^pub use [^;]*', code, re.MULTILINE))
+    old_names = dict(re.findall(r'(\w+) as (\w+)', exports))
+    old_names |= {new: old for old, new in re.findall(r'^pub type (\w+) = (\w+);', code, re.MULTILINE)}
+
+    def with_old_names(item: str) -> str:
+        return re.sub(r'\w+', lambda name: old_names.get(name[0], name[0]), item)
+
+    present = set(map(with_old_names, public_items(sources)))
+    for item in released:
+        if with_old_names(item) not in present:
+            differs(f'the protocol crate lacks {item}')
+
+
+def compare_surface(check: Check, binary: str, node: Node) -> None:
     compare_commands(check, binary)
     compare_settings(check, binary)
     compare(json.loads(check.read('surface/metrics.json')), metrics(node), '/metrics', check.differs)
     compare_routes(node, json.loads(check.read('surface/routes.json')), check.differs)
     compare_descriptions(json.loads(check.read('surface/openapi.json')), description(node), check.differs)
+    compare_protocol(json.loads(check.read('surface/protocol.json')), protocol_sources(), check.differs)

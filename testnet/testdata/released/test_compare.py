@@ -1,0 +1,96 @@
+"""Tests that the comparison detects changes. The answers are made from the expected ones, so no node runs."""
+
+import json
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from compare import ANY, compare, is_any, with_allowed_changes
+from surface import compare_protocol, protocol_sources, public_items
+
+RELEASES = sorted(file.parent for file in Path(__file__).parent.glob('*/made.json'))
+EXAMPLES: dict[str, Any] = {'null': None, 'bool': True, 'number': 1, 'text': 'text', 'list': [], 'object': {}}
+# Receives an object of an answer, and returns the fields to replace in it.
+Change = Callable[[dict[str, Any]], dict[str, Any]]
+
+
+def changed(expected: Any, change: Change, replaced: list[str]) -> Any:
+    """The answers of a version that makes this change in every object. Adds the names of the changed fields to `replaced`."""
+    if is_any(expected):
+        return EXAMPLES[expected[ANY][0]]
+    if isinstance(expected, list):
+        return [changed(item, change, replaced) for item in expected]
+    if not isinstance(expected, dict):
+        return expected
+    fields = change(expected)
+    replaced += fields
+    return {name: changed(value, change, replaced) for name, value in expected.items()} | fields
+
+
+def doubled(name: str) -> Change:
+    return lambda fields: {name: fields[name] * 2} if type(fields.get(name)) is int and fields[name] else {}
+
+
+def note_of_deleted_comment(note: Callable[[str], str | None]) -> Change:
+    return lambda fields: {'gone': note(fields['gone'])} if 'reply_to' in fields and fields.get('gone') else {}
+
+
+class Answers(unittest.TestCase):
+    def assert_detects(self, change: Change, *, every: bool = True) -> None:
+        """Each release must have values that the change affects. `every` says whether all of them are differences, or none."""
+        self.assertTrue(RELEASES)
+        for release in RELEASES:
+            with self.subTest(release.name):
+                expected = json.loads((release / 'expected.json').read_text('utf-8'))
+                replaced: list[str] = []
+                differences: list[str] = []
+                compare(with_allowed_changes(expected), changed(expected, change, replaced), '', differences.append)
+                self.assertTrue(replaced)
+                self.assertEqual(len(differences), len(replaced) if every else 0, differences[:5])
+
+    def test_private_block_that_becomes_shared_is_detected(self) -> None:
+        self.assert_detects(lambda fields: {'told': not fields['told']} if isinstance(fields.get('told'), bool) else {})
+
+    def test_doubled_sizes_are_detected(self) -> None:
+        self.assert_detects(doubled('bytes'))
+
+    def test_doubled_numbers_of_videos_are_detected(self) -> None:
+        self.assert_detects(doubled('videos'))
+
+    def test_incomplete_copy_that_becomes_complete_is_detected(self) -> None:
+        self.assert_detects(lambda fields: {'held': 'whole'} if fields.get('held') in ('none', 'part') else {})
+
+    def test_missing_note_of_a_deleted_comment_is_detected(self) -> None:
+        self.assert_detects(note_of_deleted_comment(lambda _: None))
+
+    def test_reworded_note_of_a_deleted_comment_is_allowed(self) -> None:
+        self.assert_detects(note_of_deleted_comment(lambda note: 'Deleted: ' + note.partition(': ')[2]), every=False)
+
+    def test_new_fields_are_allowed(self) -> None:
+        self.assert_detects(lambda _: {'new_field': 1}, every=False)
+
+
+class Protocol(unittest.TestCase):
+    RELEASED = 'pub struct Said {\n    pub at: u64,\n}\npub fn sign(said: &Said, key: &Key) -> Entry {\n}\n'
+
+    def differences(self, source: str) -> list[str]:
+        found: list[str] = []
+        compare_protocol(public_items({'lib.rs': self.RELEASED}), {'lib.rs': source}, found.append)
+        return found
+
+    def test_changed_items_are_detected(self) -> None:
+        for old, new in (('pub at', 'at'), ('u64', 'u32'), ('&Key', 'Key'), ('Entry', 'Option<Entry>'), ('Said', 'Post')):
+            self.assertTrue(self.differences(self.RELEASED.replace(old, new)), new)
+
+    def test_renamed_parameters_and_types_with_an_alias_are_allowed(self) -> None:
+        renamed = self.RELEASED.replace('said: &Said, key: &Key', '\n    post: &Said,\n    key: &Key,\n').replace('Said', 'Post')
+        self.assertEqual(self.differences(renamed + 'pub use Post as Said;\n'), [])
+
+    def test_released_items_are_still_public(self) -> None:
+        for release in RELEASES:
+            compare_protocol(json.loads((release / 'surface/protocol.json').read_text('utf-8')), protocol_sources(), self.fail)
+
+
+if __name__ == '__main__':
+    unittest.main()
