@@ -46,6 +46,14 @@ async function reloadHomeUntil(page, selector) {
   while (!(await page.locator(selector).count())) await page.goto(at("/"));
 }
 
+/** Waits until the account has this position, given as a share of the duration. */
+async function untilSaved(page, part) {
+  for (;;) {
+    const { items } = await page.evaluate(async (address) => (await fetch(address)).json(), at("/api/v1/account/progress"));
+    if (items.some((item) => Math.abs(item.position_ms / item.duration_ms - part) < 0.01)) return;
+  }
+}
+
 // Without an account, the browser stores the position. After the login, the account has it.
 const first = await device();
 await open(first.page);
@@ -55,9 +63,11 @@ await logIn(first.page, options.login);
 if (!first.page.url().startsWith(at("/sign-up"))) await first.page.goto(at("/sign-up"));
 await sign(first.page, NAME);
 await first.page.waitForSelector("#continue .card .seen");
-const moved = await first.page.evaluate(() => Object.keys(localStorage).filter((key) => key.startsWith("left:")));
+// The card can appear before the browser has the response that lets it delete its own position.
+await first.page.waitForFunction(() => !Object.keys(localStorage).some((key) => key.startsWith("left:")));
 await open(first.page);
 await playFrom(first.page, 0.6);
+await untilSaved(first.page, 0.6);
 const shots = await takeShots(first.page, options.shots, { home: at("/") });
 
 // The second browser continues at this position, until the end.
@@ -84,4 +94,4 @@ const again = await open(first.page);
 shots.push(...(await takeShots(first.page, options.shots, { later: at("/library?of=later") })));
 
 const problems = [first, second].flatMap(({ seen }) => [seen.httpErrors, seen.consoleErrors, seen.pageErrors, seen.cspViolations].flat());
-await finish({ visitor, moved, title, there, left, stayed, later, again, shots, problems });
+await finish({ visitor, title, there, left, stayed, later, again, shots, problems });

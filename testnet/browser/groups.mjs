@@ -26,6 +26,8 @@ report.footer = oneLine(await page.locator("footer").innerText());
 await group.getByRole("link", { name: "Invite a node" }).click();
 report.offered = await page.locator("#invite-group option:checked").innerText();
 await page.getByRole("button", { name: "Create ticket" }).click();
+// The size of the QR code comes from the style sheet.
+await page.waitForLoadState();
 const ticket = await page.locator("#ticket-made").innerText();
 report.ticket = { length: ticket.length, said: oneLine(await page.locator("#ticket p").first().innerText()) };
 const qr = page.locator("#ticket svg.qr");
@@ -87,6 +89,7 @@ function oneLine(text) {
 
 /** Reads the current page without reloading it, because the response to a form cannot be opened again. */
 async function shoot(page, name) {
+  await page.waitForLoadState();
   for (const [look, { viewport }] of Object.entries(LOOKS).reverse()) {
     await page.setViewportSize(viewport);
     if (options.shots) await page.screenshot({ path: join(options.shots, `${name}-${look}.png`), fullPage: true });

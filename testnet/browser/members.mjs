@@ -1,7 +1,7 @@
 // Drives a real Chromium as users and a moderator: upload a video, play a list, report a video, answer the report, and review the upload of
 // a new user. Prints the results as JSON.
 
-import { SOUND, begin, sign, started, textOf } from "./session.mjs";
+import { SOUND, begin, openWithScript, sign, started, textOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 const { options, at, person, finish } = await begin(["login", "film", "code"], SOUND);
@@ -11,7 +11,7 @@ await page.click("text=Sign up");
 await sign(page, "豆狸");
 
 // Uploads a video, then sets its title and chooses a thumbnail.
-await page.goto(at("/upload"));
+await openWithScript(page, at("/upload"));
 await page.setInputFiles("#uploading input[type=file]", options.film);
 await page.waitForFunction(() => document.querySelector("#live .state.ok"));
 const guessed = await textOf(page, "#live .rows h3");
@@ -42,6 +42,7 @@ await page.click("#lists button[value=add]");
 await page.waitForSelector("#lists button[value=drop]", { state: "attached" });
 await page.goto(at("/lists"));
 await page.click(".rows h3 a");
+await page.waitForURL(/\/lists\/./);
 const listed = await texts(".in-list h2");
 const list = page.url();
 await page.click("text=Edit list");
@@ -78,7 +79,7 @@ await page.waitForSelector("text=Thank you for your report.");
 const kitsune = await person();
 await kitsune.page.goto(at(`/sign-up?code=${options.code}`));
 await sign(kitsune.page, "kitsune");
-await kitsune.page.goto(at("/upload"));
+await openWithScript(kitsune.page, at("/upload"));
 await kitsune.page.setInputFiles("#uploading input[type=file]", { name: "my_song.mp4", mimeType: "video/mp4", buffer: Buffer.from("no film at all") });
 await kitsune.page.waitForFunction(() => document.querySelector("#live .state")?.textContent.trim() === "Waiting");
 const waits = await kitsune.texts("#live .state");

@@ -41,7 +41,7 @@ try {
   report.chapters = await turnChapters(page);
   report.preview = await preview(page);
   report.end = await toTheEnd(page);
-  report.dash = await playWithDashJs(page);
+  report.dash = await playWithDashJs(page, report.end.duration);
 } catch (error) {
   report.problems.push(error.message.split("\n")[0]);
 } finally {
@@ -203,7 +203,7 @@ async function toTheEnd(page) {
 }
 
 /** Plays the video with another player, on a test page under the node's address. */
-async function playWithDashJs(page) {
+async function playWithDashJs(page, duration) {
   const mpd = await page.locator("#playable").getAttribute("data-mpd");
   const script = await readFile(new URL("../node_modules/dashjs/dist/modern/umd/dash.all.min.js", import.meta.url), "utf8");
   const other = await page.context().newPage();
@@ -215,15 +215,23 @@ async function playWithDashJs(page) {
   await other.addScriptTag({ content: `window.goesOn = ${goesOn}` });
   await other.evaluate((address) => {
     window.player = dashjs.MediaPlayer().create();
-    window.player.initialize(document.querySelector("#video"), address, true);
+    const video = document.querySelector("#video");
+    // `video.ended` is not reliable here. If the timer of dash.js notices the end before the video's own event, dash.js seeks to the
+    // end and pauses. It then moves that seek half a second back (`seekDurationBackoff`).
+    window.player.on(dashjs.MediaPlayer.events.PLAYBACK_ENDED, () => (window.endedAt ??= video.currentTime), null, { priority: Infinity });
+    window.player.initialize(video, address, true);
   }, mpd);
   const moved = await other.evaluate((timeout) => window.goesOn(timeout), WAIT_MS);
   await other.evaluate(() => {
     const video = document.querySelector("#video");
     video.currentTime = video.duration - 2;
   });
-  const ended = await other.waitForFunction(() => document.querySelector("#video").ended, undefined, { timeout: WAIT_MS }).then(() => true, () => false);
-  const seen = await other.evaluate(() => ({ at: document.querySelector("#video").currentTime, error: document.querySelector("#video").error?.message ?? null }));
+  await other.waitForFunction(() => window.endedAt, undefined, { timeout: WAIT_MS }).catch(() => {});
+  const seen = await other.evaluate(() => {
+    const video = document.querySelector("#video");
+    return { endedAt: window.endedAt, at: video.currentTime, error: video.error?.message ?? null };
+  });
+  const ended = Math.abs(seen.endedAt - duration) < 0.2;
   expect(moved && ended && !seen.error, `dash.js does not play it: ${JSON.stringify({ moved, ended, ...seen })}`);
   return { moved, ended, ...seen };
 }

@@ -65,6 +65,12 @@ function withoutIndentation(text) {
   return text.trim().replace(/\s*\n +/g, " ");
 }
 
+/** Opens a page and waits for its handlers, which its script adds in timers. Timers with the same delay run in order. */
+export async function openWithScript(page, url) {
+  await page.goto(url);
+  await page.evaluate(() => new Promise((done) => setTimeout(done)));
+}
+
 /** Waits until a video has started automatically. Short ones may have ended already. */
 export function started(page) {
   return page.waitForSelector("section.player:is([data-state=playing], [data-state=ended])");

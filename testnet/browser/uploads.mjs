@@ -5,7 +5,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { logIn } from "./archive.mjs";
-import { begin, textOf, textsOf } from "./session.mjs";
+import { begin, openWithScript, textOf, textsOf } from "./session.mjs";
 import { takeShots } from "./shots.mjs";
 
 /** The script sends this many bytes at once. */
@@ -24,7 +24,7 @@ await page.route("**/api/v1/uploads/*", async (route) => {
   return offsets.length === 1 ? route.abort("connectionreset") : route.continue();
 });
 const names = (await readdir(options.film)).sort();
-await page.goto(at("/archive"));
+await openWithScript(page, at("/archive"));
 await page.setInputFiles("#uploading input[type=file]", names.map((name) => join(options.film, name)));
 const rows = page.locator("#sending > li");
 const complete = (count) => document.querySelectorAll("#sending li[id^=u-] > .state.ok").length === count;
@@ -34,7 +34,7 @@ const texts = (await rows.allInnerTexts()).map((text) => text.replace(/\s+/g, " 
 const titles = await textsOf(rows, "h3");
 
 // Drops a file on the home page.
-await page.goto(at("/"));
+await openWithScript(page, at("/"));
 const song = (await readFile(join(options.film, names[0]))).toString("base64");
 const data = await page.evaluateHandle((song) => {
   const data = new DataTransfer();
@@ -55,7 +55,7 @@ await page.waitForURL(/\/watch\/upload/);
 const renamed = { title: await textOf(page, "h1"), tags: await textsOf(page, ".top-tags .tag") };
 
 // Only the browser's own protocol can drop a folder.
-await page.goto(at("/archive"));
+await openWithScript(page, at("/archive"));
 const browser = await page.context().newCDPSession(page);
 const folder = { items: [], files: [options.folder], dragOperationsMask: 1 };
 for (const type of ["dragEnter", "dragOver", "drop"]) await browser.send("Input.dispatchDragEvent", { type, x: 200, y: 300, data: folder });
