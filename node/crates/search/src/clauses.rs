@@ -5,9 +5,11 @@ use std::ops::Bound;
 use horahora_system::text;
 use tantivy::{
     Term,
-    query::{BooleanQuery, BoostQuery, PhraseQuery, Query as Clause, RangeQuery, TermQuery},
+    query::{BoostQuery, PhraseQuery, Query as Clause, RangeQuery, TermQuery},
     schema::{Field, IndexRecordOption},
 };
+
+use super::any_of::AnyOf;
 
 /// Weight of longer words that start with the keyword.
 const BEGINNING: f32 = 0.3;
@@ -32,7 +34,7 @@ pub(super) fn in_field(field: Field, phrase: &[text::Token]) -> Option<Box<dyn C
         [only] => {
             let word = Box::new(TermQuery::new(term(only), IndexRecordOption::WithFreqs));
             Some(match beginning(field, &only.text) {
-                Some(longer) => Box::new(BooleanQuery::union(vec![word, longer])),
+                Some(longer) => Box::new(AnyOf(vec![word, longer])),
                 None => word,
             })
         }

@@ -1,5 +1,4 @@
-//! The search index on disk, which uses tantivy. Only this file, `schema`, `clauses`,
-//! `counts`, `directory`, `files` and `order` depend on tantivy.
+//! The search index on disk, which uses tantivy.
 
 use std::{
     collections::BTreeMap,
@@ -23,10 +22,12 @@ use tantivy::{
 
 use super::{
     Document, Found, Page, Query, Sort,
+    any_of::AnyOf,
     clauses::{exact, in_field, maker_term},
     counts::{Counted, Counts},
     files::IndexFiles,
     query::{In, Part},
+    related,
     schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
     years,
 };
@@ -122,14 +123,13 @@ impl SearchIndex {
         limit: usize,
     ) -> Result<Vec<VideoId>, TantivyError> {
         let fields = &self.fields;
-        let tags = tags.iter().map(|tag| exact(Term::from_field_text(fields.tag, &text::fold(tag))));
-        let by = creator.map(|(site, id)| exact(Term::from_field_text(fields.maker, &maker_term(site, id))));
-        let any = BooleanQuery::union(tags.chain(by).collect());
-        let mut all: Vec<(Occur, Box<dyn Clause>)> = vec![(Occur::Must, Box::new(any))];
+        let tags = tags.iter().map(|tag| Term::from_field_text(fields.tag, &text::fold(tag)));
+        let by = creator.map(|(site, id)| Term::from_field_text(fields.maker, &maker_term(site, id)));
+        let searcher = self.reader.searcher();
+        let mut all = vec![(Occur::Must, related::sharing(&searcher, tags.chain(by).collect())?)];
         if let Some(visible) = fields.visible(sees) {
             all.push((Occur::Must, Box::new(ConstScoreQuery::new(exact(visible), 0.0))));
         }
-        let searcher = self.reader.searcher();
         let top = TopDocs::with_limit(limit.max(1)).order_by_score();
         let docs = searcher.search(&BooleanQuery::new(all), &top)?;
         let ids = docs.into_iter().map(|(_, doc)| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
@@ -191,8 +191,8 @@ impl SearchIndex {
     }
 
     fn clause(&self, query: &Query) -> BooleanQuery {
-        let mut all: Vec<(Occur, Box<dyn Clause>)> =
-            vec![(Occur::Must, Box::new(ConstScoreQuery::new(Box::new(AllQuery), 0.0)))];
+        // A search can consist of exclusions only. tantivy drops this clause if there is another.
+        let mut all: Vec<(Occur, Box<dyn Clause>)> = vec![(Occur::Must, Box::new(AllQuery))];
         let mut must =
             |clause: Box<dyn Clause>| all.push((Occur::Must, Box::new(ConstScoreQuery::new(clause, 0.0))));
         if let Some(visible) = self.fields.visible(query.sees) {
@@ -274,7 +274,7 @@ impl SearchIndex {
                     Some(Box::new(BoostQuery::new(in_field(field, &phrase)?, boost)) as Box<dyn Clause>)
                 });
                 let clauses: Vec<_> = clauses.collect();
-                (!clauses.is_empty()).then(|| Box::new(BooleanQuery::union(clauses)) as Box<dyn Clause>)
+                (!clauses.is_empty()).then(|| Box::new(AnyOf(clauses)) as Box<dyn Clause>)
             }
         }
     }

@@ -24,6 +24,7 @@ use serde::Serialize;
 use tantivy::TantivyError;
 use thiserror::Error;
 
+mod any_of;
 mod change_log;
 mod clauses;
 mod counts;
@@ -34,6 +35,7 @@ mod index;
 mod names;
 mod order;
 pub mod query;
+mod related;
 mod schema;
 mod years;
 
