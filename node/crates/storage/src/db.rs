@@ -54,6 +54,8 @@ const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), ind
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
+/// Number of records up to which a scan hardly changes the cache.
+const SHORT_SCAN: usize = 50;
 /// Tables with video ids as keys whose content is shown in video lists.
 const VIDEO_TABLES: [usize; 2] = [index_of("videos"), index_of("tallies")];
 
@@ -266,8 +268,12 @@ impl Store {
             .range((start, Unbounded))
             .take_while(|item| item.as_ref().map_or(true, |(key, _)| key.starts_with(prefix)))
             .take(limit)
-            .map(|item| {
+            .enumerate()
+            .map(|(number, item)| {
                 let (key, bytes) = item?;
+                if number >= SHORT_SCAN {
+                    engine::count_access(&self.trees[table.index], &key)?;
+                }
                 Ok((key.to_vec(), self.read(table, &bytes)?))
             })
             .collect()
@@ -381,7 +387,7 @@ impl Store {
         // Not `flush_async`: it waits in the same few threads that sled writes with, so seven calls at once would wait
         // for writes that never begin.
         let synced = tokio::task::spawn_blocking(move || {
-            db.flush()?;
+            engine::flush(&db)?;
             Ok(files.sync()?)
         });
         synced.await.map_err(std::io::Error::other)?.map_err(|error| self.mark_failed(error))

@@ -16,15 +16,31 @@ use std::{
 
 /// A page has at most sixteen records. The longest records, parts of a listing, take 48 kB each.
 const SEGMENT: usize = 4 << 20;
+/// Size of the cache. A record outside of it comes from the kernel's cache, which takes about 20 µs more.
+const CACHE: u64 = 32 << 20;
 
 /// Opens or creates a database.
 pub(super) fn open(dir: &Path) -> sled::Result<sled::Db> {
-    let config = || sled::Config::new().path(dir).cache_capacity(256 << 20).flush_every_ms(Some(500));
+    let config = || sled::Config::new().path(dir).cache_capacity(CACHE).flush_every_ms(Some(500));
     match config().segment_size(SEGMENT).open() {
         // An existing database keeps its original segment size.
         Err(sled::Error::Unsupported(_)) => config().open(),
         opened => opened,
     }
+}
+
+/// Writes the log to its file, without syncing it.
+pub(super) fn flush(db: &sled::Db) -> sled::Result<()> {
+    db.flush()?;
+    // sled leaves the log's buffer in a list of this thread, which is only emptied when it has 64 entries. A thread that does
+    // nothing else would hold as many segments in memory.
+    crossbeam_epoch::pin().flush();
+    Ok(())
+}
+
+/// Lets the cache evict pages during a long scan. It does so only after 16,000 accesses, and a scan counts as one per page.
+pub(super) fn count_access(tree: &sled::Tree, key: &[u8]) -> sled::Result<()> {
+    tree.get(key).map(drop)
 }
 
 /// Files of an open database.
