@@ -15,9 +15,6 @@ const COUNT: u16 = 20_000;
 static NEXT: AtomicU16 = AtomicU16::new(0);
 
 /// Returns a free port, a different one each time.
-///
-/// # Errors
-/// When none is free.
 pub fn free_port() -> Result<u16> {
     // Programs that run at the same time start at different ports.
     let begin = std::process::id().wrapping_mul(997);
@@ -28,9 +25,6 @@ pub fn free_port() -> Result<u16> {
 }
 
 /// Returns a listen address for other nodes. Its port stays the same after a restart.
-///
-/// # Errors
-/// When no port is free.
 pub fn fixed_address() -> Result<String> {
     Ok(format!("/ip4/127.0.0.1/tcp/{}", free_port()?))
 }

@@ -10,9 +10,6 @@ use crate::cluster::{Node, fixture, shared_dir};
 const NAMES: [&str; 3] = ["hinoki", "sugi", "tsubaki"];
 
 /// Runs until Ctrl-C. The second and the third node follow the first.
-///
-/// # Errors
-/// When a node does not start.
 pub async fn up(dir: Option<PathBuf>, port: u16) -> Result<()> {
     let mut out = std::io::stdout();
     writeln!(out, "Prepares tools and samples; the first time this takes some minutes.")?;

@@ -47,9 +47,6 @@ pub fn animals() -> impl Iterator<Item = Animal> {
 }
 
 /// Creates all files unless they exist. Returns the folder, which contains nothing else.
-///
-/// # Errors
-/// When ffmpeg or the disk fails.
 pub fn make(dir: &Path, ffmpeg: &Path) -> Result<PathBuf> {
     let (folder, aside, marker) = (dir.join("zoo"), dir.join("aside"), dir.join(MARKER));
     fs::create_dir_all(dir)?;

@@ -71,9 +71,6 @@ pub struct Figure {
 }
 
 /// Copies `mib` MiB in each way, `rounds` times.
-///
-/// # Errors
-/// When a side fails.
 pub async fn run(mib: u64, rounds: usize) -> Result<Vec<Figure>> {
     let dir = tempfile::TempDir::with_prefix("horahora-bench-")?;
     let (ways, mut figures) = (ways(), Vec::new());

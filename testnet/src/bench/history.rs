@@ -69,9 +69,6 @@ impl HistoryFigures {
 }
 
 /// Imports each kind of history as it is and as a ZIP archive.
-///
-/// # Errors
-/// When a node does not start or does not answer.
 pub async fn history(options: &HistoryOptions) -> Result<HistoryFigures> {
     let (dir, mut imports) = (TempDir::new()?, Vec::new());
     let (plain, zipped) = (dir.path().join("watch-history"), dir.path().join("takeout.zip"));

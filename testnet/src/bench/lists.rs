@@ -74,9 +74,6 @@ impl ListsFigures {
 }
 
 /// Runs the benchmark.
-///
-/// # Errors
-/// When the node fails.
 pub async fn lists(options: &ListsOptions) -> Result<ListsFigures> {
     let (node, _) = large_node(options.videos).await?;
     let app = App::sign_up(&node, "app", "correct horse battery").await?;

@@ -13,9 +13,6 @@ pub struct Mounted(TempDir);
 
 impl Mounted {
     /// Mounts a file system with these arguments of mount(8).
-    ///
-    /// # Errors
-    /// When it cannot be mounted.
     pub async fn new(args: &[&str]) -> Result<Self> {
         let dir = Self(TempDir::with_prefix("horahora-disk-")?);
         dir.mount(args).await?;
@@ -23,9 +20,6 @@ impl Mounted {
     }
 
     /// Mounts a file system with a program of its own. `mount` receives the mount point.
-    ///
-    /// # Errors
-    /// When the mount point cannot be created.
     pub async fn by(mount: impl AsyncFnOnce(&Path)) -> Result<Self> {
         let dir = Self(TempDir::with_prefix("horahora-disk-")?);
         mount(dir.path()).await;
@@ -33,9 +27,6 @@ impl Mounted {
     }
 
     /// Mounts the file system again.
-    ///
-    /// # Errors
-    /// When it cannot be mounted.
     pub async fn mount(&self, args: &[&str]) -> Result<()> {
         let folder = self.path().display().to_string();
         done("mount", &[args, &[&folder]].concat()).await.context("nothing can be mounted; run this as root")

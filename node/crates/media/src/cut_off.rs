@@ -11,9 +11,6 @@ use std::{
 const DATA: [&[u8]; 3] = [b"mdat", b"moof", b"moov"];
 
 /// Whether an MP4 file ends before its last part does. Files in other formats are never reported.
-///
-/// # Errors
-/// If the file cannot be read.
 pub fn is_cut_off(path: &Path) -> io::Result<bool> {
     let mut file = File::open(path)?;
     let (size, mut at, mut is_mp4, mut has_index) = (file.metadata()?.len(), 0_u64, false, false);

@@ -49,9 +49,6 @@ impl Label {
     }
 
     /// Accepts the disk that is there now, and labels it if necessary.
-    ///
-    /// # Errors
-    /// When a disk fails.
     pub fn accept(&self) -> io::Result<()> {
         if self.matches() != Some(true) {
             let text = data_encoding::HEXLOWER.encode(&clock::random::<16>());

@@ -25,9 +25,6 @@ impl std::fmt::Debug for TextStream<'_> {
 
 impl<'a> TextStream<'a> {
     /// Opens a text.
-    ///
-    /// # Errors
-    /// If the input fails.
     pub fn new(input: &'a mut dyn Read) -> io::Result<Self> {
         let start = read_piece(input)?;
         // The sample can end within a character.
@@ -43,9 +40,6 @@ impl<'a> TextStream<'a> {
     }
 
     /// Returns the next text, up to `bytes` long, and whether it is all that is left.
-    ///
-    /// # Errors
-    /// If the input fails.
     pub fn peek(&mut self, bytes: usize) -> io::Result<(&str, bool)> {
         while self.text.len() <= bytes && !self.has_ended {
             let piece = read_piece(self.input)?;

@@ -57,9 +57,6 @@ const FILES: [(&str, &str); 7] = [
 ];
 
 /// Writes the plugins to the data folder. Returns the folder for yt-dlp's option `--plugin-dirs`.
-///
-/// # Errors
-/// If the files could not be written.
 pub fn write_plugins(data: &Path) -> io::Result<PathBuf> {
     let root = data.join("yt-dlp-plugins");
     // Delete the plugins of earlier versions, because yt-dlp would load them as well.
