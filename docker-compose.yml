@@ -1,6 +1,6 @@
 # Three nodes and made-up video sites, to try Horahora without real ones. Needs Docker 23 or later:
 #
-#   docker compose up --build --detach         the first build takes some minutes
+#   docker compose up --build --detach         the first build takes long
 #   docker compose exec hinoki horahora login  prints a login link for a browser on this computer
 #   docker compose down --volumes              stops everything and deletes the data
 #

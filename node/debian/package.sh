@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Debian package and prints its path.
-#   node/debian/package.sh            builds the program first, which takes about 10 minutes on two cores
+#   node/debian/package.sh            builds the program first; docs/BENCHMARKS.md has the time
 #   node/debian/package.sh PROGRAM    packs a program that is already built
 set -euo pipefail
 cd "$(dirname "$0")/../.."
