@@ -22,7 +22,11 @@ use horahora_archive::{
 };
 use horahora_http::{AppState, Auth, NodeParts, Popular, Replies};
 use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
+    announce::DhtAnnouncer,
+    catalogue::Catalogue,
+    events::{Event, Events},
+    feeds::Feeds,
+    groups::Groups,
     in_progress::CapturesInProgress,
 };
 use horahora_media::recipe::sample_args;
@@ -54,8 +58,7 @@ use horahora_storage::{
     tables::{Code, OWN_FEED, OWN_FEED_KEY},
 };
 use horahora_system::{
-    clock, disk::BLOBS, events::Events, identity, logs::Logs, mounts, notify::Notify, tasks::Tasks,
-    tools::Tools,
+    clock, disk::BLOBS, identity, logs::Logs, mounts, notify::Notify, tasks::Tasks, tools::Tools,
 };
 use tokio::{net::TcpListener, sync::mpsc};
 use tokio_util::sync::CancellationToken;
@@ -94,10 +97,11 @@ pub async fn run(
     let key = Arc::new(own_key(dir, &store)?);
     let (tasks, announcer) = (Tasks::default(), DhtAnnouncer::default());
     blobs.start(&tasks);
-    let (live, told, me) = (Events::default(), announcer.clone(), key.node_id());
+    let (events, told, me) = (Events::default(), announcer.clone(), key.node_id());
     let groups = Groups::open(store.clone(), &key)?;
-    let (own, all, name, events) = (Arc::clone(&key), groups.clone(), &config.name, live.clone());
-    let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, told, all.clone(), me).await?;
+    let (own, all, name) = (Arc::clone(&key), groups.clone(), &config.name);
+    let catalogue =
+        Catalogue::open(store.clone(), blobs.clone(), events.clone(), told, all.clone(), me).await?;
     let feeds = Feeds::open(own, store.clone(), blobs.clone(), catalogue.clone(), all, name).await?;
     let growing = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
@@ -119,19 +123,19 @@ pub async fn run(
         catalogue: catalogue.clone(),
         growing: growing.clone(),
         claims: claims.clone(),
-        live: live.clone(),
+        events: events.clone(),
         share: config.share.clone(),
         rest: rest.clone(),
         tasks: tasks.clone(),
     };
     let (jobs, ingest) = open_jobs(&config, &sync_deps, &store, &blobs, &fetch, &rest, &tools)?;
-    let requests = Requests::open(store.clone(), feeds.clone(), ingest, jobs.clone(), live.clone())?;
-    let search = Search::open(store.clone(), catalogue.clone(), live.clone(), &dir.join("search"))?;
+    let requests = Requests::open(store.clone(), feeds.clone(), ingest, jobs.clone(), events.clone())?;
+    let search = Search::open(store.clone(), catalogue.clone(), events.clone(), &dir.join("search"))?;
     let community =
-        Community::new(store.clone(), feeds.clone(), groups.clone(), catalogue.clone(), live.clone());
-    let measures = Measures::new(store.clone(), feeds.clone(), catalogue.clone(), live.clone());
+        Community::new(store.clone(), feeds.clone(), groups.clone(), catalogue.clone(), events.clone());
+    let measures = Measures::new(store.clone(), feeds.clone(), catalogue.clone(), events.clone());
     let people = People::new(store.clone());
-    let uploads = open_uploads(&config, &store, &jobs, &people, &live, &tasks)?;
+    let uploads = open_uploads(&config, &store, &jobs, &people, &events, &tasks)?;
     let auth = Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), people.clone());
     start_work(&jobs, &requests, config.looks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
@@ -166,7 +170,7 @@ pub async fn run(
         search,
         tools,
         net,
-        live,
+        events,
         rest,
         notify: Notify::default(),
         uploads,
@@ -191,7 +195,7 @@ fn recovery(deps: &SyncDeps, jobs: &Jobs, config: &Config) -> Recovery {
         feeds: deps.feeds.clone(),
         jobs: jobs.clone(),
         disk: config.space.clone(),
-        events: deps.live.clone(),
+        events: deps.events.clone(),
     }
 }
 
@@ -204,7 +208,7 @@ fn start_sync(
 ) -> Result<(FeedSync, Handovers)> {
     let (catalogue, feeds, net) = (deps.catalogue.clone(), deps.feeds.clone(), deps.net.clone());
     let (store, safety, events, tasks) =
-        (store.clone(), jobs.safety().clone(), deps.live.clone(), deps.tasks.clone());
+        (store.clone(), jobs.safety().clone(), deps.events.clone(), deps.tasks.clone());
     let sync = start(deps);
     let deps = handover::Deps { store, catalogue, feeds, safety, net, sync: sync.clone(), events, tasks };
     Ok((sync, Handovers::start(deps)?))
@@ -245,7 +249,7 @@ fn start_sharing(
         catalogue: deps.catalogue.clone(),
         jobs: jobs.clone(),
         requests: requests.clone(),
-        events: deps.live.clone(),
+        events: deps.events.clone(),
         tasks: deps.tasks.clone(),
     };
     if is_new {
@@ -305,7 +309,7 @@ fn open_jobs(
         feeds: sync_deps.feeds.clone(),
         ingest: ingest.clone(),
         tools: tools.clone(),
-        events: sync_deps.live.clone(),
+        events: sync_deps.events.clone(),
         catalogue: sync_deps.catalogue.clone(),
         in_progress: sync_deps.growing.clone(),
         fetch: fetch.clone(),
@@ -326,7 +330,7 @@ fn open_uploads(
     store: &Store,
     jobs: &Jobs,
     people: &People,
-    live: &Events,
+    events: &Events,
     tasks: &Tasks,
 ) -> Result<Uploads> {
     Ok(Uploads::open(uploads::Deps {
@@ -334,7 +338,7 @@ fn open_uploads(
         jobs: jobs.clone(),
         people: people.clone(),
         space: config.space.clone(),
-        live: live.clone(),
+        events: events.clone(),
         tasks: tasks.clone(),
         dir: config.data_dir.join("uploads"),
     })?)
@@ -353,7 +357,7 @@ async fn run_until_exit(
     state.scrub.start(tasks);
     restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);
-    report_tools(&state.tools, &state.live, tasks);
+    report_tools(&state.tools, &state.events, tasks);
     let (again, meter) = (state.again.clone(), state.rest.meter().clone());
     let ends = async {
         tokio::select! {
@@ -427,7 +431,7 @@ fn start_claims(state: &AppState, commands: mpsc::Receiver<Command>, tasks: &Tas
         fetch: state.fetch.clone(),
         jobs: state.jobs.clone(),
         sync: state.sync.clone(),
-        events: state.live.clone(),
+        events: state.events.clone(),
         tasks: tasks.clone(),
     };
     claims::start(deps, state.claims.clone(), commands);
@@ -483,7 +487,7 @@ fn start_replication(
 /// Retries jobs when the settings change that they were waiting for.
 fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
     let mut changes = state.config.tuned.changes();
-    let (jobs, live) = (state.jobs.clone(), state.live.clone());
+    let (jobs, events) = (state.jobs.clone(), state.events.clone());
     tasks.spawn("settings", async move {
         let mut before = changes.borrow().source.clone();
         while changes.changed().await.is_ok() {
@@ -495,7 +499,7 @@ fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
             }
             before = now;
             jobs.wake();
-            live.tell("job", serde_json::json!({}));
+            events.emit(Event::Jobs);
         }
     });
 }
@@ -516,12 +520,12 @@ fn start_pages(search: &Search, community: &Community, measures: &Measures, task
 }
 
 /// Notifies open pages of the installation progress of the tools.
-fn report_tools(tools: &Tools, live: &Events, tasks: &Tasks) {
-    let (mut status, live) = (tools.status(), live.clone());
+fn report_tools(tools: &Tools, events: &Events, tasks: &Tasks) {
+    let (mut status, events) = (tools.status(), events.clone());
     tasks.spawn("tools-events", async move {
         while status.changed().await.is_ok() {
             let now = status.borrow_and_update().clone();
-            live.tell("tools", serde_json::json!({ "tools": now }));
+            events.emit(Event::Tools(now));
         }
     });
 }

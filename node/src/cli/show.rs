@@ -8,12 +8,14 @@ use std::{
 
 use anyhow::Result;
 use horahora_app::config::{Config, RunOptions};
-use horahora_http::doing;
-use horahora_ledger::{announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups};
+use horahora_http::format::step_name;
+use horahora_ledger::{
+    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups,
+};
 use horahora_protocol::Timestamp;
 use horahora_replication::verify as check;
 use horahora_storage::{blobs::Blobs, db::Store};
-use horahora_system::{clock, disk::size, events::Events};
+use horahora_system::{clock, disk::size};
 use serde_json::{Value, json};
 
 use super::{
@@ -185,7 +187,10 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
         print(format_args!("Paused until `horahora resume`{ends}. No new downloads or encoding."));
     }
     for job in jobs["items"].as_array().into_iter().flatten() {
-        let step = job["doing"].as_str().map(doing);
+        let step = job["doing"].as_str().map(|doing| {
+            let (name, amount) = doing.split_at(doing.find(", ").unwrap_or(doing.len()));
+            step_name(name).unwrap_or_else(|| name.to_owned()) + amount
+        });
         let why = step.as_deref().or(job["reason"].as_str()).unwrap_or_default();
         print(format_args!(
             "{:<14} {}  {}  {why}",
@@ -285,10 +290,10 @@ async fn verify_directly(global: &Global, video: Option<&str>, options: RunOptio
     let bucket = Config::load(&dir, options)?.bucket;
     horahora_replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
     let blobs = Blobs::open(&dir.join("blobs"))?.beside(bucket).await?;
-    let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
+    let (events, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
     let groups = Groups::open(store.clone(), &key)?;
     let catalogue =
-        Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups.clone(), me).await?;
+        Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups.clone(), me).await?;
     let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue, groups, "").await?;
     Ok(check::verify(&store, &blobs, &feeds, video.as_ref()).await?)
 }

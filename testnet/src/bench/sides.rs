@@ -13,7 +13,8 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use futures::{StreamExt as _, stream};
 use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, groups::Groups, in_progress::CapturesInProgress,
+    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, groups::Groups,
+    in_progress::CapturesInProgress,
 };
 use horahora_net::{
     BlobProvider, Limits, Net, NetEvents, NetOptions,
@@ -26,7 +27,6 @@ use horahora_protocol::{
 use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{
     clock,
-    events::Events,
     settings::{LiveSettings, SettingValues},
     tasks::Tasks,
 };

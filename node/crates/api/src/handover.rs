@@ -14,10 +14,9 @@ use horahora_http::{
     services::memberships::handover_failure,
     state::{AppState, Shared},
 };
-use horahora_ledger::feeds::MembershipError;
+use horahora_ledger::{events::Event, feeds::MembershipError};
 use horahora_replication::handover::{Membership, Progress, Stage};
 use serde::Deserialize;
-use serde_json::json;
 
 use crate::{
     safety::named,
@@ -85,7 +84,7 @@ pub(crate) async fn cancel(
         .cancel((state.memberships.group(&group)?.id, node_id(&node)?))
         .await
         .map_err(MembershipError::from)?;
-    state.live.tell("node", json!({}));
+    state.events.emit(Event::Nodes);
     Ok(Json(Nothing {}))
 }
 

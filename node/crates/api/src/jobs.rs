@@ -74,7 +74,7 @@ fn listed_job(state: &AppState, mut job: Job, view: Option<&Claimed>) -> Job {
 
 /// Converts a job of this node.
 pub(super) fn job_response(state: &AppState, job: &JobRow) -> Job {
-    let now = state.live.of(&job.key.text());
+    let now = state.events.of(&job.key.text());
     let kind = match job.key {
         JobKey::List { .. } => "list",
         JobKey::Capture { .. } => "capture",
@@ -96,7 +96,7 @@ pub(super) fn job_response(state: &AppState, job: &JobRow) -> Job {
         code: job.code,
         attempts: job.attempts.into(),
         not_before: (job.state == Stand::Waiting).then_some(job.not_before.0),
-        doing: now.map(|now| now.doing),
+        doing: now.map(|now| now.step.to_string()),
     };
     Job { standing, own: Some(own), shared: None }
 }

@@ -11,6 +11,7 @@ use horahora_accounts::{PersonRow, Throttle};
 use horahora_ledger::{
     apply::comments::{Source, apply_said},
     catalogue::Catalogue,
+    events::{Event, Events},
     feeds::{Feeds, FeedsError},
     groups::Groups,
 };
@@ -27,8 +28,7 @@ use horahora_storage::{
         Block, SAID, SAID_KEYS, SaidRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, said_prefix, vote_key,
     },
 };
-use horahora_system::{clock, events::Events, tasks::Tasks};
-use serde_json::json;
+use horahora_system::{clock, tasks::Tasks};
 use thiserror::Error;
 
 /// Delay before new views are sent to other nodes.
@@ -85,7 +85,7 @@ pub struct Community {
     feeds: Feeds,
     groups: Groups,
     catalogue: Catalogue,
-    live: Events,
+    events: Events,
     tries: Arc<Throttle>,
     unsent_views: Arc<Mutex<BTreeSet<VideoId>>>,
 }
@@ -93,8 +93,8 @@ pub struct Community {
 impl Community {
     /// Creates the handle.
     #[must_use]
-    pub fn new(store: Store, feeds: Feeds, groups: Groups, catalogue: Catalogue, live: Events) -> Self {
-        Self { store, feeds, groups, catalogue, live, tries: Arc::default(), unsent_views: Arc::default() }
+    pub fn new(store: Store, feeds: Feeds, groups: Groups, catalogue: Catalogue, events: Events) -> Self {
+        Self { store, feeds, groups, catalogue, events, tries: Arc::default(), unsent_views: Arc::default() }
     }
 
     /// Starts sending view counts to other nodes.
@@ -256,7 +256,7 @@ impl Community {
         });
         publish.await?;
         for video in learned? {
-            self.live.tell("said", json!({ "id": video }));
+            self.events.emit(Event::Posts(Some(video)));
         }
         Ok(())
     }

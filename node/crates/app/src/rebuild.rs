@@ -15,6 +15,7 @@ use anyhow::{Context, Result, ensure};
 use horahora_ledger::{
     announce::DhtAnnouncer,
     catalogue::{Catalogue, Transaction},
+    events::Events,
     feeds::Feeds,
     groups::Groups,
 };
@@ -38,7 +39,7 @@ use horahora_storage::{
         Block, CAPTURES, DROPPED, DroppedRow, GROUPS, GroupRow, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed,
     },
 };
-use horahora_system::{clock, events::Events, identity};
+use horahora_system::{clock, identity};
 use serde::Serialize;
 use serde_bytes::ByteBuf;
 
@@ -124,9 +125,9 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         copy_local_data(old, &store)?;
     }
     let groups = write_groups(&store, &found, me)?;
-    let (live, announcer, all) =
+    let (events, announcer, all) =
         (Events::default(), DhtAnnouncer::default(), Groups::open(store.clone(), &key)?);
-    let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, all.clone(), me).await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, all.clone(), me).await?;
     let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue.clone(), all, "").await?;
     let mut unknown: Vec<_> = own.iter().map(|feed| feed.group).collect();
     unknown.retain(|group| !found.geneses.contains_key(group));

@@ -9,13 +9,13 @@ use futures::{Stream, StreamExt};
 use horahora_accounts::{People, Rank, Uploaders};
 use horahora_archive::jobs::Jobs;
 use horahora_import::{is_beside_media, is_media};
+use horahora_ledger::events::{Event, Events};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{UPLOADS, UploadRow, UploadStand},
 };
-use horahora_system::{clock, disk::Disk, events::Events, file_system, opaque::Opaque, tasks::Tasks};
-use serde_json::json;
+use horahora_system::{clock, disk::Disk, file_system, opaque::Opaque, tasks::Tasks};
 use tokio::io::AsyncWriteExt;
 
 mod details;
@@ -99,7 +99,7 @@ struct Inner {
     jobs: Jobs,
     people: People,
     space: Disk,
-    live: Events,
+    events: Events,
     tasks: Tasks,
     dir: PathBuf,
     /// Locks of uploads that are being received or added to the archive.
@@ -121,8 +121,7 @@ pub struct Deps {
     pub people: People,
     /// Free disk space.
     pub space: Disk,
-    /// Events for open pages.
-    pub live: Events,
+    pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
     /// Folder for the files.
@@ -135,10 +134,10 @@ impl Uploads {
     /// # Errors
     /// If the folder could not be created.
     pub fn open(deps: Deps) -> io::Result<Self> {
-        let Deps { store, jobs, people, space, live, tasks, dir } = deps;
+        let Deps { store, jobs, people, space, events, tasks, dir } = deps;
         fs::create_dir_all(&dir)?;
         let holds = Holds::default();
-        let uploads = Self(Opaque::new(Inner { store, jobs, people, space, live, tasks, dir, holds }));
+        let uploads = Self(Opaque::new(Inner { store, jobs, people, space, events, tasks, dir, holds }));
         let sweeper = uploads.clone();
         uploads.0.tasks.spawn("uploads", async move {
             loop {
@@ -391,7 +390,7 @@ impl Uploads {
         change(&mut row)?;
         row.at = clock::now();
         self.put(id, &row)?;
-        self.0.live.tell("upload", json!({ "id": id }));
+        self.0.events.emit(Event::Upload(id.to_owned()));
         Ok(())
     }
 

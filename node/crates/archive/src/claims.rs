@@ -13,7 +13,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds, groups::Groups};
+use horahora_ledger::{catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups};
 use horahora_net::{
     FeedSync,
     claims::{Claims, Command},
@@ -21,7 +21,7 @@ use horahora_net::{
 };
 use horahora_protocol::{NodeKey, Timestamp};
 use horahora_storage::db::Store;
-use horahora_system::{clock, events::Events, tasks::Tasks};
+use horahora_system::{clock, tasks::Tasks};
 use tokio::sync::mpsc;
 
 use crate::jobs::Jobs;
@@ -53,7 +53,6 @@ pub struct Deps {
     pub jobs: Jobs,
     /// Exchanges claims with other members.
     pub sync: FeedSync,
-    /// Events for open pages.
     pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,

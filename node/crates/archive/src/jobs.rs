@@ -19,7 +19,7 @@ use std::{
 use bytes::Bytes;
 use futures::Stream;
 use horahora_ledger::{
-    approval::Approvals, catalogue::Catalogue, feeds::Feeds, in_progress::CapturesInProgress,
+    approval::Approvals, catalogue::Catalogue, events::Events, feeds::Feeds, in_progress::CapturesInProgress,
 };
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::{Cid, NodeKey, VideoId, group::GroupId, manifest::Rendition};
@@ -29,9 +29,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{CaptureRow, Code, Failure, JobKey, JobRow, VideoRow, Words},
 };
-use horahora_system::{
-    disk::Disk, events::Events, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools,
-};
+use horahora_system::{disk::Disk, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools};
 
 use crate::{
     audience::Audience,
@@ -77,7 +75,6 @@ mod scheduler;
 mod source_checks;
 mod source_media;
 mod source_site;
-mod step;
 mod text_tracks;
 mod work_folder;
 mod worker;
@@ -156,7 +153,6 @@ pub struct Deps {
     pub encoders: usize,
 
     // The running process.
-    /// Progress and events.
     pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,

@@ -14,6 +14,7 @@ use horahora_ledger::{
         },
     },
     approval::Approvals,
+    events::{Event, Events},
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{
@@ -32,7 +33,7 @@ use horahora_storage::{
         aged_key,
     },
 };
-use horahora_system::{clock, events::Events, read_text, tasks::Tasks};
+use horahora_system::{clock, read_text, tasks::Tasks};
 use thiserror::Error;
 use tokio::sync::Mutex;
 use url::Url;
@@ -220,7 +221,7 @@ impl Requests {
         let row = made.ok_or(FeedsError::NotAMember)?;
         let id = row.id;
         self.jobs.wake();
-        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.emit(Event::Request(id));
         Ok((id, row))
     }
 
@@ -250,7 +251,7 @@ impl Requests {
         let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
         self.subscribe(&key, &row).await?;
         self.store.durable().await?;
-        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.emit(Event::Request(*id));
         Ok(())
     }
 
@@ -362,7 +363,7 @@ impl Requests {
             .await?;
         written?;
         self.jobs.wake();
-        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.emit(Event::Request(*id));
         Ok(())
     }
 
@@ -417,7 +418,7 @@ impl Requests {
         self.store.durable().await?;
         debug_assert!(self.store.get(&REQUESTS, &key).is_ok_and(|row| row.is_some()), "it was just written");
         self.jobs.wake();
-        self.events.tell("request", serde_json::json!({ "id": id.to_string() }));
+        self.events.emit(Event::Request(id));
         Ok(id)
     }
 

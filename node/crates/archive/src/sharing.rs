@@ -4,6 +4,7 @@
 use horahora_ledger::{
     apply::requests::{is_local, options_of},
     catalogue::{Catalogue, Transaction},
+    events::{Event, Events},
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::Stand};
@@ -11,7 +12,7 @@ use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{REQUESTS, RequestRow, State, VIDEOS, VideoRow},
 };
-use horahora_system::{events::Events, secrets::has_secret, tasks::Tasks};
+use horahora_system::{secrets::has_secret, tasks::Tasks};
 use tokio::task::spawn_blocking;
 
 use super::{
@@ -63,7 +64,6 @@ pub struct Sharing {
     pub jobs: Jobs,
     /// Archive requests.
     pub requests: Requests,
-    /// Events for open pages.
     pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
@@ -131,7 +131,7 @@ impl Sharing {
         }
         self.jobs.publish_in_new_groups(videos).await?;
         self.store.durable().await?;
-        self.events.tell("video", serde_json::json!({}));
+        self.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -160,7 +160,7 @@ impl Sharing {
         for group in self.public_groups_of(video)? {
             self.jobs.audience().withdraw(&group, std::slice::from_ref(&video.id), &[]).await?;
         }
-        self.events.tell("video", serde_json::json!({ "id": video.id }));
+        self.events.emit(Event::Video(video.id.clone()));
         Ok(())
     }
 
@@ -172,7 +172,7 @@ impl Sharing {
         let requests: Vec<_> = requests.map(|(id, _)| id).collect();
         if !videos.is_empty() || !requests.is_empty() {
             self.jobs.audience().withdraw(&self.feeds.home(), &videos, &requests).await?;
-            self.events.tell("video", serde_json::json!({}));
+            self.events.emit(Event::Videos);
         }
         Ok(count)
     }

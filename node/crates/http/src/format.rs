@@ -1,5 +1,6 @@
 //! Formats dates, durations, sizes and failure reasons in the reader's language.
 
+use horahora_ledger::events::Step;
 use horahora_protocol::Timestamp;
 use horahora_storage::tables::Code;
 use horahora_system::{clock, process::Folders};
@@ -73,15 +74,20 @@ fn split_reason(code: Option<Code>, reason: &str) -> (String, Option<String>) {
     (message, Some(details.to_owned()).filter(|details| !details.is_empty()))
 }
 
-/// The current step of a job, such as `downloading, 41 of 96 MB`. The English words in the code are the key of the text.
-pub fn doing(now: &str) -> String {
-    let (what, progress) = now.split_once(", ").map_or((now, None), |(what, rest)| (what, Some(rest)));
-    let Some(step) = tr_find(&format!("doing-{}", what.replace(' ', "-"))) else { return now.to_owned() };
-    match progress {
-        None => step,
-        Some(progress) if Lang::now() == Lang::En => format!("{step}, {progress}"),
-        Some(progress) => format!("{step} {}", progress.replace(" of ", " / ").replace(" so far", "")),
+/// The current step of a job, such as `downloading, 41.0 of 96.0 MB`.
+pub fn step_text(step: &Step) -> String {
+    let Some(name) = step_name(&step.name()) else { return step.to_string() };
+    let is_english = Lang::now() == Lang::En;
+    match step.amount(is_english) {
+        None => name,
+        Some(amount) if is_english => format!("{name}, {amount}"),
+        Some(amount) => format!("{name} {amount}"),
     }
+}
+
+/// The translation of [`Step::name`].
+pub fn step_name(name: &str) -> Option<String> {
+    tr_find(&format!("doing-{}", name.replace(' ', "-")))
 }
 
 /// The name of a user's role.
@@ -152,11 +158,13 @@ mod tests {
 
     #[test]
     fn steps_of_jobs_are_translated() {
+        let download = Step::Download { bytes: 41_000_000, total: Some(96_000_000) };
         horahora_web::scope(Lang::Ja, || {
-            assert!(doing("downloads, 41 of 96 MB").ends_with(" 41 / 96 MB"));
-            assert_eq!(doing("an unknown step"), "an unknown step");
+            assert!(step_text(&download).ends_with(" 41.0 / 96.0 MB"));
+            assert_eq!(step_text(&Step::Paused { message: "Paused.".into() }), "Paused.");
         });
-        assert_eq!(doing("downloads, 41 of 96 MB"), "downloading, 41 of 96 MB");
+        assert_eq!(step_text(&download), "downloading, 41.0 of 96.0 MB");
+        assert_eq!(download.to_string(), "downloads, 41.0 of 96.0 MB");
     }
 
     #[test]

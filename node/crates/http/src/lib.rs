@@ -18,5 +18,4 @@ pub mod services;
 pub mod setting_names;
 pub mod state;
 
-pub use format::doing;
 pub use state::{AppState, NodeParts, auth::Auth, popular::Popular, replies::Replies};

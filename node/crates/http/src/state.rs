@@ -12,7 +12,7 @@ use horahora_app::{
 };
 use horahora_archive::{jobs::Jobs, requests::Requests, sharing::Sharing};
 use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, feeds::Feeds, groups::Groups,
+    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups,
     in_progress::CapturesInProgress,
 };
 use horahora_net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch};
@@ -23,9 +23,7 @@ use horahora_replication::{
 };
 use horahora_search::Search;
 use horahora_storage::{blobs::Blobs, db::Store};
-use horahora_system::{
-    events::Events, logs::Logs, notify::Notify, opaque::Opaque, tasks::Tasks, tools::Tools,
-};
+use horahora_system::{logs::Logs, notify::Notify, opaque::Opaque, tasks::Tasks, tools::Tools};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -197,7 +195,7 @@ pub struct NodeParts {
     /// Connections to other nodes.
     pub net: Net,
     /// Progress and events for browsers.
-    pub live: Events,
+    pub events: Events,
     /// Reports and the moderation log.
     pub moderation: Moderation,
     /// Moderation measures and shared blocklists.

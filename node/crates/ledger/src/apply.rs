@@ -15,13 +15,13 @@ use horahora_storage::{
     },
 };
 use horahora_system::clock;
-use serde_json::json;
 
 use super::{
     catalogue::{
         Catalogue, Transaction,
         creators::{describe, introduce},
     },
+    events::Event,
     groups::View,
     handovers, measures, missing_parts,
     withdrawals::Withdrawn,
@@ -59,7 +59,7 @@ impl Catalogue {
                 if !known {
                     requests::keep_early(entry, &change.request, tx);
                 }
-                self.live.tell("request", json!({ "id": change.request.to_string() }));
+                self.events.emit(Event::Request(change.request));
             }
             Body::Listing(listing) if shares => {
                 if !self.apply_listing(entry, listing, tx)? {
@@ -69,7 +69,7 @@ impl Catalogue {
             Body::Verdict(verdict) if view.group.counts(&entry.node) => {
                 let said = (at, entry.node);
                 admission::apply_verdict(&self.store, &self.approvals, &entry.group, said, verdict, tx)?;
-                self.live.tell("approval", json!({}));
+                self.events.emit(Event::Approvals);
             }
             Body::Rendition(said) if view.group.counts(&entry.node) => {
                 self.apply_rendition(entry, said, tx)?;
@@ -81,7 +81,7 @@ impl Catalogue {
                 let admin = view.group.role(&entry.node) == Some(Role::Admin);
                 let source = comments::Source { group: entry.group, node: entry.node, admin };
                 for video in comments::apply_said(&self.store, source, body, tx)? {
-                    self.live.tell("said", json!({ "id": video }));
+                    self.events.emit(Event::Posts(Some(video)));
                 }
             }
             Body::Measure(measure) if view.group.counts(&entry.node) => {
@@ -192,7 +192,7 @@ impl Catalogue {
         if listing.last {
             self.close(tx, &JobKey::List { request: listing.request, n: listing.n })?;
         }
-        self.live.tell("request", json!({ "id": listing.request.to_string() }));
+        self.events.emit(Event::Request(listing.request));
         Ok(true)
     }
 
@@ -374,7 +374,7 @@ impl Catalogue {
             self.put_video(tx, &video, false);
         } else {
             tx.remove_video(&video);
-            self.live.tell("video", json!({ "id": video.id, "state": "gone", "manifest": null }));
+            self.events.emit(Event::VideoState { id: video.id, state: State::Gone, manifest: None });
         }
         Ok(())
     }

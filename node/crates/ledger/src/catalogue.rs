@@ -15,14 +15,13 @@ use horahora_storage::{
         VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
     },
 };
-use horahora_system::events::Events;
-use serde_json::json;
 use tokio::sync::broadcast;
 
 use super::{
     announce::DhtAnnouncer,
     approval::Approvals,
     copies::Copies,
+    events::{Event, Events},
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
 };
@@ -63,7 +62,7 @@ const NEW_MANIFESTS: usize = 1024;
 pub struct Catalogue {
     pub(super) store: Store,
     blobs: Blobs,
-    pub(super) live: Events,
+    pub(super) events: Events,
     announcer: DhtAnnouncer,
     pub(super) groups: Groups,
     pub(super) approvals: Approvals,
@@ -81,7 +80,7 @@ impl Catalogue {
     pub async fn open(
         store: Store,
         blobs: Blobs,
-        live: Events,
+        events: Events,
         announcer: DhtAnnouncer,
         groups: Groups,
         me: NodeId,
@@ -94,7 +93,7 @@ impl Catalogue {
         let catalogue = Self {
             store,
             blobs,
-            live,
+            events,
             announcer,
             groups,
             approvals,
@@ -276,8 +275,11 @@ impl Catalogue {
 
     /// Sends the state of a video to open pages.
     pub fn notify_pages(&self, video: &VideoRow) {
-        let manifest = video.manifest.map(|cid| cid.to_string());
-        self.live.tell("video", json!({ "id": video.id, "state": video.state, "manifest": manifest }));
+        self.events.emit(Event::VideoState {
+            id: video.id.clone(),
+            state: video.state,
+            manifest: video.manifest,
+        });
     }
 
     /// Manifests of a capture, oldest first.

@@ -5,6 +5,7 @@ pub mod apply;
 pub mod approval;
 pub mod catalogue;
 pub mod copies;
+pub mod events;
 pub mod feeds;
 pub mod groups;
 pub mod handovers;

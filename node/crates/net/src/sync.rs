@@ -15,6 +15,7 @@ use std::{
 
 use horahora_ledger::{
     catalogue::{Catalogue, Totals},
+    events::{Event, Events},
     feeds::Feeds,
     groups::Groups,
     in_progress::CapturesInProgress,
@@ -25,7 +26,7 @@ use horahora_protocol::{
     limits,
     message::{Presence, Request, Response},
 };
-use horahora_system::{clock, disk::StorageQuota, events::Events, opaque::Opaque, tasks::Tasks};
+use horahora_system::{clock, disk::StorageQuota, opaque::Opaque, tasks::Tasks};
 use tokio::{
     sync::watch,
     time::{interval, timeout},
@@ -90,8 +91,7 @@ pub struct Deps {
     pub growing: CapturesInProgress,
     /// Claims of jobs.
     pub claims: Claims,
-    /// Events for open pages.
-    pub live: Events,
+    pub events: Events,
     /// Disk space that this node provides for copies.
     pub share: StorageQuota,
     /// Quiet hours and other pauses.
@@ -226,7 +226,7 @@ impl FeedSync {
                     self.mark_abandoned_captures();
                     self.deps().net.want(self.deps().groups.fellows()).await;
                 }
-                Ok(()) = peers.changed() => self.deps().live.tell("node", serde_json::json!({})),
+                Ok(()) = peers.changed() => self.deps().events.emit(Event::Nodes),
             }
         }
     }

@@ -15,6 +15,7 @@ use horahora_http::{
     state::{AppState, Shared},
 };
 use horahora_ledger::{
+    events::Event,
     feeds::DEFAULT_EXTRA_COPIES,
     groups::{View, Visibility},
 };
@@ -260,7 +261,7 @@ pub(crate) async fn policy(
 
 /// Updates open pages, and redirects the browser.
 fn changed(state: &AppState, to: &str) -> Response {
-    state.live.tell("node", serde_json::json!({}));
+    state.events.emit(Event::Nodes);
     Redirect::to(to).into_response()
 }
 

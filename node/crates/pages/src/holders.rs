@@ -2,7 +2,7 @@
 
 use horahora_http::{
     error::ApiError,
-    format::{count, date, doing, reason_text},
+    format::{count, date, reason_text, step_text},
     state::AppState,
 };
 use horahora_protocol::{
@@ -100,9 +100,9 @@ pub(super) fn keep(
     if job.state == Stand::Done && held.is_whole() {
         return Ok(Some(Keep::Kept { detail: size(held.bytes) }));
     }
-    let now = state.live.of(&job.key.text());
+    let now = state.events.of(&job.key.text());
     let progress = now.as_ref().map_or(held.bytes as f64 / total.max(1) as f64, |now| now.fraction);
-    let detail = now.map(|now| doing(&now.doing)).or_else(|| reason_text(job.code, job.reason.as_ref()));
+    let detail = now.map(|now| step_text(&now.step)).or_else(|| reason_text(job.code, job.reason.as_ref()));
     let detail = detail.unwrap_or_else(|| of("keep-progress"));
     Ok(Some(Keep::Keeping { progress, detail, state: StateView::of(job.state.name()) }))
 }

@@ -4,7 +4,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_archive::jobs::{EXTRAS, REDO};
 use horahora_http::{
     error::ApiError,
-    format::{doing, host, reason_details, reason_text, until},
+    format::{host, reason_details, reason_text, step_text, until},
     params::ROWS,
     services::{archiving::without_path, job_status::job_keys},
     state::AppState,
@@ -33,13 +33,13 @@ pub(super) async fn job_views(
 pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>) -> JobView {
     let elsewhere = claimed.and_then(|view| view.claimant).is_some_and(|node| node != state.key.node_id());
     let claimed = claimed.filter(|_| job.state != Stand::Running);
-    let now = state.live.of(&job.key.text());
+    let now = state.events.of(&job.key.text());
     let tools_missing = state.tools.now().is_none() && !matches!(job.key, JobKey::Keep { .. });
     let said = claimed.and_then(|view| state.job_status.explain(view));
     let doing = match (&now, &reason_text(job.code, job.reason.as_ref())) {
         _ if elsewhere => said.unwrap_or_default(),
         _ if tools_missing => tr("job-waits-tools").into(),
-        (Some(now), _) => tr("job-now").with("name", &state.name).with("doing", doing(&now.doing)).into(),
+        (Some(now), _) => tr("job-now").with("name", &state.name).with("doing", step_text(&now.step)).into(),
         (None, Some(reason)) if matches!(job.code, Some(Code::Paused | Code::Approval)) => reason.clone(),
         (None, Some(reason)) => {
             tr("job-again").with("reason", reason).with("when", until(job.not_before.0)).into()

@@ -9,7 +9,7 @@ use horahora_app::{moderation::KINDS, services::visibility::Viewer};
 use horahora_http::{
     apps::{ids::ItemId, videos::app_video},
     error::ApiError,
-    format::{count, date, doing, reason_details, reason_text},
+    format::{count, date, reason_details, reason_text, step_text},
     media::is_playable,
     state::{
         AppState, Shared,
@@ -244,10 +244,10 @@ fn progress(
         return Ok((Some(tr("watch-no-holder").with("who", who).into()), String::new(), None));
     }
     let job: Option<JobRow> = state.jobs.get(&JobKey::Capture { video: row.id.clone() })?;
-    let now = job.and_then(|job| state.live.of(&job.key.text()));
+    let now = job.and_then(|job| state.events.of(&job.key.text()));
     let progress = (!row.state.ended()).then(|| state.requests.video_progress(row)).transpose()?;
     let reason = reason_text(row.code, row.reason.as_ref());
-    Ok((reason, now.map(|now| doing(&now.doing)).unwrap_or_default(), progress))
+    Ok((reason, now.map(|now| step_text(&now.step)).unwrap_or_default(), progress))
 }
 
 /// Similar videos. If there are too few, recently archived videos fill the list.

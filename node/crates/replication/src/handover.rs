@@ -12,6 +12,7 @@ use std::{
 use horahora_archive::safety::Safety;
 use horahora_ledger::{
     catalogue::Catalogue,
+    events::{Event, Events},
     feeds::{Feeds, FeedsError, MembershipError},
     handovers::{self, MAX_HANDOVER_MS},
 };
@@ -21,7 +22,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{VIDEOS, VideoRow},
 };
-use horahora_system::{clock, events::Events, tasks::Tasks};
+use horahora_system::{clock, tasks::Tasks};
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -88,7 +89,6 @@ pub struct Deps {
     pub net: Net,
     /// Reports of other members.
     pub sync: FeedSync,
-    /// Events for open pages.
     pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
@@ -199,7 +199,7 @@ impl Handovers {
                 Stage::Cancelled
             });
             sender.send_modify(|progress| progress.stage = stage);
-            all.deps.events.tell("node", serde_json::json!({}));
+            all.deps.events.emit(Event::Nodes);
         });
         progress
     }
@@ -226,7 +226,7 @@ impl Handovers {
             });
             if std::mem::replace(&mut before, activity) != activity {
                 moved = now;
-                deps.events.tell("node", serde_json::json!({}));
+                deps.events.emit(Event::Nodes);
             }
             if deps.is_connected(member) {
                 connected = now;

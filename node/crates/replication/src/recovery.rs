@@ -3,10 +3,14 @@
 use std::time::Duration;
 
 use horahora_archive::{jobs::Jobs, safety::SafetyState};
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Event, Events},
+    feeds::Feeds,
+};
 use horahora_protocol::VideoId;
 use horahora_storage::db::StoreError;
-use horahora_system::{disk::Disk, events::Events, tasks::Tasks};
+use horahora_system::{disk::Disk, tasks::Tasks};
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
 /// Interval between two checks without a change. Members stop counting as time passes.
@@ -27,7 +31,6 @@ pub struct Recovery {
     pub jobs: Jobs,
     /// The disk of this node.
     pub disk: Disk,
-    /// Events for open pages.
     pub events: Events,
 }
 
@@ -47,7 +50,7 @@ impl Recovery {
                         pause_ms = pause_ms.max(reuse_ms);
                         sender.send_if_modified(|lost| std::mem::replace(lost, counts[0]) < counts[0]);
                         if std::mem::replace(&mut before, counts) != counts {
-                            self.events.tell("copies", serde_json::json!({}));
+                            self.events.emit(Event::Copies(None));
                         }
                     }
                     Ok(Err(error)) => tracing::error!("could not check the safety of the archive: {error}"),

@@ -13,13 +13,17 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::{catalogue::Catalogue, groups::Visibility};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Event, Events},
+    groups::Visibility,
+};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{TALLIES, Tally, VIDEOS, VideoRow},
 };
-use horahora_system::{disk::entries, events::Events, tasks::Tasks};
+use horahora_system::{disk::entries, tasks::Tasks};
 use serde::Serialize;
 use tantivy::TantivyError;
 use thiserror::Error;
@@ -253,12 +257,12 @@ pub struct Search {
     change_log: ChangeLog,
     /// The error of the latest write, if it failed.
     failure: Arc<Mutex<Option<String>>>,
-    live: Events,
+    events: Events,
 }
 
 impl Search {
     /// Opens the index below `dir`. An unreadable index is rebuilt.
-    pub fn open(store: Store, catalogue: Catalogue, live: Events, dir: &Path) -> Result<Self, SearchError> {
+    pub fn open(store: Store, catalogue: Catalogue, events: Events, dir: &Path) -> Result<Self, SearchError> {
         let form = dir.join(FORMAT);
         let index = SearchIndex::open(&form).or_else(|error| {
             tracing::warn!("could not open the search index; rebuilding it: {error}");
@@ -282,7 +286,7 @@ impl Search {
             directory,
             change_log,
             failure: Arc::default(),
-            live,
+            events,
         })
     }
 
@@ -440,7 +444,7 @@ impl Search {
             }
             self.count.store(fingerprints.len() as u64, Ordering::Relaxed);
             // Open pages may show the number of videos from before this change, so make them reload it.
-            self.live.tell("video", serde_json::json!({}));
+            self.events.emit(Event::Videos);
         }
         Ok(())
     }

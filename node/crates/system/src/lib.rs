@@ -4,7 +4,6 @@
 pub mod clock;
 pub mod damaged_json;
 pub mod disk;
-pub mod events;
 pub mod file_name;
 pub mod file_system;
 pub mod identity;

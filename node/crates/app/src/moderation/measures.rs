@@ -2,6 +2,7 @@
 
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
+    events::{Event, Events},
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{
@@ -17,8 +18,7 @@ use horahora_storage::{
         MEASURES, MeasureRow, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow, VIDEOS, VideoRow, measure_key,
     },
 };
-use horahora_system::{clock, events::Events, tasks::Tasks};
-use serde_json::json;
+use horahora_system::{clock, tasks::Tasks};
 use thiserror::Error;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -81,14 +81,14 @@ pub struct Measures {
     store: Store,
     feeds: Feeds,
     catalogue: Catalogue,
-    live: Events,
+    events: Events,
 }
 
 impl Measures {
     /// Creates the handle.
     #[must_use]
-    pub fn new(store: Store, feeds: Feeds, catalogue: Catalogue, live: Events) -> Self {
-        Self { store, feeds, catalogue, live }
+    pub fn new(store: Store, feeds: Feeds, catalogue: Catalogue, events: Events) -> Self {
+        Self { store, feeds, catalogue, events }
     }
 
     /// Starts applying the measures that other nodes send.
@@ -239,8 +239,8 @@ impl Measures {
             Ok::<_, StoreError>(changed.len())
         });
         if applied.await.unwrap_or_else(|died| std::panic::resume_unwind(died.into_panic()))? > 0 {
-            self.live.tell("video", json!({}));
-            self.live.tell("said", json!({}));
+            self.events.emit(Event::Videos);
+            self.events.emit(Event::Posts(None));
         }
         Ok(())
     }

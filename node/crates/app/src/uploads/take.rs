@@ -3,13 +3,13 @@
 use std::{collections::BTreeSet, fs, io, time::Duration};
 
 use horahora_accounts::{PersonRow, Rank};
+use horahora_ledger::events::Event;
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{UPLOADS, UploadRow, UploadStand},
 };
 use horahora_system::clock::{self, DAY_MS};
-use serde_json::json;
 
 use super::{
     Upload, UploadError, Uploads,
@@ -28,7 +28,7 @@ impl Uploads {
         batch.remove(&UPLOADS, id.as_bytes());
         self.0.store.write(batch)?;
         self.remove_files(id)?;
-        self.0.live.tell("upload", json!({ "id": id }));
+        self.0.events.emit(Event::Upload(id.to_owned()));
         Ok(())
     }
 

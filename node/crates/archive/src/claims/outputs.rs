@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::apply;
+use horahora_ledger::{apply, events::Event};
 use horahora_net::claims::Claims;
 use horahora_protocol::{
     NodeId, Timestamp,
@@ -206,6 +206,6 @@ impl Machines {
     /// Makes open pages show which member does a job now.
     pub(super) fn update_pages(&self, group: &GroupId, job: JobNo) {
         let name = self.groups.get(group).map(|claims| claims.name(job).to_owned());
-        self.deps.events.tell("job", serde_json::json!({ "id": name, "state": "claimed" }));
+        self.deps.events.emit(Event::JobClaimed(name));
     }
 }

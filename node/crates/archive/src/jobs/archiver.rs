@@ -5,7 +5,12 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::try_join_all;
-use horahora_ledger::{apply, catalogue::Catalogue, in_progress::CapturesInProgress};
+use horahora_ledger::{
+    apply,
+    catalogue::Catalogue,
+    events::{Events, Step},
+    in_progress::CapturesInProgress,
+};
 use horahora_media::{
     ladder::{Plan, Rung},
     pictures,
@@ -19,7 +24,6 @@ use horahora_storage::{
 };
 use horahora_system::{
     clock,
-    events::Events,
     tools::{Tools, Toolset},
 };
 use tokio::sync::{Notify, oneshot};
@@ -34,7 +38,6 @@ use super::{
     publish::Publisher,
     rows::{capture_id, video_row},
     source_media::{Probed, SourceMedia},
-    step::Step,
     work_folder::WorkFolders,
 };
 

@@ -7,12 +7,13 @@
 
 use std::sync::Arc;
 
+use horahora_ledger::events::{Event, Events};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Batch, Store, if_readable},
     tables::{DROPPED, DroppedRow, JobKey, JobRow, KEPT, MIRRORED, OPEN_JOBS, State, VideoRow},
 };
-use horahora_system::{clock, events::Events, tasks::Tasks};
+use horahora_system::{clock, tasks::Tasks};
 use tokio::sync::oneshot;
 
 use super::{
@@ -91,7 +92,7 @@ impl Deleter {
             // The state of the video follows from the states of its jobs.
             self.queue.set(job)?;
         }
-        self.events.tell("video", serde_json::json!({ "id": video.id }));
+        self.events.emit(Event::Video(video.id.clone()));
         Ok(freed)
     }
 

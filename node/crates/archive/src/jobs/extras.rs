@@ -3,6 +3,7 @@
 
 use std::{path::Path, sync::Arc};
 
+use horahora_ledger::events::{Events, Step};
 use horahora_media::{embedded_subtitles, loudness, storyboard};
 use horahora_protocol::{
     Cid,
@@ -13,10 +14,7 @@ use horahora_storage::{
     db::Store,
     tables::{Failure, JobRow},
 };
-use horahora_system::{
-    events::Events,
-    tools::{Tools, Toolset},
-};
+use horahora_system::tools::{Tools, Toolset};
 
 use super::{
     Deps,
@@ -25,7 +23,6 @@ use super::{
     publish::Publisher,
     rows::capture_row,
     source_media::SourceMedia,
-    step::Step,
     text_tracks::{Texts, convert_subtitles, store_vtt},
     work_folder::WorkFolders,
 };

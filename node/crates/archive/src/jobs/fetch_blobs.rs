@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::{StreamExt, stream};
+use horahora_ledger::events::{Events, Step};
 use horahora_net::{
     bandwidth::QuietHours,
     fetch::{Fetch, FetchError, Source},
@@ -12,9 +13,8 @@ use horahora_storage::{
     blobs::Blobs,
     tables::{Code, Failure},
 };
-use horahora_system::events::Events;
 
-use super::{Deps, step::Step};
+use super::Deps;
 
 /// Maximum number of blobs to fetch at the same time. Blobs for viewers take precedence.
 const AT_ONCE: usize = 8;
@@ -52,7 +52,8 @@ impl BlobFetcher {
             let here = self.blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes);
             if !here {
                 if let Some(period) = self.quiet_hours.now() {
-                    self.events.progress(text, share(done.load(Ordering::Relaxed)), Step::Paused(period));
+                    let step = Step::Paused { message: period.to_string() };
+                    self.events.progress(text, share(done.load(Ordering::Relaxed)), step);
                     self.quiet_hours.over().await;
                 }
                 if !wanted()? {

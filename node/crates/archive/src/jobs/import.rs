@@ -7,13 +7,18 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_import::scan;
-use horahora_ledger::{apply, catalogue::Transaction, feeds::Feeds};
+use horahora_ledger::{
+    apply,
+    catalogue::Transaction,
+    events::{Events, Step},
+    feeds::Feeds,
+};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Batch, Store},
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow},
 };
-use horahora_system::{events::Events, tools::Tools};
+use horahora_system::tools::Tools;
 use tokio::task::spawn_blocking;
 use url::Url;
 
@@ -24,7 +29,6 @@ use super::{
     parts::Shared,
     publish::Publisher,
     queue::Queue,
-    step::Step,
 };
 use crate::audience::Audience;
 

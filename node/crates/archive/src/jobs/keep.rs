@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::catalogue::{Catalogue, StoredCapture, Version};
+use horahora_ledger::{
+    catalogue::{Catalogue, StoredCapture, Version},
+    events::{Event, Events, Step},
+};
 use horahora_net::fetch::{Fetch, FetchError, Source};
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};
 use horahora_storage::{
     db::Store,
     tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, MIRRORED},
 };
-use horahora_system::events::Events;
-use serde_json::json;
 
 use super::{
     Deps,
@@ -18,7 +19,6 @@ use super::{
     fetch_blobs::{BlobFetcher, failure},
     parts::Shared,
     rows::video_row,
-    step::Step,
 };
 use crate::{gc::GarbageCollector, safety::Safety};
 
@@ -67,7 +67,7 @@ impl KeepJob {
                 Err(failure) => failures.push(failure),
             }
         }
-        self.events.tell("video", json!({ "id": video.to_string() }));
+        self.events.emit(Event::Video(video.clone()));
         failures.into_iter().chain(missing.into_iter().filter(|_| !has_one)).next().map_or(Ok(()), Err)
     }
 

@@ -2,7 +2,12 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply, catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{
+    apply,
+    catalogue::Catalogue,
+    events::{Event, Events, Step},
+    feeds::Feeds,
+};
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     approval::{self, Approve},
@@ -14,8 +19,7 @@ use horahora_storage::{
     db::{Batch, Store},
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, RequestRow},
 };
-use horahora_system::{clock, events::Events, tools::Tools};
-use serde_json::json;
+use horahora_system::{clock, tools::Tools};
 
 use super::{
     Deps,
@@ -26,7 +30,6 @@ use super::{
     parts::Shared,
     rows::is_listed,
     source_site::{Missed, SourceSite},
-    step::Step,
 };
 
 pub(super) mod approval_details;
@@ -214,7 +217,7 @@ impl ListingJob {
         let request = parts.part.request;
         parts.part.last = true;
         self.listed.publish_listing(group, parts.part).await?;
-        self.events.tell("request", json!({ "id": request.to_string() }));
+        self.events.emit(Event::Request(request));
         Ok(())
     }
 

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Event, Events},
+};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::{DROPPED, JOBS, JobKey, JobRow, KEPT, MIRRORED, State, VIDEOS, VideoRow},
 };
-use horahora_system::{clock, events::Events};
-use serde_json::json;
+use horahora_system::clock;
 
 use super::{Deps, queue::Queue};
 
@@ -59,7 +61,7 @@ impl Pins {
         }
         self.store.durable().await?;
         self.queue.wake();
-        self.events.tell("video", json!({ "id": video.id }));
+        self.events.emit(Event::Video(video.id.clone()));
         Ok(())
     }
 
@@ -88,7 +90,7 @@ impl Pins {
         }
         self.store.write(batch)?;
         self.store.durable().await?;
-        self.events.tell("video", json!({ "id": video.id }));
+        self.events.emit(Event::Video(video.id.clone()));
         Ok(())
     }
 

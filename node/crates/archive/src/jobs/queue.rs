@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use horahora_ledger::{
     apply,
     catalogue::{Catalogue, Transaction},
+    events::{Event, Events},
 };
 use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_sources::Ingest;
@@ -12,8 +13,7 @@ use horahora_storage::{
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
 };
-use horahora_system::{clock, disk::Disk, events::Events, secrets, tasks::Tasks, tools::Tools};
-use serde_json::json;
+use horahora_system::{clock, disk::Disk, secrets, tasks::Tasks, tools::Tools};
 
 use super::{
     Deps,
@@ -322,7 +322,7 @@ impl Queue {
             tx.put_video(&video);
             self.catalogue.notify_pages(&video);
         }
-        self.events.tell("job", json!({ "id": job.key.text(), "state": job.state, "video": job.video }));
+        self.events.emit(Event::JobState { id: job.key.text(), state: job.state, video: job.video.clone() });
         Ok(())
     }
 

@@ -4,7 +4,10 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::catalogue::{Catalogue, Transaction};
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    events::{Events, Step},
+};
 use horahora_protocol::{
     Cid, NodeId, VideoId, limits,
     manifest::{File, Look, Manifest},
@@ -15,7 +18,7 @@ use horahora_storage::{
     db::{Batch, Store},
     tables::{CAPTURES, Code, Failure, JobRow, OPEN_JOBS, Reaction, VideoRow, open_job_key},
 };
-use horahora_system::{clock, disk::Disk, events::Events, tools::Tools};
+use horahora_system::{clock, disk::Disk, tools::Tools};
 
 use super::{
     Deps,
@@ -31,7 +34,6 @@ use super::{
     recheck_times::plan_recheck,
     rows::{capture_id, capture_row, video_row, wanted_quality},
     source_site::SourceSite,
-    step::Step,
     work_folder::WorkFolders,
 };
 use crate::audience::Audience;
@@ -173,8 +175,8 @@ impl RecheckJob {
         let archived = self.archived(&capture, Manifest::last_info).await?;
         let (quality, wanted) = (wanted_quality(&self.store, &row.id)?, archived.wanted_parts(is_retry));
         let report = |at: Downloaded| {
-            if let Some(step) = Step::of_part(&at) {
-                self.events.progress(&text, 0.4, step);
+            if let Some(part) = at.part {
+                self.events.progress(&text, 0.4, Step::DownloadPart { part, requests: at.requests });
             }
             check_space(&self.disk, 0)
         };

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use horahora_ledger::catalogue::{Catalogue, Transaction};
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    events::{Events, Step},
+};
 use horahora_media::{encode::recipe, ladder::Rung, recipe::is_equivalent};
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
@@ -13,7 +16,6 @@ use horahora_storage::{
 use horahora_subtitles::texts;
 use horahora_system::{
     clock,
-    events::Events,
     tools::{Tools, Toolset},
 };
 
@@ -27,7 +29,6 @@ use super::{
     queue::Queue,
     rows::capture_row,
     source_media::SourceMedia,
-    step::Step,
     work_folder::WorkFolders,
 };
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     catalogue::{Transaction, note_rendered},
+    events::{Events, Step},
     feeds::Feeds,
 };
 use horahora_media::recipe::is_framed;
@@ -19,7 +20,7 @@ use horahora_storage::{
     db::Store,
     tables::{CaptureRow, Code, Failure, JobRow, picture},
 };
-use horahora_system::{clock, disk::Disk, events::Events, tools::Tools};
+use horahora_system::{clock, disk::Disk, tools::Tools};
 
 use super::{
     Deps,
@@ -32,7 +33,6 @@ use super::{
     publish::Publisher,
     rows::capture_row,
     source_media::Probed,
-    step::Step,
     work_folder::WorkFolders,
 };
 

@@ -1,7 +1,12 @@
 //! Checks whether archived videos still exist on their original site. Videos that their source no longer lists, or lists
 //! again, are looked up one by one: a list alone is no evidence.
 
-use horahora_ledger::{apply, catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{
+    apply,
+    catalogue::Catalogue,
+    events::{Events, Step},
+    feeds::Feeds,
+};
 use horahora_protocol::{
     Cid, VideoId,
     entry::{Body, Origin},
@@ -12,9 +17,8 @@ use horahora_storage::{
     db::Store,
     tables::{Code, Failure, VideoRow},
 };
-use horahora_system::events::Events;
 
-use super::{Deps, local_io, rows::video_row, step::Step};
+use super::{Deps, local_io, rows::video_row};
 use crate::audience::Audience;
 
 /// Maximum number of videos to look up after one listing. The others follow after the next listings.

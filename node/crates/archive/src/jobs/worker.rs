@@ -3,13 +3,13 @@
 use std::{iter::repeat_n, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
-use horahora_ledger::in_progress::CapturesInProgress;
+use horahora_ledger::{events::Events, in_progress::CapturesInProgress};
 use horahora_protocol::NodeId;
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{Code, Failure, JobKey, JobRow, State},
 };
-use horahora_system::{clock, disk::Disk, events::Events, tasks::Tasks};
+use horahora_system::{clock, disk::Disk, tasks::Tasks};
 
 use super::{
     Deps,

@@ -6,6 +6,7 @@ use horahora_ledger::{
     apply::admission::{apply_verdict, update_video, update_visibility},
     approval::Approvals,
     catalogue::Transaction,
+    events::{Event, Events},
     feeds::{AppliedEntry, Feeds},
 };
 use horahora_protocol::{
@@ -18,7 +19,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, JOBS, JobKey, JobRow, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
-use horahora_system::{events::Events, tasks::Tasks};
+use horahora_system::tasks::Tasks;
 use tokio::sync::broadcast::error::RecvError;
 
 use super::RequestError;
@@ -108,7 +109,7 @@ impl Approver {
         publish.await?;
         written?;
         self.jobs.wake();
-        self.events.tell("approval", serde_json::json!({}));
+        self.events.emit(Event::Approvals);
         Ok(())
     }
 
@@ -255,7 +256,7 @@ impl Approver {
             tx.commit()?;
         }
         self.jobs.wake();
-        self.events.tell("approval", serde_json::json!({}));
+        self.events.emit(Event::Approvals);
         Ok(())
     }
 

@@ -7,6 +7,7 @@ use std::{
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of, videos_of},
+    events::Events,
     feeds::Feeds,
 };
 use horahora_protocol::{
@@ -18,7 +19,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
 };
-use horahora_system::{clock, events::Events};
+use horahora_system::clock;
 use serde::Serialize;
 
 use super::{Late, checks::CheckPlanner};

@@ -7,6 +7,7 @@ use horahora_app::config::Config;
 use horahora_archive::sharing::{Added, Sharing};
 use horahora_ledger::{
     catalogue::Catalogue,
+    events::{Event, Events},
     feeds::{Feeds, MembershipError},
     groups::{Groups, View},
 };
@@ -23,10 +24,9 @@ use horahora_storage::{
     db::Store,
     tables::{GROUPS, GroupRow},
 };
-use horahora_system::{clock, events::Events};
+use horahora_system::clock;
 use horahora_web::{Text, tr};
 use serde::Serialize;
-use serde_json::json;
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
@@ -61,7 +61,7 @@ pub struct Memberships {
     groups: Groups,
     handovers: Handovers,
     key: Arc<NodeKey>,
-    live: Events,
+    events: Events,
     mirror: Mirror,
     net: Net,
     sharing: Sharing,
@@ -78,7 +78,7 @@ impl Memberships {
             groups: parts.groups.clone(),
             handovers: parts.handovers.clone(),
             key: Arc::clone(&parts.key),
-            live: parts.live.clone(),
+            events: parts.events.clone(),
             mirror: parts.mirror.clone(),
             net: parts.net.clone(),
             sharing: parts.sharing.clone(),
@@ -207,7 +207,7 @@ impl Memberships {
             return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
         }
         self.feeds.drop_group(&view.id).await?;
-        self.live.tell("video", json!({}));
+        self.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -217,8 +217,8 @@ impl Memberships {
         self.net.book().get(&node).ok_or_else(unknown)?;
         self.net.forget(&node).await;
         self.feeds.unfollow(&node).await?;
-        self.live.tell("node", json!({}));
-        self.live.tell("video", json!({}));
+        self.events.emit(Event::Nodes);
+        self.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -239,7 +239,7 @@ impl Memberships {
         limit: Duration,
     ) -> Result<Progress, ApiError> {
         let mut progress = self.handovers.begin(member, !force).await?;
-        self.live.tell("node", json!({}));
+        self.events.emit(Event::Nodes);
         let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;
         Ok(progress.borrow().clone())
     }

@@ -8,12 +8,11 @@ use horahora_app::{
     comments::Community,
     moderation::{About, Moderation},
 };
+use horahora_ledger::events::{Event, Events};
 use horahora_protocol::Cid;
 use horahora_storage::tables::ReportRow;
-use horahora_system::events::Events;
 use horahora_web::tr;
 use serde::Deserialize;
-use serde_json::json;
 
 use crate::{
     auth::audit::{ActionText, why},
@@ -45,7 +44,7 @@ pub struct GivenAnswer {
 pub struct Reports {
     auth: Arc<Auth>,
     community: Community,
-    live: Events,
+    events: Events,
     moderation: Moderation,
     videos: Videos,
 }
@@ -55,7 +54,7 @@ impl Reports {
         Self {
             auth: Arc::clone(&parts.auth),
             community: parts.community.clone(),
-            live: parts.live.clone(),
+            events: parts.events.clone(),
             moderation: parts.moderation.clone(),
             videos: videos.clone(),
         }
@@ -85,7 +84,7 @@ impl Reports {
         };
         let about = About { video, comment };
         let id = self.moderation.report(&me, about, &reported.kind, &reported.text).await?;
-        self.live.tell("report", json!({ "id": id }));
+        self.events.emit(Event::Report(id.to_owned()));
         Ok(id)
     }
 
@@ -96,7 +95,7 @@ impl Reports {
         text: &str,
     ) -> Result<(ReportRow, ActionText), ApiError> {
         let row = self.moderation.answer(id, &self.auth.sender_name(headers), text).await?;
-        self.live.tell("report", json!({ "id": id }));
+        self.events.emit(Event::Report(id.to_owned()));
         let words = || tr("did-answer").with("name", &row.by_name).with("video", row.video.as_str());
         let done = ActionText::new(|| words().with("why", why(text.trim())));
         Ok((row, done))

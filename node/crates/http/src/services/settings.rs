@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use horahora_accounts::{HOUSE_PAGES, People};
 use horahora_app::config::{Config, settings};
 use horahora_archive::jobs::Jobs;
+use horahora_ledger::events::{Event, Events};
 use horahora_net::bandwidth::QuietHours;
-use horahora_system::events::Events;
 use horahora_web::tr;
 use serde::Deserialize;
-use serde_json::json;
 
 use crate::{auth::audit::ActionText, error::ApiError, state::NodeParts};
 
@@ -31,7 +30,7 @@ pub struct PageText {
 pub struct Settings {
     config: Config,
     jobs: Jobs,
-    live: Events,
+    events: Events,
     name: String,
     people: People,
     rest: QuietHours,
@@ -42,7 +41,7 @@ impl Settings {
         Self {
             config: parts.config.clone(),
             jobs: parts.jobs.clone(),
-            live: parts.live.clone(),
+            events: parts.events.clone(),
             name: parts.name.clone(),
             people: parts.people.clone(),
             rest: parts.rest.clone(),
@@ -101,14 +100,14 @@ impl Settings {
             return Err(ApiError::bad("bad-change", "`hours` must be more than 0 and at most a year."));
         }
         self.rest.begin(hours.map(|hours| (hours * HOUR_MS) as u64))?;
-        self.live.tell("job", json!({}));
+        self.events.emit(Event::Jobs);
         Ok(ActionText::new(|| tr("did-rest")))
     }
 
     pub fn resume(&self) -> Result<ActionText, ApiError> {
         self.rest.end()?;
         self.jobs.wake();
-        self.live.tell("job", json!({}));
+        self.events.emit(Event::Jobs);
         Ok(ActionText::new(|| tr("did-rest-end")))
     }
 }

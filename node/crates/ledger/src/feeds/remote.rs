@@ -171,10 +171,10 @@ mod tests {
 
     use futures::FutureExt;
     use horahora_storage::{blobs::Blobs, db::Store};
-    use horahora_system::{events::Events, identity};
+    use horahora_system::identity;
 
     use super::*;
-    use crate::{announce::DhtAnnouncer, catalogue::Catalogue};
+    use crate::{announce::DhtAnnouncer, catalogue::Catalogue, events::Events};
 
     async fn feeds(dir: &std::path::Path) -> Feeds {
         let store = Store::open(&dir.join("db")).unwrap();
@@ -182,8 +182,8 @@ mod tests {
         let key = Arc::new(identity::load_or_create(&dir.join("identity.key")).unwrap());
         let me = key.node_id();
         let groups = Groups::open(store.clone(), &key).unwrap();
-        let (live, announcer) = (Events::default(), DhtAnnouncer::default());
-        let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups.clone(), me);
+        let (events, announcer) = (Events::default(), DhtAnnouncer::default());
+        let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups.clone(), me);
         let catalogue = catalogue.await.unwrap();
         Feeds::open(key, store, blobs, catalogue, groups, "n").await.unwrap()
     }

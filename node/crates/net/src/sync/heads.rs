@@ -1,5 +1,6 @@
 //! Exchange of feed heads and presences between nodes.
 
+use horahora_ledger::events::Event;
 use horahora_protocol::{
     Cid, Codec, NodeId, codec,
     feed::FeedId,
@@ -281,7 +282,7 @@ impl FeedSync {
         });
         if !same {
             deps.net.book().name(&presence.node, &presence.name);
-            deps.live.tell("node", serde_json::json!({ "id": presence.node.to_string() }));
+            deps.events.emit(Event::Node(presence.node));
         }
     }
 }

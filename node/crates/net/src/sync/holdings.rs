@@ -1,6 +1,9 @@
 //! Exchange of reports of complete copies. Each node reports only its own.
 
-use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
+use horahora_ledger::{
+    copies::{CopiesUpdate, OwnStatus},
+    events::Event,
+};
 use horahora_protocol::{
     NodeId,
     group::GroupId,
@@ -65,7 +68,7 @@ impl FeedSync {
                 Ok(CopiesUpdate::Forged) => Offence::Forged,
                 Ok(update) => {
                     if !shelves.is_empty() {
-                        deps.live.tell("copies", serde_json::json!({ "node": node.to_string() }));
+                        deps.events.emit(Event::Copies(Some(node)));
                     }
                     return Some(update == CopiesUpdate::Partial);
                 }

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_ledger::feeds::{Feeds, MembershipError};
+use horahora_ledger::{
+    events::Event,
+    feeds::{Feeds, MembershipError},
+};
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     group::{GroupId, Ticket},
@@ -102,7 +105,7 @@ impl FeedSync {
                     let group = deps.feeds.joined(id, ticket, &genesis, node).await?;
                     tracing::info!(%group, via = %node, "joined a group");
                     self.pull_admission(&node, &group).await;
-                    deps.live.tell("node", serde_json::json!({}));
+                    deps.events.emit(Event::Nodes);
                     return Ok(Joining::Joined(group));
                 }
                 // A member that does not know the issuer or has old information about it cannot decide this.

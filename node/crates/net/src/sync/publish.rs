@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_ledger::events::Event;
 use horahora_protocol::{
     NodeId, Timestamp,
     feed::{FeedId, Head},
@@ -99,12 +100,12 @@ impl FeedSync {
                 }
                 _ = tick.tick() => {
                     if deps.net.traffic().tick() {
-                        deps.live.tell("node", serde_json::json!({}));
+                        deps.events.emit(Event::Nodes);
                     }
                 }
                 Ok(()) = moved.changed() => {
                     // The Nodes page shows members and feed heads.
-                    deps.live.tell("node", serde_json::json!({}));
+                    deps.events.emit(Event::Nodes);
                     if self.subscribe(&mut groups).await {
                         deps.net.want(deps.groups.fellows()).await;
                         compare_groups.get_or_insert_with(|| clock::steady().plus_ms(NEW_GROUPS_MS));

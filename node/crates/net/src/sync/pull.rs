@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use horahora_ledger::{feeds::AcceptError, in_progress::AppliedRecord};
+use horahora_ledger::{events::Event, feeds::AcceptError, in_progress::AppliedRecord};
 use horahora_protocol::{
     Cid, NodeId, Verified,
     feed::{FeedError, FeedId, Head},
@@ -11,7 +11,7 @@ use horahora_protocol::{
     limits,
     message::{EntryBlocks, Request, Response},
 };
-use horahora_storage::tables::feed_key;
+use horahora_storage::tables::{State, feed_key};
 use serde_bytes::ByteBuf;
 
 use super::{FeedSync, MAX_RELAYED, publish::RelayedRecord};
@@ -190,7 +190,7 @@ impl FeedSync {
                     self.deps().net.send_fork(&liar, group, proof).await;
                     self.deps().net.refuse(&liar, Offence::Fork).await;
                 }
-                self.deps().live.tell("node", serde_json::json!({ "id": liar.to_string() }));
+                self.deps().events.emit(Event::Node(liar));
             }
             Ok(None) => {}
             Err(error) => tracing::error!("could not store the proof of a fork: {error}"),
@@ -241,8 +241,8 @@ impl FeedSync {
             if let Err(error) = inner.catalogue.show_in_progress(&record) {
                 tracing::error!("could not show an unfinished capture: {error}");
             }
-            let id = record.video.to_string();
-            inner.live.tell("video", serde_json::json!({ "id": id, "state": "running", "manifest": null }));
+            let id = record.video.clone();
+            inner.events.emit(Event::VideoState { id, state: State::Running, manifest: None });
         }
     }
 }

@@ -8,7 +8,8 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, groups::Groups, in_progress::CapturesInProgress,
+    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, groups::Groups,
+    in_progress::CapturesInProgress,
 };
 use horahora_net::{BlobProvider, Limits, Multiaddr, Net, NetOptions};
 use horahora_protocol::{
@@ -16,7 +17,7 @@ use horahora_protocol::{
     message::{Request, Response},
 };
 use horahora_storage::{blobs::Blobs, db::Store};
-use horahora_system::{clock, disk::entries, events::Events, tasks::Tasks};
+use horahora_system::{clock, disk::entries, tasks::Tasks};
 use tokio::time::{sleep, timeout};
 
 use super::{ANSWER_LIMIT, unseal};
@@ -46,9 +47,9 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
     let scratch = tempfile::TempDir::with_prefix_in(SCRATCH, dir)?;
     let store = Store::open(&scratch.path().join("db"))?;
     let blobs = Blobs::open(&scratch.path().join("blobs"))?;
-    let (live, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
+    let (events, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
     let groups = Groups::open(store.clone(), &key)?;
-    let catalogue = Catalogue::open(store.clone(), blobs.clone(), live, announcer, groups, me).await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups, me).await?;
     let blob_provider = BlobProvider::new(blobs, catalogue, CapturesInProgress::new(Arc::clone(&key)));
     let options = NetOptions {
         listen: vec!["/ip4/0.0.0.0/tcp/0".parse()?, "/ip4/0.0.0.0/udp/0/quic-v1".parse()?],

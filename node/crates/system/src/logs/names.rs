@@ -44,7 +44,7 @@ const NAMES: &[(&str, &str)] = &[
     ("jobs::privacy", "archive::jobs::archiver::privacy"),
     ("jobs::shared", "archive::jobs::group_jobs"),
     ("jobs::state", "archive::jobs::queue"),
-    ("live", "system::events"),
+    ("live", "ledger::events"),
     ("logs", "system::logs"),
     ("media::hardware", "system::tools::hardware"),
     ("mirror", "replication::mirror"),

@@ -2,7 +2,11 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{apply, catalogue::Catalogue};
+use horahora_ledger::{
+    apply,
+    catalogue::Catalogue,
+    events::{Events, Step},
+};
 use horahora_protocol::VideoId;
 use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Ingest};
 use horahora_storage::{
@@ -10,7 +14,7 @@ use horahora_storage::{
     db::Store,
     tables::{Code, Failure, JobRow},
 };
-use horahora_system::{disk::Disk, events::Events};
+use horahora_system::disk::Disk;
 
 use crate::jobs::{
     Deps,
@@ -18,7 +22,6 @@ use crate::jobs::{
     listed::ListedVideos,
     local::prepare::LocalFiles,
     rows::{video_row, wanted_quality},
-    step::Step,
     work_folder::{load_fetched, save_fetched},
 };
 
@@ -68,8 +71,8 @@ impl Downloader {
         self.events.progress(&text, 0.0, Step::ContactSite);
         let quality = wanted_quality(&self.store, video)?;
         let report = |at: Downloaded| {
-            if let Some(step) = Step::of_part(&at) {
-                self.events.progress(&text, DOWNLOAD, step);
+            if let Some(part) = at.part {
+                self.events.progress(&text, DOWNLOAD, Step::DownloadPart { part, requests: at.requests });
                 return check_space(&self.disk, 0);
             }
             self.events.progress(

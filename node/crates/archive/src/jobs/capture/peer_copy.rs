@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Events, Step},
+    feeds::Feeds,
+};
 use horahora_media::ladder::Plan;
 use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
@@ -11,7 +15,7 @@ use horahora_storage::{
     db::Store,
     tables::{CAPTURES, Code, Failure, JobRow},
 };
-use horahora_system::{events::Events, settings::Adopt};
+use horahora_system::settings::Adopt;
 
 use crate::jobs::{
     Deps,
@@ -21,7 +25,6 @@ use crate::jobs::{
     parts::Shared,
     publish::Publisher,
     rows::{capture_id, video_row},
-    step::Step,
     work_folder::WorkFolders,
 };
 

@@ -7,7 +7,10 @@ use std::{
 
 use futures::{StreamExt, stream};
 use horahora_import::{Found, padding, scan};
-use horahora_ledger::catalogue::{Catalogue, is_excerpt};
+use horahora_ledger::{
+    catalogue::{Catalogue, is_excerpt},
+    events::{Event, Events},
+};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_sources::Fetched;
@@ -16,11 +19,7 @@ use horahora_storage::{
     db::Store,
     tables::{Code, Failure, TOLD, VideoRow, told_key},
 };
-use horahora_system::{
-    events::Events,
-    tools::{Tools, Toolset},
-};
-use serde_json::json;
+use horahora_system::tools::{Tools, Toolset};
 use tokio::task::spawn_blocking;
 
 use super::{
@@ -173,7 +172,7 @@ impl Previewer {
                 }
             }
             if !remaining.is_empty() {
-                self.events.tell("preview", json!({ "checked": all - remaining.len(), "found": all }));
+                self.events.emit(Event::ImportPreview { checked: all - remaining.len(), found: all });
             }
         }
         let reason = videos.is_empty().then(|| why_nothing(dir, all, left.len() as u64));

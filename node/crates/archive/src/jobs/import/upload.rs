@@ -5,6 +5,7 @@ use std::sync::Arc;
 use horahora_import::Found;
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
+    events::{Event, Events},
     feeds::FeedsError,
 };
 use horahora_protocol::{VideoId, group::GroupId};
@@ -13,7 +14,6 @@ use horahora_storage::{
     db::Store,
     tables::{Code, Failure},
 };
-use horahora_system::events::Events;
 
 use crate::{
     audience::Audience,
@@ -84,7 +84,7 @@ impl UploadImporter {
         }
         self.store.durable().await?;
         self.queue.wake();
-        self.events.tell("video", serde_json::json!({ "id": id }));
+        self.events.emit(Event::Video(id.clone()));
         Ok(id)
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use horahora_ledger::{
     apply,
     catalogue::{Catalogue, Transaction, introduce},
+    events::{Events, Step},
 };
 use horahora_protocol::{Cid, approval::Approve, group::GroupId, limits};
 use horahora_sources::{Ingest, Item};
@@ -13,14 +14,12 @@ use horahora_storage::{
     db::Store,
     tables::{Code, Failure, VideoRow},
 };
-use horahora_system::events::Events;
 
 use crate::jobs::{
     Deps,
     listed::{ListedVideos, ListingParts},
     queue::Queue,
     rows::video_row,
-    step::Step,
 };
 
 /// Maximum number of videos to ask for after one listing. The others follow after the next listings.

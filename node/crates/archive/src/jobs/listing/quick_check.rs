@@ -10,6 +10,7 @@ use std::{borrow::Cow, sync::Arc};
 use horahora_ledger::{
     apply::requests::{options_of, videos_of},
     catalogue::Catalogue,
+    events::{Event, Events, Step},
     feeds::Feeds,
 };
 use horahora_protocol::{VideoId, limits, request::Stand};
@@ -18,13 +19,10 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{Code, Failure, JobRow, RequestRow},
 };
-use horahora_system::events::Events;
 use url::Url;
 
 use super::{approval_details::ApprovalDetails, selection::Selection};
-use crate::jobs::{
-    Deps, listed::ListedVideos, local::same::Matcher, parts::Shared, rows::is_listed, step::Step,
-};
+use crate::jobs::{Deps, listed::ListedVideos, local::same::Matcher, parts::Shared, rows::is_listed};
 
 /// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
 const PAGES: usize = 3;
@@ -88,7 +86,7 @@ impl QuickCheck {
         self.listed.add_found(key, row, &found).await?;
         let group = row.group.unwrap_or_else(|| self.feeds.home());
         self.approval_details.look_up(&row.id, row.listings - 1, &group, &job.key.text()).await?;
-        self.events.tell("request", serde_json::json!({ "id": row.id.to_string() }));
+        self.events.emit(Event::Request(row.id));
         Ok(())
     }
 

@@ -2,7 +2,10 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Events, Step},
+};
 use horahora_media::{
     codec,
     compare::{Sample, likeness},
@@ -23,7 +26,7 @@ use horahora_storage::{
     db::{Batch, Store},
     tables::{Failure, JobRow, RENDERED, RenderedRow, rung_prefix},
 };
-use horahora_system::{clock, disk::Disk, events::Events, tools::Toolset};
+use horahora_system::{clock, disk::Disk, tools::Toolset};
 
 use crate::jobs::{
     Deps,
@@ -32,7 +35,6 @@ use crate::jobs::{
     local_io,
     parts::Shared,
     source_media::SourceMedia,
-    step::Step,
 };
 
 /// Number of segments that are compared with the original.
