@@ -19,16 +19,23 @@ pub struct HealthPage {
 }
 
 /// The result of a check.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Finding {
     /// Fixed name of the check. It stays the same when the title changes.
     pub name: &'static str,
-    /// `ok`, `warn` or `bad`.
-    pub state: String,
+    pub severity: Severity,
     pub title: String,
     pub said: String,
     /// The fix for the problem.
     pub todo: Option<String>,
+}
+
+/// The numbers are the values of the metric `health`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Severity {
+    Good = 0,
+    Warning = 1,
+    Bad = 2,
 }
 
 /// A chart of values over time.
@@ -50,12 +57,21 @@ pub struct Curve {
     pub points: Vec<(f64, f64)>,
 }
 
-impl Finding {
-    pub(crate) fn icon(&self) -> &'static str {
-        match self.state.as_str() {
-            "ok" => "okc",
-            "warn" => "info",
-            _ => "warn",
+impl Severity {
+    /// The name in JSON and style sheets.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Good => "ok",
+            Self::Warning => "warn",
+            Self::Bad => "bad",
+        }
+    }
+
+    pub(crate) fn icon(self) -> &'static str {
+        match self {
+            Self::Good => "okc",
+            Self::Warning => "info",
+            Self::Bad => "warn",
         }
     }
 }

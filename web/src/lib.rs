@@ -58,7 +58,7 @@ pub use creator::{CreatorPage, creator};
 pub use following::{ArchiveNew, Follow, FollowedSearch, FollowingPage, following};
 pub use frame::{Frame, Lede, Me, ToolRow};
 pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
-pub use health::{Chart, Curve, Finding, HealthPage, health};
+pub use health::{Chart, Curve, Finding, HealthPage, Severity, health};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};
 pub use house::{HousePage, house_page};

@@ -7,7 +7,11 @@ use clap::Subcommand;
 use horahora_protocol::VideoId;
 use serde_json::{Value, json};
 
-use super::{Global, client::Client, number_of_videos, print};
+use super::{
+    Global,
+    client::{Client, Refused},
+    number_of_videos, print,
+};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum MediaCommand {
@@ -29,11 +33,12 @@ pub(super) async fn media(global: &Global, command: MediaCommand) -> Result<Exit
         videos.iter().map(|video| video.parse()).collect::<Result<Vec<VideoId>, _>>()?
     };
     let mut asked = Vec::new();
+    let is_from_other_node = |refused: &Refused| refused.code == "not-captured-here";
     for id in ids {
         match client.post(&format!("/api/v1/videos/{}/redo", id.in_path()), &json!({})).await {
             Ok(_) => asked.push(id.to_string()),
             // When all videos are meant, those that other nodes downloaded are skipped.
-            Err(error) if all && error.to_string().contains("not-captured-here") => {}
+            Err(error) if all && error.downcast_ref().is_some_and(is_from_other_node) => {}
             Err(error) => return Err(error),
         }
     }

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use horahora_app::config::{Config, RunOptions};
 use horahora_system::{
     tasks::Tasks,
-    tools::{self, NAMES, ToolStatus, Tools, hardware::Choice},
+    tools::{self, NAMES, ToolState, ToolStatus, Tools, hardware::Choice},
 };
 use tokio::{signal, sync::watch};
 
@@ -54,7 +54,7 @@ pub(super) async fn follow(mut status: watch::Receiver<Vec<ToolStatus>>) -> Stri
         if let Some(reason) = now.iter().find_map(ToolStatus::problem) {
             return reason.to_owned();
         }
-        for tool in now.iter().filter(|tool| tool.state == "running") {
+        for tool in now.iter().filter(|tool| tool.state == ToolState::Running) {
             // Print one line per step, not one per megabyte.
             let step = format!("{} {}", tool.name, tool.message.split(", ").next().unwrap_or_default());
             if step != shown {

@@ -38,8 +38,8 @@ pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> 
 impl From<Finding> for measures::Finding {
     fn from(finding: Finding) -> Self {
         // Programs find a check by its fixed name.
-        let Finding { name, state, said, todo, .. } = finding;
-        Self { state, title: name.to_owned(), said, todo }
+        let Finding { name, severity, said, todo, .. } = finding;
+        Self { state: severity.name().to_owned(), title: name.to_owned(), said, todo }
     }
 }
 

@@ -106,7 +106,6 @@ fn measure(state: &AppState) -> Result<String, ApiError> {
         "reason",
         refused.collect(),
     );
-    let level = |state: &str| ["ok", "warn"].iter().position(|known| *known == state).unwrap_or(2) as i64;
     let summary = state.jobs.safety().summary().unwrap_or_default();
     let states = SafetyState::ALL.map(|state| (state.name().to_owned(), summary.count(state).cast_signed()));
     all.put_each(
@@ -116,7 +115,7 @@ fn measure(state: &AppState) -> Result<String, ApiError> {
         states.into(),
     );
     let findings = state.health.findings(&summary)?.into_iter();
-    let findings = findings.map(|finding| (finding.name.to_owned(), level(&finding.state))).collect();
+    let findings = findings.map(|finding| (finding.name.to_owned(), finding.severity as i64)).collect();
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
     measure_work(state, &mut all)?;
     let (memory, files) = own_process();

@@ -44,7 +44,7 @@ pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentVie
     let encoder = found.as_ref().and_then(|tools| tools.hardware).map_or("x264", Hardware::key);
     let status = |tool: &tools::ToolStatus| ToolStatus {
         name: tool.name.to_owned(),
-        state: tool.state.to_owned(),
+        state: tool.state.name().to_owned(),
         progress: tool.progress,
         message: tool.message.clone(),
     };

@@ -82,7 +82,7 @@ impl From<SiteView> for Site {
             closed_until: view.closed_until.map(|at| at.0),
             code: view.code,
             reason: view.reason,
-            cookies: view.cookies,
+            cookies: view.cookies.map(|state| state.text("are there")),
         }
     }
 }

@@ -38,7 +38,7 @@ mod texts;
 mod walk;
 mod words;
 
-use describe::{Described, MISSING, NO_VIDEO, describe, why_alone};
+use describe::{Described, LIST, NO_VIDEO, describe, describes_list};
 use file::{File, folder_name};
 use group::{FINISH, Video, info_stem, unfinished};
 use ids::{Finder, UsualNames, is_quality};
@@ -241,9 +241,9 @@ fn leave(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
             let why = "it is a part of a split file; join the parts, then import the folder again";
             scan.leave(file.path, why.to_owned());
         }
-        Kind::Data if info_stem(&file.stem).is_some() => match why_alone(&file.path) {
-            MISSING => scan.leave(file.path, MISSING.to_owned()),
-            why => scan.ignore(file.path, why),
+        Kind::Data if info_stem(&file.stem).is_some() => match describes_list(&file.path) {
+            true => scan.ignore(file.path, LIST),
+            false => scan.leave(file.path, "the video that it describes is missing".to_owned()),
         },
         Kind::Data | Kind::Subtitles if texts::is_lost(&file) => {
             scan.leave(file.path, "no video has this name; rename the file like its video".to_owned());

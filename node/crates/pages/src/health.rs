@@ -12,7 +12,7 @@ use horahora_http::{
 };
 use horahora_replication::statistics::Sample;
 use horahora_system::disk::size;
-use horahora_web::{Chart, Curve, HealthPage, Lede, StateView, health, tr};
+use horahora_web::{Chart, Curve, HealthPage, Lede, Severity, StateView, health, tr};
 
 /// `GET /settings/health`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
@@ -20,7 +20,7 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
     let (now, findings) = state.health.examine().await?;
     let mut samples = state.history.all()?;
     samples.push(now);
-    let troubles = findings.iter().filter(|finding| finding.state != "ok").count();
+    let troubles = findings.iter().filter(|finding| finding.severity != Severity::Good).count();
     let lede = match troubles {
         0 => Lede {
             state: StateView::of("done"),

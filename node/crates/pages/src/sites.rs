@@ -15,7 +15,7 @@ use horahora_http::{
     format::{self, size},
     state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
-use horahora_sources::{COOKIES_THERE, Kind, SiteView};
+use horahora_sources::{CookieState, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
 use horahora_web::{SiteRow, SitesPage, StateView, tr};
 use serde::Deserialize;
@@ -139,7 +139,7 @@ fn row(site: &SiteView) -> SiteRow {
         .with("bytes", of(size(site.bytes_today), site.bytes_per_day.map(size)));
     let state = match (&site.reason, &site.cookies) {
         (Some(_), _) => StateView::of("waiting"),
-        (None, Some(cookies)) if cookies != COOKIES_THERE => StateView::of("needs-operator"),
+        (None, Some(cookies)) if *cookies != CookieState::Valid => StateView::of("needs-operator"),
         (None, _) => StateView { word: tr("site-open").into(), ..StateView::of("done") },
     };
     SiteRow {
@@ -147,14 +147,10 @@ fn row(site: &SiteView) -> SiteRow {
         asked: format!("{minute}{today}{}", hours.unwrap_or_default()),
         state,
         reason: format::reason_text(site.code, site.reason.as_ref()),
-        cookies: site
-            .cookies
-            .as_ref()
-            // Programs know the state by its first words.
-            .map(|cookies| {
-                let state = format::translated(&cookies.replace(COOKIES_THERE, "are saved"));
-                tr("site-cookies").with("state", state).into()
-            }),
+        cookies: site.cookies.as_ref().map(|cookies| {
+            let state = format::translated(&cookies.text("are saved"));
+            tr("site-cookies").with("state", state).into()
+        }),
         resumes: site.code == Some(horahora_storage::tables::Code::RateLimited),
     }
 }

@@ -232,22 +232,42 @@ pub(super) fn login_problem(options: &SourceOptions, url: &str) -> Option<String
     ))
 }
 
-/// State of cookies without problems.
-pub const THERE: &str = "are there";
+/// The state of a site's cookies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CookieState {
+    Valid,
+    /// Some lines were skipped for these reasons.
+    Incomplete(String),
+    Faulty(String),
+}
+
+impl CookieState {
+    /// Continues a sentence that starts with "Cookies". `valid` is the text for cookies that work, such as "are saved".
+    #[must_use]
+    pub fn text(&self, valid: &str) -> String {
+        match self {
+            Self::Valid => valid.to_owned(),
+            Self::Incomplete(reasons) => format!("{valid}, but some were skipped: {reasons}"),
+            Self::Faulty(problem) => problem.clone(),
+        }
+    }
+}
+
 /// State of cookies after a [`Rotation`].
 const ROTATED: &str =
     "were withdrawn by the site; export new ones from a private browser window, then close that window";
 
-/// Describes the state of a site's cookies. The text continues a sentence that starts with "Cookies". Returns `None` if
-/// there are none.
-pub(super) fn state(options: &SourceOptions, url: &str) -> Option<String> {
+/// Returns `None` if the site has no cookies.
+pub(super) fn state(options: &SourceOptions, url: &str) -> Option<CookieState> {
     let file = of(options, url)?;
     let now = clock::now().0 / 1_000;
     let jar = match read(&file.path) {
         Ok(jar) => jar,
-        Err(error) => return Some(format!("{} cannot be read: {error}", file.path.display())),
+        Err(error) => {
+            return Some(CookieState::Faulty(format!("{} cannot be read: {error}", file.path.display())));
+        }
     };
-    Some(match jar.last_expiry() {
+    let problem = match jar.last_expiry() {
         None => format!("cannot be used: {}", reasons(&jar)),
         Some(end) if end < now => format!("expired {}; export them again", ago(now - end)),
         Some(_) if file.rotation(&jar).is_recorded() => ROTATED.to_owned(),
@@ -259,9 +279,10 @@ pub(super) fn state(options: &SourceOptions, url: &str) -> Option<String> {
             };
             format!("expire {time}; export them again")
         }
-        Some(_) if !jar.wrong.is_empty() => format!("{THERE}, but some were skipped: {}", reasons(&jar)),
-        Some(_) => THERE.to_owned(),
-    })
+        Some(_) if !jar.wrong.is_empty() => return Some(CookieState::Incomplete(reasons(&jar))),
+        Some(_) => return Some(CookieState::Valid),
+    };
+    Some(CookieState::Faulty(problem))
 }
 
 /// Returns the time when the last cookie of a file expires, in seconds since 1970, or `None` if there are no cookies.
@@ -337,9 +358,13 @@ mod tests {
         keep(&options, "https://www.nicovideo.jp/", &line(9)).unwrap();
         let file = of(&options, url).unwrap();
         assert_eq!(mode(&file.path), 0o600);
-        assert!(state(&options, url).unwrap().contains("expired"), "{:?}", state(&options, url));
+        assert!(
+            state(&options, url).unwrap().text("are there").contains("expired"),
+            "{:?}",
+            state(&options, url)
+        );
         keep(&options, "nicovideo.jp", &line(clock::now().0 / 1000 + 2 * 86_400 + 60)).unwrap();
-        assert_eq!(state(&options, url).unwrap(), "expire in 2 days; export them again");
+        assert_eq!(state(&options, url).unwrap().text("are there"), "expire in 2 days; export them again");
         forget(&options, "nicovideo.jp").unwrap();
         assert!(of(&options, url).is_none());
     }
@@ -350,7 +375,7 @@ mod tests {
         let options = SourceOptions { cookies_dir: Some(dir.path().to_owned()), ..SourceOptions::default() };
         keep(&options, "https://nico.ms/sm9", &line(0)).unwrap();
         assert_eq!(saved_sites(&options), ["nicovideo.jp"]);
-        assert_eq!(state(&options, "https://nico.ms/sm9").unwrap(), THERE);
+        assert_eq!(state(&options, "https://nico.ms/sm9").unwrap(), CookieState::Valid);
         forget(&options, "nico.ms").unwrap();
         assert!(saved_sites(&options).is_empty());
     }
@@ -370,15 +395,15 @@ mod tests {
         std::fs::write(&path, line(0)).unwrap();
         let old = of(&options, url).unwrap().copy(dir.path()).unwrap();
         old.note_warning("Some formats may be missing");
-        assert_eq!(state(&options, url).unwrap(), THERE);
+        assert_eq!(state(&options, url).unwrap(), CookieState::Valid);
         old.note_warning(rotated);
-        assert_eq!(state(&options, url).unwrap(), ROTATED);
+        assert_eq!(state(&options, url).unwrap().text("are there"), ROTATED);
         assert!(login_problem(&options, url).unwrap().contains("has withdrawn the cookies"));
         std::fs::write(&path, line(0).replace("\tx", "\tnew")).unwrap();
         old.note_warning(rotated);
         assert_eq!(
             state(&options, url).unwrap(),
-            THERE,
+            CookieState::Valid,
             "a run with the old cookies does not mark the new ones"
         );
     }

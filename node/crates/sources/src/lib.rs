@@ -44,9 +44,7 @@ use pace::Pace;
 use stored::StoredFetched;
 use ytdlp::{Download, Tries, UnsupportedSites};
 
-pub use cookies::{
-    CookiesError, MOST_BYTES as COOKIES_BYTES, THERE as COOKIES_THERE, check_cookies, last_expiry,
-};
+pub use cookies::{CookieState, CookiesError, MOST_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};

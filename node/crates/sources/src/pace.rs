@@ -74,7 +74,7 @@ pub struct Closed {
 }
 
 /// A site and its usage, as shown on the Sites page and by the API.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct SiteView {
     /// Host name of the site, with the port if it is not the default one.
     pub site: String,
@@ -98,8 +98,7 @@ pub struct SiteView {
     pub code: Option<Code>,
     /// The same reason as text.
     pub reason: Option<String>,
-    /// State of the saved cookies, and any problem with them.
-    pub cookies: Option<String>,
+    pub cookies: Option<cookies::CookieState>,
 }
 
 /// Counts the usage of all sites and applies the limits.

@@ -219,7 +219,7 @@ fn settings(ingest: &Ingest, options: &SourceOptions, url: &str) -> [(&'static s
     let names: Vec<_> = names.filter_map(|arg| arg.split('=').next()).collect();
     let or_none =
         |text: Option<String>| text.filter(|text| !text.is_empty()).unwrap_or_else(|| "none".to_owned());
-    let cookies = cookies::state(options, url).map(|state| state.replace(cookies::THERE, "saved"));
+    let cookies = cookies::state(options, url).map(|state| state.text("saved"));
     [
         ("cookies", or_none(cookies)),
         ("proxy", or_none(scheme.map(str::to_owned))),

@@ -35,10 +35,6 @@ pub use self_test::TestResult;
 
 /// Names of the tools, in the order of installation.
 pub const NAMES: [&str; 3] = ["yt-dlp", "ffmpeg", "ffprobe"];
-/// Separates the error and the seconds until the next attempt in the message of a waiting tool.
-const RETRY_IN: &str = ". Retrying in ";
-/// Follows the error in the message of a failed tool.
-const NO_RETRY: &str = ". Fix the cause, then restart the node.";
 
 /// Paths and versions of the tools.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,14 +83,43 @@ enum Doubt {
 /// Installation status of a tool.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ToolStatus {
-    /// Name.
     pub name: &'static str,
-    /// `queued`, `running`, `done`, `waiting` (for the next attempt) or `failed` (no attempt until the node restarts).
-    pub state: &'static str,
+    pub state: ToolState,
     /// 0 to 1, if known.
     pub progress: Option<f64>,
     /// A message for people.
     pub message: String,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum ToolState {
+    Queued,
+    Running,
+    Done,
+    /// The installation failed for this reason, and is retried.
+    Waiting(String),
+    /// The installation failed for this reason, and is not retried until the node restarts.
+    Failed(String),
+}
+
+impl ToolState {
+    /// The name in JSON.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Queued => "queued",
+            Self::Running => "running",
+            Self::Done => "done",
+            Self::Waiting(_) => "waiting",
+            Self::Failed(_) => "failed",
+        }
+    }
+}
+
+impl Serialize for ToolState {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
 }
 
 /// Handle to the node's tools. Cheap to clone.
@@ -212,9 +237,8 @@ impl ToolStatus {
     /// The reason why the last installation failed, without the next step.
     #[must_use]
     pub fn problem(&self) -> Option<&str> {
-        match self.state {
-            "waiting" => self.message.rsplit_once(RETRY_IN).map(|(reason, _)| reason),
-            "failed" => self.message.strip_suffix(NO_RETRY),
+        match &self.state {
+            ToolState::Waiting(reason) | ToolState::Failed(reason) => Some(reason),
             _ => None,
         }
     }
@@ -222,15 +246,15 @@ impl ToolStatus {
     /// Whether the node has stopped trying to install the tool.
     #[must_use]
     pub fn has_failed(&self) -> bool {
-        self.state == "failed"
+        matches!(self.state, ToolState::Failed(_))
     }
 
     fn queued(name: &'static str) -> Self {
-        Self { name, state: "queued", progress: None, message: String::new() }
+        Self { name, state: ToolState::Queued, progress: None, message: String::new() }
     }
 
     fn finish(&mut self) {
-        (self.state, self.progress, self.message) = ("done", Some(1.0), String::new());
+        (self.state, self.progress, self.message) = (ToolState::Done, Some(1.0), String::new());
     }
 
     /// Shows an error, and the pause before the next attempt if there is one.
@@ -244,9 +268,11 @@ impl ToolStatus {
         // Every page shows this message.
         let reason = Folders::default().hide(reason.trim_end_matches('.'));
         self.progress = None;
-        (self.state, self.message) = match pause {
-            Some(pause) => ("waiting", format!("{reason}{RETRY_IN}{} s.", pause.as_secs())),
-            None => ("failed", format!("{reason}{NO_RETRY}")),
+        (self.message, self.state) = match pause {
+            Some(pause) => {
+                (format!("{reason}. Retrying in {} s.", pause.as_secs()), ToolState::Waiting(reason))
+            }
+            None => (format!("{reason}. Fix the cause, then restart the node."), ToolState::Failed(reason)),
         };
     }
 }

@@ -17,14 +17,18 @@ use horahora_replication::{
     statistics::{History, Sample},
 };
 use horahora_search::Search;
-use horahora_sources::COOKIES_THERE;
+use horahora_sources::CookieState;
 use horahora_storage::{
     blobs::{Blobs, Standing},
     db::{Store, StoreError},
     tables::{BACKUP_AT, BACKUP_KEY, State as Stand},
 };
 use horahora_system::{clock, disk::size, notify::Notify, tools::Tools};
-use horahora_web::{Finding, Text, tr};
+use horahora_web::{
+    Finding,
+    Severity::{self, Bad, Good, Warning},
+    Text, tr,
+};
 
 use crate::{
     check_names::name_of,
@@ -121,7 +125,7 @@ impl Health {
         findings.extend(
             self.copies
                 .loss(summary)
-                .map(|loss| finding("bad", "health-lost", loss, Some(tr("health-lost-do")))),
+                .map(|loss| finding(Bad, "health-lost", loss, Some(tr("health-lost-do")))),
         );
         findings.extend(self.check_key());
         findings.extend(machine::search(&self.search));
@@ -140,25 +144,23 @@ impl Health {
     fn check_disk(&self) -> Finding {
         if let Some(folder) = self.config.space.missing() {
             let said = tr("health-disk-missing").with("folder", folder.display().to_string());
-            return finding("bad", "health-disk", said, Some(tr("health-disk-missing-do")));
+            return finding(Bad, "health-disk", said, Some(tr("health-disk-missing-do")));
         }
         let Some(room) = self.blobs.room() else {
-            return finding("warn", "health-disk", tr("health-disk-unknown"), None);
+            return finding(Warning, "health-disk", tr("health-disk-unknown"), None);
         };
         let said = tr("health-disk-said").with("free", size(room.free)).with("kept", size(room.keep_free));
         match room.free {
-            free if free < room.keep_free => {
-                finding("bad", "health-disk", said, Some(tr("health-disk-full")))
-            }
+            free if free < room.keep_free => finding(Bad, "health-disk", said, Some(tr("health-disk-full"))),
             free if free < room.keep_free.saturating_add(SCARCE) => {
-                finding("warn", "health-disk", said, Some(tr("health-disk-scarce")))
+                finding(Warning, "health-disk", said, Some(tr("health-disk-scarce")))
             }
             _ => match self.config.space.usage().filter(|limit| limit.left() == 0) {
                 Some(limit) => {
                     let full = tr("settings-usage-full").with("used", size(limit.used));
-                    finding("warn", "health-disk", full.with("most", size(limit.most)), None)
+                    finding(Warning, "health-disk", full.with("most", size(limit.most)), None)
                 }
-                None => finding("ok", "health-disk", said, None),
+                None => finding(Good, "health-disk", said, None),
             },
         }
     }
@@ -168,7 +170,7 @@ impl Health {
         // A scrub of an empty archive shows nothing about the disk.
         let read = |round: &Round| round.bytes > 0 || round.healed > 0 || !round.lost.is_empty();
         let Some(round) = self.scrub.round()?.filter(read) else {
-            return Ok(finding("ok", "health-bytes", tr("health-bytes-new"), None));
+            return Ok(finding(Good, "health-bytes", tr("health-bytes-new"), None));
         };
         let said = match round.ended {
             Some(ended) => tr("health-bytes-read").with("date", date(ended.0)),
@@ -183,17 +185,17 @@ impl Health {
         if let Some(video) = round.lost.keys().next() {
             let named =
                 tr("health-bytes-lost").with("n", round.lost.len()).with("title", self.names.video(video));
-            return Ok(finding("bad", "health-bytes", said, Some(named)));
+            return Ok(finding(Bad, "health-bytes", said, Some(named)));
         }
         let healed = (round.healed > 0).then(|| tr("health-bytes-healed"));
-        Ok(finding(if round.healed > 0 { "warn" } else { "ok" }, "health-bytes", said, healed))
+        Ok(finding(if round.healed > 0 { Warning } else { Good }, "health-bytes", said, healed))
     }
 
     fn check_peers(&self) -> Finding {
         let connected = self.net.peers().values().filter(|peer| peer.is_compatible).count();
         match connected {
-            0 => finding("warn", "health-net", tr("health-net-alone"), Some(tr("health-net-do"))),
-            n => finding("ok", "health-net", tr("health-net-said").with("n", n), None),
+            0 => finding(Warning, "health-net", tr("health-net-alone"), Some(tr("health-net-do"))),
+            n => finding(Good, "health-net", tr("health-net-said").with("n", n), None),
         }
     }
 
@@ -206,20 +208,20 @@ impl Health {
         } else {
             tr("health-reach-do").with("port", port.to_string())
         };
-        let (state, said) = match (reach.is_open, reach.relays) {
-            (Some(true), _) if reach.port_changes => ("warn", tr("health-reach-open")),
-            (Some(true), _) => return finding("ok", "health-reach", tr("health-reach-open"), None),
-            (_, n) if n > 0 => ("ok", tr("health-reach-through").with("n", n)),
-            (Some(false), _) => ("warn", tr("health-reach-closed")),
-            (None, _) => ("ok", tr("health-reach-unknown")),
+        let (severity, said) = match (reach.is_open, reach.relays) {
+            (Some(true), _) if reach.port_changes => (Warning, tr("health-reach-open")),
+            (Some(true), _) => return finding(Good, "health-reach", tr("health-reach-open"), None),
+            (_, n) if n > 0 => (Good, tr("health-reach-through").with("n", n)),
+            (Some(false), _) => (Warning, tr("health-reach-closed")),
+            (None, _) => (Good, tr("health-reach-unknown")),
         };
-        finding(state, "health-reach", said, Some(todo))
+        finding(severity, "health-reach", said, Some(todo))
     }
 
     /// Checks whether another computer uses this node's key.
     fn check_key(&self) -> Option<Finding> {
         let is_shared = self.feeds.key_use().is_shared();
-        is_shared.then(|| finding("bad", "health-key", tr("health-key-said"), Some(tr("health-key-do"))))
+        is_shared.then(|| finding(Bad, "health-key", tr("health-key-said"), Some(tr("health-key-do"))))
     }
 
     /// Checks the monthly data limit, if there is one.
@@ -227,8 +229,8 @@ impl Health {
         let (used, most) = self.rest.month()?;
         let said = tr("health-month-said").with("used", size(used)).with("most", size(most));
         Some(match self.rest.is_spent() {
-            true => finding("warn", "health-month", said, Some(tr("health-month-do"))),
-            false => finding("ok", "health-month", said, None),
+            true => finding(Warning, "health-month", said, Some(tr("health-month-do"))),
+            false => finding(Good, "health-month", said, None),
         })
     }
 
@@ -236,13 +238,13 @@ impl Health {
     fn check_cookies(&self) -> Option<Finding> {
         let sites = self.requests.ingest().sites();
         let mut spent = sites.into_iter().filter_map(|site| {
-            let cookies = site.cookies.filter(|cookies| cookies != COOKIES_THERE)?;
-            Some(format!("{}: {}", site.site, translated(&cookies.replace(COOKIES_THERE, "are saved"))))
+            let cookies = site.cookies.filter(|cookies| *cookies != CookieState::Valid)?;
+            Some(format!("{}: {}", site.site, translated(&cookies.text("are saved"))))
         });
         let first = spent.next()?;
         let all = spent.fold(first, |all, site| format!("{all}; {site}"));
         Some(finding(
-            "warn",
+            Warning,
             "health-cookies",
             tr("health-cookies-said").with("sites", all),
             Some(tr("health-cookies-do")),
@@ -254,7 +256,7 @@ impl Health {
         let (latest, _) = self.requests.page(None, ROWS)?;
         let waiting = latest.iter().filter(|request| request.state == Stand::NeedsOperator).count();
         let said = || tr("health-requests-said").with("n", waiting);
-        Ok((waiting > 0).then(|| finding("warn", "health-requests", said(), Some(tr("health-requests-do")))))
+        Ok((waiting > 0).then(|| finding(Warning, "health-requests", said(), Some(tr("health-requests-do")))))
     }
 
     /// Checks for followed sources that have stopped working. The link of a source can be secret, so only its host is named.
@@ -263,7 +265,7 @@ impl Health {
         let names: Vec<_> = failing.map(|row| row.title.unwrap_or_else(|| host(&row.url))).collect();
         let said = tr("health-followed-said").with("sources", names.join(", "));
         Ok((!names.is_empty())
-            .then(|| finding("warn", "health-followed", said, Some(tr("health-followed-do")))))
+            .then(|| finding(Warning, "health-followed", said, Some(tr("health-followed-do")))))
     }
 
     /// Compares the clock with the median of other nodes.
@@ -274,13 +276,13 @@ impl Health {
         let mut apart: Vec<i128> = said.map(|presence| i128::from(presence.at.0) - i128::from(now)).collect();
         apart.sort_unstable();
         match apart.get(apart.len() / 2) {
-            None => finding("ok", "health-clock", tr("health-clock-alone"), None),
+            None => finding(Good, "health-clock", tr("health-clock-alone"), None),
             Some(apart) if apart.unsigned_abs() > u128::from(CLOCK_MS) => {
                 let minutes = u64::try_from(apart.unsigned_abs() / 60_000).unwrap_or(u64::MAX);
                 let said = tr("health-clock-off").with("n", minutes);
-                finding("bad", "health-clock", said, Some(tr("health-clock-do")))
+                finding(Bad, "health-clock", said, Some(tr("health-clock-do")))
             }
-            Some(_) => finding("ok", "health-clock", tr("health-clock-said"), None),
+            Some(_) => finding(Good, "health-clock", tr("health-clock-said"), None),
         }
     }
 }
@@ -288,21 +290,21 @@ impl Health {
 /// Reports database tables with unreadable records. Their data is missing until it is rebuilt.
 fn damaged(tables: &[&str]) -> Option<Finding> {
     let said = tr("health-database-damaged").with("tables", tables.join(", "));
-    (!tables.is_empty()).then(|| finding("bad", "health-database", said, Some(tr("health-database-do"))))
+    (!tables.is_empty()).then(|| finding(Bad, "health-database", said, Some(tr("health-database-do"))))
 }
 
 /// Reports notification addresses that do not work.
 fn unsent_notifications(why: String) -> Finding {
     let said = tr("health-notices-said").with("why", translated(&why));
-    finding("warn", "health-notices", said, Some(tr("health-notices-do")))
+    finding(Warning, "health-notices", said, Some(tr("health-notices-do")))
 }
 
 fn bucket(standing: Standing) -> Finding {
     let said = tr("health-bucket-said").with("url", standing.url).with("n", standing.waiting);
     match standing.trouble {
-        None => finding("ok", "health-bucket", said, None),
+        None => finding(Good, "health-bucket", said, None),
         Some(trouble) => finding(
-            "bad",
+            Bad,
             "health-bucket",
             said,
             Some(tr("health-bucket-away").with("why", translated(&trouble))),
@@ -315,8 +317,8 @@ fn copies(summary: &Summary) -> Finding {
     let said = tr("health-copies-said").with("n", safe).with("all", summary.total());
     let todo = tr("health-copies-do").with("lost", lost).with("last", last).with("few", few);
     match lost + last + few {
-        0 => finding("ok", "health-copies", said, None),
-        _ => finding("warn", "health-copies", said, Some(todo)),
+        0 => finding(Good, "health-copies", said, None),
+        _ => finding(Warning, "health-copies", said, Some(todo)),
     }
 }
 
@@ -324,25 +326,25 @@ fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
         let said = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
-        return finding("ok", "health-backup", said, Some(tr("health-backup-words")));
+        return finding(Good, "health-backup", said, Some(tr("health-backup-words")));
     }
     let age = last.map(|at| (at, now.ms_since(at)));
     match age {
-        None => finding("warn", "health-backup", tr("health-backup-never"), Some(tr("health-backup-do"))),
+        None => finding(Warning, "health-backup", tr("health-backup-never"), Some(tr("health-backup-do"))),
         Some((at, age)) => {
             let said = tr("health-backup-said").with("date", date(at.0));
             match age > OLD_MS {
-                true => finding("warn", "health-backup", said, Some(tr("health-backup-do"))),
-                false => finding("ok", "health-backup", said, None),
+                true => finding(Warning, "health-backup", said, Some(tr("health-backup-do"))),
+                false => finding(Good, "health-backup", said, None),
             }
         }
     }
 }
 
-fn finding(state: &str, title: &'static str, said: Text, todo: Option<Text>) -> Finding {
+fn finding(severity: Severity, title: &'static str, said: Text, todo: Option<Text>) -> Finding {
     Finding {
         name: name_of(title),
-        state: state.to_owned(),
+        severity,
         title: tr(title).into(),
         said: said.into(),
         todo: todo.map(Into::into),

@@ -11,7 +11,7 @@ use horahora_system::{
     tasks::Tasks,
     tools::Tools,
 };
-use horahora_web::{Finding, tr};
+use horahora_web::{Finding, Severity, tr};
 
 use crate::{check_names::title_of, error::ApiError, services::health::Health, state::NodeParts};
 
@@ -131,10 +131,10 @@ impl Notifier {
     }
 
     async fn send_changes_to(&self, to: &str, is_known: bool, findings: &[Finding]) -> Result<(), ApiError> {
-        let grade = |finding: &Finding| match finding.state.as_str() {
-            "ok" => None,
-            "bad" => Some((finding.name.to_owned(), Grade::Bad)),
-            _ => Some((finding.name.to_owned(), Grade::Warning)),
+        let grade = |finding: &Finding| match finding.severity {
+            Severity::Good => None,
+            Severity::Bad => Some((finding.name.to_owned(), Grade::Bad)),
+            Severity::Warning => Some((finding.name.to_owned(), Grade::Warning)),
         };
         let key = notices_key(to);
         let row = self.store.get(&NOTICES, &key)?;

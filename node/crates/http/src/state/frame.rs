@@ -45,7 +45,7 @@ pub fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
     let status = state.tools.status().borrow().clone();
     let tools = status.iter().map(|tool| ToolRow {
         name: tool.name.to_owned(),
-        state: tool.state.to_owned(),
+        state: tool.state.name().to_owned(),
         progress: tool.progress,
         message: translated(&tool.message),
     });

@@ -203,19 +203,25 @@ fn read(beside: Beside, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Sc
     };
     match read {
         Ok(()) => {}
-        Err(why) if why == LIST => scan.ignore(file.path, LIST),
-        Err(why) => scan.leave(file.path, why),
+        Err(Unusable::List) => scan.ignore(file.path, LIST),
+        Err(Unusable::Faulty(why)) => scan.leave(file.path, why),
     }
+}
+
+/// Why a file next to a video is not used, or only in part.
+enum Unusable {
+    List,
+    Faulty(String),
 }
 
 /// Common reasons for ignoring a file.
 pub(super) const NO_VIDEO: &str = "it is not a video";
 pub(super) const LIST: &str = "it describes a list, not a video";
 
-fn read_info(path: &Path, data: &mut VideoData) -> Result<(), String> {
-    let (info, damage) = Info::of(path)?;
+fn read_info(path: &Path, data: &mut VideoData) -> Result<(), Unusable> {
+    let (info, damage) = Info::of(path).map_err(Unusable::Faulty)?;
     if info.is_list() {
-        return Err(LIST.to_owned());
+        return Err(Unusable::List);
     }
     let url = [&info.webpage_url, &info.original_url]
         .into_iter()
@@ -245,7 +251,7 @@ fn read_info(path: &Path, data: &mut VideoData) -> Result<(), String> {
     data.languages = info.horahora_subtitles.as_array().into_iter().flatten().filter_map(text).collect();
     data.info = Some(path.to_owned());
     data.is_incomplete = damage.is_some() || text(&info.description).is_none();
-    damage.map_or(Ok(()), Err)
+    damage.map(Unusable::Faulty).map_or(Ok(()), Err)
 }
 
 impl Info {
@@ -282,17 +288,16 @@ impl Info {
     }
 }
 
-/// Returns the reason why an info.json belongs to no video.
-pub(super) fn why_alone(path: &Path) -> &'static str {
-    if Info::of(path).is_ok_and(|(info, _)| info.is_list()) { LIST } else { MISSING }
+/// Whether an info.json describes a channel or a list.
+pub(super) fn describes_list(path: &Path) -> bool {
+    Info::of(path).is_ok_and(|(info, _)| info.is_list())
 }
 
-pub(super) const MISSING: &str = "the video that it describes is missing";
-
 /// Reads JSON or XML whose type is not clear from the name: metadata of another program, or subtitles.
-fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks) -> Result<(), String> {
+fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks) -> Result<(), Unusable> {
     let unreadable = |error| format!("it cannot be read: {error}");
-    let bytes = read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable)?;
+    let bytes =
+        read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
     let json = if file.ending == "json" { read_text::json(&bytes).unwrap_or_default() } else { Value::Null };
     if programs::is_info(&json) && data.info.is_none() {
         return read_info(&file.path, data);
@@ -306,16 +311,17 @@ fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks)
     }
     let name = texts::language(rest);
     if name == texts::UNKNOWN && horahora_subtitles::texts::read(&bytes, None).is_none() {
-        return Err("it contains no known kind of metadata, comments or subtitles".to_owned());
+        return Err(Unusable::Faulty("it contains no known kind of metadata, comments or subtitles".into()));
     }
     // Other text formats are kept under their names, for example YouTube's annotations.
     tracks.insert((name, file.ending.clone(), file.path.clone()), file.clone());
     Ok(())
 }
 
-fn read_note(file: &File, data: &mut VideoData) -> Result<(), String> {
+fn read_note(file: &File, data: &mut VideoData) -> Result<(), Unusable> {
     let unreadable = |error| format!("it cannot be read: {error}; its video is imported without it");
-    let bytes = read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable)?;
+    let bytes =
+        read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
     match file.ending.as_str() {
         "nfo" => {
             let read = nfo::read(&read_text::decode(&bytes, None)).unwrap_or_default();

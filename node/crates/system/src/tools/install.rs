@@ -10,7 +10,7 @@ use std::{
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use tokio::sync::watch;
 
-use super::{NAMES, ToolFault, ToolStatus, Toolset, folder};
+use super::{NAMES, ToolFault, ToolState, ToolStatus, Toolset, folder};
 use crate::{
     file_system,
     process::{Invocation, Lines, ProcessError, tail},
@@ -304,7 +304,7 @@ async fn look(venv: &Path) -> Result<Toolset> {
 fn say(report: &Report, index: usize, progress: Option<f64>, message: &str) {
     report.send_modify(|all| {
         let tool = &mut all[index];
-        (tool.state, tool.progress) = ("running", progress);
+        (tool.state, tool.progress) = (ToolState::Running, progress);
         message.clone_into(&mut tool.message);
     });
 }

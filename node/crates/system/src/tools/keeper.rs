@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{mpsc, watch};
 
 use super::{
-    Doubt, TestResult, ToolFault, ToolStatus, Toolset, folder,
+    Doubt, TestResult, ToolFault, ToolState, ToolStatus, Toolset, folder,
     hardware::{self, Choice},
     install, rollback,
     self_test::SelfTest,
@@ -69,7 +69,7 @@ impl Keeper {
     /// Marks the tools that are not installed. After a failure of the last step, that is all of them.
     fn show_failure(&self, error: &anyhow::Error, pause: Option<Duration>) {
         self.report.send_modify(|all| {
-            let first = all.iter().position(|tool| tool.state != "done").unwrap_or(0);
+            let first = all.iter().position(|tool| tool.state != ToolState::Done).unwrap_or(0);
             all[first..].iter_mut().for_each(|tool| tool.fail(error, pause));
         });
     }

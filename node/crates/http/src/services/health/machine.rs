@@ -7,7 +7,11 @@ use horahora_system::{
     file_system,
     tools::{ToolFault, Tools},
 };
-use horahora_web::{Finding, tr};
+use horahora_web::{
+    Finding,
+    Severity::{Bad, Good, Warning},
+    tr,
+};
 
 use crate::{
     format::{translated, without_folders},
@@ -20,10 +24,10 @@ pub(crate) fn tools(tools: &Tools) -> Finding {
     if let Some(tool) = status.iter().find(|tool| tool.problem().is_some()) {
         let text = tr("health-tools-waits").with("name", tool.name).with("why", translated(&tool.message));
         let advice = (!tool.has_failed()).then(|| tr("health-tools-do"));
-        return finding("bad", "health-tools", text, advice);
+        return finding(Bad, "health-tools", text, advice);
     }
     let Some(toolset) = tools.now() else {
-        return finding("warn", "health-tools", tr("health-tools-coming"), None);
+        return finding(Warning, "health-tools", tr("health-tools-coming"), None);
     };
     let versions: Vec<_> =
         toolset.versions.iter().map(|(name, version)| format!("{name} {version}")).collect();
@@ -31,24 +35,24 @@ pub(crate) fn tools(tools: &Tools) -> Finding {
     let notes = status.iter().map(|tool| translated(&tool.message)).filter(|note| !note.is_empty());
     let details = std::iter::once(versions.join(", ")).chain(notes).collect::<Vec<_>>().join(". ");
     let fault = match tools.latest_test() {
-        None => return finding("ok", "health-tools", tr("health-tools-said").with("tools", details), None),
+        None => return finding(Good, "health-tools", tr("health-tools-said").with("tools", details), None),
         Some(Ok(())) => {
-            return finding("ok", "health-tools", tr("health-tools-tested").with("tools", details), None);
+            return finding(Good, "health-tools", tr("health-tools-tested").with("tools", details), None);
         }
         Some(Err(fault)) => fault,
     };
     let text = tr("health-tools-fault").with("why", translated(&fault.to_string()));
     match fault {
-        ToolFault::Overloaded(_) => finding("warn", "health-tools", text, None),
-        ToolFault::Broken { .. } => finding("bad", "health-tools", text, Some(tr("health-tools-repair"))),
-        _ => finding("bad", "health-tools", text, Some(tr("health-tools-restart"))),
+        ToolFault::Overloaded(_) => finding(Warning, "health-tools", text, None),
+        ToolFault::Broken { .. } => finding(Bad, "health-tools", text, Some(tr("health-tools-repair"))),
+        _ => finding(Bad, "health-tools", text, Some(tr("health-tools-restart"))),
     }
 }
 
 /// Reports a search index that cannot be updated.
 pub(crate) fn search(search: &Search) -> Option<Finding> {
     let text = tr("health-search-failed").with("why", without_folders(&search.failure()?));
-    Some(finding("bad", "health-search", text, Some(tr("health-search-do"))))
+    Some(finding(Bad, "health-search", text, Some(tr("health-search-do"))))
 }
 
 /// Reports secrets that other users of this computer can read.
@@ -56,5 +60,5 @@ pub(crate) fn permissions(data_dir: &Path) -> Option<Finding> {
     let mut secrets = ["identity.key", "api-token"].into_iter();
     let name = secrets.find(|name| file_system::is_readable_by_all(&data_dir.join(name)))?;
     let text = tr("health-permissions-open").with("name", name);
-    Some(finding("warn", "health-permissions", text, Some(tr("health-permissions-do"))))
+    Some(finding(Warning, "health-permissions", text, Some(tr("health-permissions-do"))))
 }
