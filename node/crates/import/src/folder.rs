@@ -186,7 +186,12 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
 fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
     let (mut kept, mut known) = (Vec::<Found>::new(), HashMap::<(u64, u64), Vec<usize>>::new());
     let worth = |found: &Found| {
-        (found.id.is_some(), found.files.info.is_some(), found.described.is_some(), found.files.texts.len())
+        (
+            found.id.is_some(),
+            found.files.info.is_some(),
+            found.described.is_some(),
+            found.files.text_tracks.len(),
+        )
     };
     for Described { found, .. } in videos {
         let first = found.files.media.first().cloned().unwrap_or_default();

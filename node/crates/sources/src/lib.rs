@@ -186,10 +186,18 @@ pub struct Fetched {
     pub info: Option<PathBuf>,
     /// The site's thumbnail.
     pub thumbnail: Option<PathBuf>,
-    /// Text tracks: language or track name, format, file.
-    pub texts: Vec<(String, String, PathBuf)>,
+    pub text_tracks: Vec<TrackFile>,
     /// The parts that the site offers, but that are not among the files.
     pub missing: Vec<MissingPart>,
+}
+
+/// A file with subtitles or danmaku.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrackFile {
+    /// The language of subtitles, or the name of another track, such as `danmaku`.
+    pub lang: String,
+    pub format: String,
+    pub path: PathBuf,
 }
 
 /// Result of a download.

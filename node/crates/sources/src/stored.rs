@@ -7,7 +7,7 @@ use horahora_protocol::missing::MissingPart;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use super::Fetched;
+use super::{Fetched, TrackFile};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct StoredFetched {
@@ -21,12 +21,15 @@ pub(super) struct StoredFetched {
 
 impl From<Fetched> for StoredFetched {
     fn from(files: Fetched) -> Self {
-        let Fetched { media, info, thumbnail, texts, missing } = files;
+        let Fetched { media, info, thumbnail, text_tracks, missing } = files;
         Self {
             media: media.into_iter().map(to_text).collect(),
             info: info.map(to_text),
             thumbnail: thumbnail.map(to_text),
-            texts: texts.into_iter().map(|(lang, format, path)| (lang, format, to_text(path))).collect(),
+            texts: text_tracks
+                .into_iter()
+                .map(|track| (track.lang, track.format, to_text(track.path)))
+                .collect(),
             missing,
         }
     }
@@ -35,11 +38,12 @@ impl From<Fetched> for StoredFetched {
 impl From<StoredFetched> for Fetched {
     fn from(stored: StoredFetched) -> Self {
         let StoredFetched { media, info, thumbnail, texts, missing } = stored;
+        let track = |(lang, format, path)| TrackFile { lang, format, path: to_path(path) };
         Self {
             media: media.into_iter().map(to_path).collect(),
             info: info.map(to_path),
             thumbnail: thumbnail.map(to_path),
-            texts: texts.into_iter().map(|(lang, format, text)| (lang, format, to_path(text))).collect(),
+            text_tracks: texts.into_iter().map(track).collect(),
             missing,
         }
     }
@@ -71,7 +75,11 @@ mod tests {
             media: vec![PathBuf::from(OsStr::from_bytes(media))],
             info: Some("/srv/夏 100%.info.json".into()),
             thumbnail: None,
-            texts: vec![("ja".to_owned(), "vtt".to_owned(), "/srv/a.ja.vtt".into())],
+            text_tracks: vec![TrackFile {
+                lang: "ja".into(),
+                format: "vtt".into(),
+                path: "/srv/a.ja.vtt".into(),
+            }],
             missing: Vec::new(),
         };
         let text = r#"{"media":["/srv/夏 100%.mp4"],"info":"/srv/夏 100%.info.json","thumbnail":null,"texts":[["ja","vtt","/srv/a.ja.vtt"]]}"#;

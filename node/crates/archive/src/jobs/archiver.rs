@@ -239,9 +239,9 @@ impl Archiver {
         if let Some(path) = &fetched.thumbnail {
             draft.thumbnail = Some(store_file(&self.blobs, path, journal).await?);
         }
-        for (lang, format, path) in &fetched.texts {
-            let track = store_text_track(&self.blobs, lang, format, path, journal).await?;
-            if DANMAKU.contains(&lang.as_str()) {
+        for file in &fetched.text_tracks {
+            let track = store_text_track(&self.blobs, file, journal).await?;
+            if DANMAKU.contains(&file.lang.as_str()) {
                 draft.danmaku.push(track);
             } else {
                 draft.subtitles.push(track);

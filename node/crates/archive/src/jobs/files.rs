@@ -11,6 +11,7 @@ use horahora_protocol::{
     Codec, limits,
     manifest::{Blob, File, Manifest, TextTrack},
 };
+use horahora_sources::TrackFile;
 use horahora_storage::{
     blobs::{Blobs, journal::Journal},
     tables::{CaptureRow, Failure},
@@ -59,13 +60,11 @@ pub(super) async fn store_file(blobs: &Blobs, path: &Path, journal: &Journal) ->
 
 pub(super) async fn store_text_track(
     blobs: &Blobs,
-    lang: &str,
-    format: &str,
-    path: &Path,
+    track: &TrackFile,
     journal: &Journal,
 ) -> Result<TextTrack, Failure> {
-    let file = store_file(blobs, path, journal).await?;
-    Ok(TextTrack { lang: lang.to_owned(), format: format.to_owned(), file })
+    let file = store_file(blobs, &track.path, journal).await?;
+    Ok(TextTrack { lang: track.lang.clone(), format: track.format.clone(), file })
 }
 
 pub(super) async fn store_bytes(

@@ -1,12 +1,13 @@
 //! Adds a thumbnail, subtitles and danmaku to a capture that is already published.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use horahora_media::pictures;
 use horahora_protocol::{
     Cid, Codec, limits,
     manifest::{File, Manifest, TextTrack},
 };
+use horahora_sources::TrackFile;
 use horahora_storage::{
     blobs::{Blobs, journal::Journal},
     tables::Failure,
@@ -51,7 +52,7 @@ pub(super) async fn store_later_files(
     tools: &Tools,
     last: &Manifest,
     thumbnail: Option<&Path>,
-    texts: &[(String, String, PathBuf)],
+    text_tracks: &[TrackFile],
     journal: &Journal,
 ) -> Result<LaterFiles, Failure> {
     let mut files = LaterFiles::default();
@@ -65,9 +66,10 @@ pub(super) async fn store_later_files(
             files.pictures = Some((store_file(blobs, path, journal).await?, poster));
         }
     }
-    for (lang, format, path) in texts {
-        let track = store_text_track(blobs, lang, format, path, journal).await?;
-        if DANMAKU.contains(&lang.as_str()) { &mut files.danmaku } else { &mut files.subtitles }.push(track);
+    for file in text_tracks {
+        let track = store_text_track(blobs, file, journal).await?;
+        if DANMAKU.contains(&file.lang.as_str()) { &mut files.danmaku } else { &mut files.subtitles }
+            .push(track);
     }
     rename(&mut files.subtitles, &last.subtitles);
     let all = [last.subtitles.as_slice(), &files.subtitles].concat();

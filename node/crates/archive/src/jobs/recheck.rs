@@ -251,9 +251,10 @@ impl RecheckJob {
         journal: &Journal,
         job: &JobRow,
     ) -> Result<(), Failure> {
-        let Changes { meta, chapters, info, thumbnail, texts } = changes;
+        let Changes { meta, chapters, info, thumbnail, text_tracks } = changes;
         let mut files =
-            store_later_files(&self.blobs, &self.tools, last, thumbnail.as_deref(), &texts, journal).await?;
+            store_later_files(&self.blobs, &self.tools, last, thumbnail.as_deref(), &text_tracks, journal)
+                .await?;
         if files.is_empty() && info.is_none() {
             return Ok(());
         }

@@ -2,12 +2,11 @@
 
 use std::{
     cmp::Reverse,
-    collections::BTreeMap,
     path::{Path, PathBuf},
 };
 
 use horahora_protocol::VideoId;
-use horahora_sources::{Fetched, address, fields::text, video_id};
+use horahora_sources::{Fetched, TrackFile, address, fields::text, video_id};
 use horahora_system::{damaged_json, read_text};
 use serde::Deserialize;
 use serde_json::Value;
@@ -93,7 +92,7 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     let folder = folder_name(first.parent().unwrap_or(&first));
     let finder = Finder { archived: &lists.archived, usual };
     let named = finder.find(&stem).or_else(|| finder.find_in_folder(&folder));
-    let mut tracks = BTreeMap::new();
+    let mut tracks = Tracks::new();
     let (pictures, mut others): (Vec<Beside>, Vec<Beside>) =
         beside.into_iter().partition(|beside| beside.file.kind == Kind::Image);
     // The file with the exact name comes before others with the same role.
@@ -112,14 +111,14 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     let VideoData { info, is_incomplete, is_section, id, title, url, languages, words } = data;
     let is_known = info.is_some() && !is_incomplete;
     let described = if is_known || words.is_empty() { None } else { Some(Value::Object(words)) };
-    let (thumbnail, texts) = (thumbnail(&pictures), text_tracks(tracks, &languages));
+    let (thumbnail, tracks) = (thumbnail(&pictures), text_tracks(tracks, &languages));
     let copy = |files: Vec<File>| {
         let media = files.into_iter().map(|file| file.path).collect();
         let files = Fetched {
             media,
             info: info.clone(),
             thumbnail: thumbnail.clone(),
-            texts: texts.clone(),
+            text_tracks: tracks.clone(),
             missing: Vec::new(),
         };
         let (title, url) = (title.clone().unwrap_or_else(|| name.clone()), url.clone());
@@ -177,8 +176,8 @@ fn address_of(id: Option<&VideoId>) -> Option<String> {
     id.and_then(|id| address::video(id.site(), id.site_id()))
 }
 
-/// Text tracks by name, format and path.
-type Tracks = BTreeMap<(String, String, PathBuf), File>;
+/// The files of text tracks, with their languages or names.
+type Tracks = Vec<(String, File)>;
 
 /// Reads one of the files next to a video.
 fn read(beside: Beside, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Scan) {
@@ -190,10 +189,7 @@ fn read(beside: Beside, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Sc
         }
         Kind::Data if is_info => read_info(&file.path, data),
         Kind::Data | Kind::Subtitles => match texts::track(&file, &rest) {
-            Some(track) => {
-                tracks.insert((track, file.ending.clone(), file.path.clone()), file);
-                return;
-            }
+            Some(lang) => return tracks.push((lang, file)),
             None => read_data(&file, &rest, data, tracks),
         },
         // An info.json contains the same data and more.
@@ -314,7 +310,7 @@ fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks)
         return Err(Unusable::Faulty("it contains no known kind of metadata, comments or subtitles".into()));
     }
     // Other text formats are kept under their names, for example YouTube's annotations.
-    tracks.insert((name, file.ending.clone(), file.path.clone()), file.clone());
+    tracks.push((name, file.clone()));
     Ok(())
 }
 
@@ -355,18 +351,17 @@ fn thumbnail(pictures: &[Beside]) -> Option<PathBuf> {
 
 /// Returns the text tracks, first those with the given languages in this order. Subtitles that a program created from danmaku
 /// are marked as danmaku if the original danmaku exist.
-fn text_tracks(tracks: Tracks, languages: &[String]) -> Vec<(String, String, PathBuf)> {
-    let has_danmaku = tracks.keys().any(|(track, ..)| track == "danmaku");
-    let track = |((track, format, path), file): (_, File)| {
-        let is_danmaku = has_danmaku && texts::is_moving(&file);
-        (if is_danmaku { "danmaku".to_owned() } else { track }, format, path)
-    };
-    let mut tracks: Vec<_> = tracks.into_iter().collect();
+fn text_tracks(mut tracks: Tracks, languages: &[String]) -> Vec<TrackFile> {
+    let has_danmaku = tracks.iter().any(|(lang, _)| lang == "danmaku");
     // In each language, the file with the plain name comes before `en.forced` and `en-2`.
-    tracks.sort_by_key(|((track, format, path), _)| (track.clone(), format.clone(), path.as_os_str().len()));
-    let mut tracks: Vec<_> = tracks.into_iter().map(track).collect();
-    tracks.sort_by_key(|(track, ..)| {
-        languages.iter().position(|language| language == track).unwrap_or(usize::MAX)
+    tracks.sort_by_cached_key(|(lang, File { ending, path, .. })| {
+        (lang.clone(), ending.clone(), path.as_os_str().len(), path.clone())
     });
+    let track = |(lang, file): (String, File)| {
+        let lang = if has_danmaku && texts::is_moving(&file) { "danmaku".to_owned() } else { lang };
+        TrackFile { lang, format: file.ending, path: file.path }
+    };
+    let mut tracks: Vec<_> = tracks.into_iter().map(track).collect();
+    tracks.sort_by_key(|track| languages.iter().position(|lang| *lang == track.lang).unwrap_or(usize::MAX));
     tracks
 }

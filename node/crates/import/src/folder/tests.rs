@@ -53,7 +53,7 @@ impl Folder {
         let mut shown = vec![id, found.title.clone(), media.join("+")];
         shown.extend(found.files.info.as_ref().map(|_| "info".to_owned()));
         shown.extend(found.files.thumbnail.as_ref().map(|file| self.name(file)));
-        shown.extend(found.files.texts.iter().map(|(lang, format, _)| format!("{lang}.{format}")));
+        shown.extend(found.files.text_tracks.iter().map(|track| format!("{}.{}", track.lang, track.format)));
         shown.join(", ")
     }
 
@@ -488,5 +488,5 @@ proptest! {
 fn subtitles_of_an_interview_do_not_go_to_its_film() {
     let names = ["Talk.mp4", "Talk-Interview.mp4", "Subs/Talk.srt", "Subs/Talk-Interview.srt"];
     let folder = Folder::new(&names.map(|name| (name, name)));
-    assert!(folder.scan().videos.iter().all(|found| found.files.texts.len() == 1));
+    assert!(folder.scan().videos.iter().all(|found| found.files.text_tracks.len() == 1));
 }

@@ -13,7 +13,7 @@ use horahora_storage::tables::{Code, Failure};
 use horahora_system::secrets;
 use serde::Deserialize;
 
-use crate::Fetched;
+use crate::{Fetched, TrackFile};
 
 /// The most liked comments: 2,000 in all, with 200 replies, and 10 per thread. Videos with millions of comments would take days.
 const TOP_COMMENTS: &str = "youtube:max_comments=2000,all,200,10;comment_sort=top";
@@ -94,10 +94,10 @@ impl ReportedPart {
             fetched.missing.iter().position(|known| known.code.is_none() && known.is_same_part(&result));
         pending.into_iter().for_each(|index| _ = fetched.missing.remove(index));
         fetched.missing.extend(result.code.is_some().then_some(result));
-        for (language, format, file) in self.files {
+        for (lang, format, file) in self.files {
             match self.part {
                 Part::Thumbnail => fetched.thumbnail = Some(dir.join(file)),
-                _ => fetched.texts.push((language, format, dir.join(file))),
+                _ => fetched.text_tracks.push(TrackFile { lang, format, path: dir.join(file) }),
             }
         }
     }

@@ -10,7 +10,7 @@ use horahora_protocol::{
     Cid, NodeId,
     manifest::{File, Manifest, Meta},
 };
-use horahora_sources::{Fetched, add_details, read_info};
+use horahora_sources::{Fetched, TrackFile, add_details, read_info};
 use horahora_storage::{
     blobs::Blobs,
     db::Store,
@@ -37,7 +37,7 @@ use crate::jobs::{
 pub(super) struct Additions {
     info: Option<PathBuf>,
     thumbnail: Option<PathBuf>,
-    texts: Vec<(String, String, PathBuf)>,
+    text_tracks: Vec<TrackFile>,
     /// Whether the link to the original video was not known before.
     has_link: bool,
     /// Whether the title was not known before.
@@ -50,7 +50,7 @@ impl Additions {
             && !self.has_title
             && self.info.is_none()
             && self.thumbnail.is_none()
-            && self.texts.is_empty()
+            && self.text_tracks.is_empty()
     }
 
     /// Compares the files with a manifest and its latest info.json. `link` is the address of the original video.
@@ -73,7 +73,7 @@ impl Additions {
         Self {
             info: new_info.cloned(),
             thumbnail: files.thumbnail.clone().filter(|_| manifest.thumbnail.is_none()),
-            texts: files.texts.iter().filter(|(.., path)| is_new(path)).cloned().collect(),
+            text_tracks: files.text_tracks.iter().filter(|track| is_new(&track.path)).cloned().collect(),
             has_link: !is_named,
             has_title,
         }
@@ -118,7 +118,7 @@ impl Supplements {
         if additions.is_empty() {
             return Ok(false);
         }
-        let Additions { info, thumbnail, texts, has_link, .. } = additions;
+        let Additions { info, thumbnail, text_tracks, has_link, .. } = additions;
         let mut details = None;
         if let Some(path) = &info {
             let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
@@ -129,7 +129,7 @@ impl Supplements {
         }
         let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
         let later =
-            store_later_files(&self.blobs, &self.tools, &last, thumbnail.as_deref(), &texts, &journal)
+            store_later_files(&self.blobs, &self.tools, &last, thumbnail.as_deref(), &text_tracks, &journal)
                 .await?;
         let change = |manifest: &mut Manifest| {
             if let Some((file, meta, chapters)) = details {

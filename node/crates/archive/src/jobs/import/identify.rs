@@ -15,7 +15,7 @@ use horahora_import::{Found, complete_link};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe};
 use horahora_protocol::{VideoId, group::GroupId};
-use horahora_sources::{Fetched, Ingest};
+use horahora_sources::{Fetched, Ingest, TrackFile};
 use horahora_storage::{
     blobs::Blobs,
     db::Store,
@@ -214,8 +214,8 @@ impl Identifier {
 /// Returns the subtitles and the thumbnail that cannot be displayed, with the reasons. They are archived anyway.
 fn useless(files: &Fetched) -> Vec<(PathBuf, String)> {
     let mut all = Vec::new();
-    for (track, format, file) in &files.texts {
-        let is_danmaku = DANMAKU.contains(&track.as_str());
+    for TrackFile { lang, format, path: file } in &files.text_tracks {
+        let is_danmaku = DANMAKU.contains(&lang.as_str());
         let is_subtitles = !is_danmaku && SUBTITLES.contains(&format.as_str());
         if is_subtitles && file.metadata().is_ok_and(|found| found.len() > texts::BYTES as u64) {
             let limit = texts::BYTES >> 20;
@@ -229,9 +229,7 @@ fn useless(files: &Fetched) -> Vec<(PathBuf, String)> {
             // Other files have the same comments as the binary ones and as those that were converted to subtitles.
             // yt-dlp writes an empty list for videos without comments.
             let is_list = |start: Vec<u8>| start.trim_ascii() == b"[]" || danmaku::is_danmaku(&start);
-            format == "ass"
-                || track == danmaku::SEGMENTS
-                || read_start(file, DANMAKU_BYTES).is_ok_and(is_list)
+            format == "ass" || lang == danmaku::SEGMENTS || read_start(file, DANMAKU_BYTES).is_ok_and(is_list)
         } else {
             !is_subtitles || {
                 let bytes = read_text::read_bytes(file, texts::BYTES as u64).unwrap_or_default();

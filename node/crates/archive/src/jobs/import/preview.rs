@@ -249,8 +249,8 @@ fn damaged(failure: Failure) -> Failure {
 }
 
 fn previewed(found: Found, id: Option<VideoId>, standing: Standing, dir: &Path) -> PreviewedVideo {
-    let Fetched { media, info, thumbnail, texts, .. } = found.files;
-    let beside = info.into_iter().chain(thumbnail).chain(texts.into_iter().map(|(.., file)| file));
+    let Fetched { media, info, thumbnail, text_tracks, .. } = found.files;
+    let beside = info.into_iter().chain(thumbnail).chain(text_tracks.into_iter().map(|track| track.path));
     let beside = beside.map(|file| relative(&file, dir)).collect();
     let bytes = media.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();
     let files = media.iter().map(|file| relative(file, dir)).collect();

@@ -53,7 +53,7 @@ impl LocalFiles {
             opened.is_ok()
         };
         files.thumbnail = files.thumbnail.filter(&mut is_readable);
-        files.texts.retain(|(.., file)| is_readable(file));
+        files.text_tracks.retain(|track| is_readable(&track.path));
         let mut metadata = None;
         let described = copy.as_ref().and_then(|copy| serde_json::from_str(copy.described.as_ref()?).ok());
         if let Some(info) = files.info.take() {

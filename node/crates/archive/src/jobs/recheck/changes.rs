@@ -6,7 +6,7 @@ use horahora_protocol::{
     manifest::{Chapter, Manifest, Meta, TextTrack},
     missing::{MissingPart, Part},
 };
-use horahora_sources::{Fetched, PartOptions, add_details, is_placeholder, read_info};
+use horahora_sources::{Fetched, PartOptions, TrackFile, add_details, is_placeholder, read_info};
 use horahora_storage::tables::Code;
 use horahora_subtitles::replies::with_earlier;
 use serde_json::Value;
@@ -41,7 +41,7 @@ pub(super) struct Changes {
     /// The new info.json with all comments, if it has new details or comments, or belongs to new danmaku.
     pub(super) info: Option<Value>,
     pub(super) thumbnail: Option<PathBuf>,
-    pub(super) texts: Vec<(String, String, PathBuf)>,
+    pub(super) text_tracks: Vec<TrackFile>,
 }
 
 impl Archived {
@@ -92,14 +92,14 @@ impl Archived {
         let is_within = |chapter: &&Chapter| meta.duration_ms == 0 || chapter.at_ms < meta.duration_ms;
         let chapters: Vec<_> = offered.chapters.iter().filter(is_within).cloned().collect();
         let chapters = if chapters.is_empty() { manifest.chapters.clone() } else { chapters };
-        let (mut texts, mut has_danmaku) = (Vec::new(), false);
-        for text in &offered.fetched.texts {
+        let (mut text_tracks, mut has_danmaku) = (Vec::new(), false);
+        for file in &offered.fetched.text_tracks {
             // Danmaku that a site offers as subtitles are stored under another name.
-            let subtitles = manifest.subtitles.iter().filter(|track| track.lang == text.0);
+            let subtitles = manifest.subtitles.iter().filter(|track| track.lang == file.lang);
             let known = manifest.all_danmaku().map(|(_, track)| track).chain(subtitles);
-            if !has_content(known.map(|track| &track.file), &text.2)? {
-                has_danmaku |= DANMAKU.contains(&text.0.as_str());
-                texts.push(text.clone());
+            if !has_content(known.map(|track| &track.file), &file.path)? {
+                has_danmaku |= DANMAKU.contains(&file.lang.as_str());
+                text_tracks.push(file.clone());
             }
         }
         let thumbnail = match &offered.fetched.thumbnail {
@@ -118,7 +118,13 @@ impl Archived {
             || has_danmaku
             || chapters != manifest.chapters
             || has_new_details(&manifest.meta, &meta);
-        Ok(Changes { meta, chapters, info: (is_new && info.is_object()).then_some(info), thumbnail, texts })
+        Ok(Changes {
+            meta,
+            chapters,
+            info: (is_new && info.is_object()).then_some(info),
+            thumbnail,
+            text_tracks,
+        })
     }
 
     /// The parts that are missing after a check that downloaded `wanted`.
@@ -132,7 +138,7 @@ impl Archived {
         let mut missing: Vec<_> = offered.fetched.missing.iter().filter(matters).cloned().collect();
         for part in &self.missing {
             let has_arrived = |language: &String| {
-                offered.fetched.texts.iter().any(|(known, ..)| known == language)
+                offered.fetched.text_tracks.iter().any(|file| file.lang == *language)
                     || self.manifest.subtitles.iter().any(|track| track.lang == *language)
             };
             if wanted.skips(part.part) {
