@@ -4,7 +4,7 @@
 //! `walk` lists the files and `kinds` detects their types. `group` and `adopt` find out by name (`stems`) which files belong
 //! together, and `phone`, `desktop`, `dvd` and `hls` do that for Bilibili's programs, discs and saved streams. `describe` reads what the files
 //! say about a video. It finds ids with `ids` and `sites`, and metadata with `nfo`, `programs`, `lists` and `takeout`.
-//! `words` converts the metadata to yt-dlp's fields, and `texts` recognises subtitles and danmaku.
+//! `metadata` holds it in yt-dlp's fields, and `texts` recognises subtitles and danmaku.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -15,7 +15,6 @@ use std::{
 
 use horahora_protocol::VideoId;
 use horahora_sources::{Fetched, address, sites};
-use serde_json::Value;
 
 mod adopt;
 mod describe;
@@ -27,6 +26,7 @@ mod hls;
 mod ids;
 mod kinds;
 mod lists;
+mod metadata;
 mod nfo;
 mod phone;
 mod programs;
@@ -36,7 +36,6 @@ mod takeout;
 mod tests;
 mod texts;
 mod walk;
-mod words;
 
 use describe::{Described, LIST, NO_VIDEO, describe, describes_list};
 use file::{File, folder_name};
@@ -50,10 +49,10 @@ use walk::Depth;
 pub use desktop::padding;
 pub use dvd::are_title;
 pub(super) use ids::link_of_id;
+pub use metadata::{Field, Metadata};
 pub use phone::are_parts;
 pub use programs::of_record;
 pub use walk::system_folder;
-pub use words::complete_link;
 
 /// A video that was found in a folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,17 +65,17 @@ pub struct Found {
     pub url: Option<String>,
     /// The video's files, in their original location.
     pub files: Fetched,
-    /// Metadata in the fields of yt-dlp's info.json, if it comes from other sources.
-    pub described: Option<Value>,
+    /// The metadata from other sources than an info.json.
+    pub metadata: Option<Metadata>,
 }
 
 impl Found {
     /// Removes an id that belongs to another video, so that this one is identified by its content. `with_link` also removes the
     /// link in its metadata.
     pub fn forget_id(&mut self, with_link: bool) {
-        if let Some(Value::Object(words)) = &mut self.described {
-            let link: &[&str] = if with_link { &["webpage_url"] } else { &[] };
-            ["id", "extractor_key"].iter().chain(link).for_each(|word| _ = words.remove(*word));
+        if let Some(metadata) = &mut self.metadata {
+            let link = with_link.then_some(Field::WebpageUrl);
+            [Field::Id, Field::ExtractorKey].into_iter().chain(link).for_each(|field| metadata.remove(field));
         }
         // The new address keeps the video from being identified by its embedded link.
         let name = self.files.media.first().map(|file| folder_name(file)).unwrap_or_default();
@@ -189,7 +188,7 @@ fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
         (
             found.id.is_some(),
             found.files.info.is_some(),
-            found.described.is_some(),
+            found.metadata.is_some(),
             found.files.text_tracks.len(),
         )
     };

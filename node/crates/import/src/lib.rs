@@ -4,8 +4,8 @@ mod folder;
 mod link_file;
 
 pub use folder::system_folder;
-pub use folder::{Found, Left, Scan, is_beside_media, is_media, scan};
-pub use folder::{are_parts, are_title, complete_link, of_record, padding, without_quality};
+pub use folder::{Field, Found, Left, Metadata, Scan, is_beside_media, is_media, scan};
+pub use folder::{are_parts, are_title, of_record, padding, without_quality};
 pub use link_file::{
     Channel, FileError, HistoryEntry, HistoryNotes, LinkFile, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker,
     Watched, fingerprint, import_history, read_history, read_link_file, read_links,

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use horahora_import::Found;
+use horahora_import::{Field, Found};
 use horahora_ledger::{
     apply,
     catalogue::{Catalogue, Transaction},
@@ -134,7 +134,7 @@ pub(super) fn relative(path: &Path, dir: &Path) -> String {
 
 /// The link to a video's page, from its metadata.
 pub(super) fn link_of(found: &Found) -> Option<&str> {
-    let stated = found.described.as_ref().and_then(|metadata| metadata["webpage_url"].as_str());
+    let stated = found.metadata.as_ref().and_then(|metadata| metadata.get(Field::WebpageUrl));
     found.url.as_deref().or(stated).filter(|link| link.starts_with("http"))
 }
 

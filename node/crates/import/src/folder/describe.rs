@@ -19,17 +19,17 @@ use super::{
     ids::{Finder, Named, UsualNames},
     kinds::Kind,
     lists::Lists,
+    metadata::{Field, Metadata},
     nfo, programs,
     sites::{BILIBILI, YOUTUBE, of_link},
     texts,
-    words::{DATE, LINK, Words, put, put_all, put_id, put_part},
 };
 use crate::link_file::read_links;
 
 /// Maximum size of an info.json.
 const INFO_BYTES: u64 = 256 << 20;
 /// Maximum size of other files with metadata.
-const WORDS_BYTES: u64 = 32 << 20;
+const METADATA_BYTES: u64 = 32 << 20;
 /// Extensions of images that can be thumbnails, best first.
 const THUMBNAILS: [&str; 6] = ["webp", "png", "jpg", "jpeg", "jpe", "jfif"];
 /// Suffixes in the names of thumbnails, best first. Images with other suffixes are logos and similar.
@@ -81,13 +81,13 @@ struct VideoData {
     url: Option<String>,
     /// The languages of the subtitles in the right order, if it is known.
     languages: Vec<String>,
-    words: Words,
+    metadata: Metadata,
 }
 
 /// Reads the metadata of a video. Returns one entry for each of its copies.
 pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mut Scan) -> Vec<Described> {
-    let Video { stem, copies, beside, words } = video;
-    let mut data = VideoData { words, ..VideoData::default() };
+    let Video { stem, copies, beside, metadata } = video;
+    let mut data = VideoData { metadata, ..VideoData::default() };
     let first = copies.iter().flatten().next().map(|file| file.path.clone()).unwrap_or_default();
     let folder = folder_name(first.parent().unwrap_or(&first));
     let finder = Finder { archived: &lists.archived, usual };
@@ -100,17 +100,16 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     for beside in others {
         read(beside, &mut data, &mut tracks, scan);
     }
-    put_part(&mut data.words, &folder, &stem);
-    let date = named.as_ref().and_then(|named| named.date.as_deref());
-    put(&mut data.words, DATE, date.map(Value::from).as_ref());
+    data.metadata.add_part(&folder, &stem);
+    data.metadata.add(Field::Timestamp, named.as_ref().and_then(|named| named.date.as_deref()));
     let is_doubtful = complete(&mut data, named.as_ref(), lists, &first);
     let name = named.map(|named| named.title).filter(|title| !title.is_empty());
     let name = name.or_else(|| blu_ray_name(first.parent()?, &stem)).unwrap_or(stem);
     // File names can contain line breaks and tabs.
     let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-    let VideoData { info, is_incomplete, is_section, id, title, url, languages, words } = data;
+    let VideoData { info, is_incomplete, is_section, id, title, url, languages, metadata } = data;
     let is_known = info.is_some() && !is_incomplete;
-    let described = if is_known || words.is_empty() { None } else { Some(Value::Object(words)) };
+    let metadata = metadata.non_empty().filter(|_| !is_known);
     let (thumbnail, tracks) = (thumbnail(&pictures), text_tracks(tracks, &languages));
     let copy = |files: Vec<File>| {
         let media = files.into_iter().map(|file| file.path).collect();
@@ -122,7 +121,7 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
             missing: Vec::new(),
         };
         let (title, url) = (title.clone().unwrap_or_else(|| name.clone()), url.clone());
-        let mut found = Found { id: id.clone(), title, url, files, described: described.clone() };
+        let mut found = Found { id: id.clone(), title, url, files, metadata: metadata.clone() };
         if is_section {
             // With the id, the whole video would count as archived and never be downloaded.
             found.forget_id(true);
@@ -139,17 +138,16 @@ fn complete(data: &mut VideoData, named: Option<&Named>, lists: &Lists, file: &P
         data.id = data.id.take().or(certain);
         data.url = data.url.take().or_else(|| address_of(data.id.as_ref()));
         if data.is_incomplete {
-            data.title = data.title.take().or_else(|| data.words.get("title").and_then(text));
+            data.title = data.title.take().or_else(|| data.metadata.text(Field::Title));
         }
         return false;
     }
     if let Some(listed) = lists.files.get(file) {
-        put_all(&mut data.words, listed);
+        data.metadata.add_all(listed);
     }
-    let word = |words: &Words, word: &str| words.get(word).and_then(text);
-    let link = word(&data.words, LINK);
+    let link = data.metadata.text(Field::WebpageUrl);
     let by_link = link.as_deref().and_then(of_link);
-    let site = word(&data.words, "extractor_key").zip(word(&data.words, "id"));
+    let site = data.metadata.text(Field::ExtractorKey).zip(data.metadata.text(Field::Id));
     data.id = site.and_then(|(site, id)| VideoId::new(&site, &id).ok()).or(certain);
     let mut is_doubtful = false;
     if data.id.is_none() && by_link.is_some() {
@@ -163,11 +161,11 @@ fn complete(data: &mut VideoData, named: Option<&Named>, lists: &Lists, file: &P
     }
     if let Some(id) = &data.id {
         if let Some(record) = lists.records.get(id.site_id()).filter(|_| id.site() == YOUTUBE) {
-            put_all(&mut data.words, record);
+            data.metadata.add_all(record);
         }
-        put_id(&mut data.words, id);
+        data.metadata.add_id(id);
     }
-    data.title = word(&data.words, "title");
+    data.title = data.metadata.text(Field::Title);
     data.url = link.or_else(|| address_of(data.id.as_ref()));
     is_doubtful
 }
@@ -293,7 +291,7 @@ pub(super) fn describes_list(path: &Path) -> bool {
 fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks) -> Result<(), Unusable> {
     let unreadable = |error| format!("it cannot be read: {error}");
     let bytes =
-        read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
+        read_text::read_bytes(&file.path, METADATA_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
     let json = if file.ending == "json" { read_text::json(&bytes).unwrap_or_default() } else { Value::Null };
     if programs::is_info(&json) && data.info.is_none() {
         return read_info(&file.path, data);
@@ -302,7 +300,7 @@ fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks)
     let is_nicos = xml.contains("<nicovideo_thumb_response");
     let of_site = || if is_nicos { nfo::read(&xml) } else { None };
     if let Some(read) = programs::of_program(&json).or_else(of_site).or_else(|| programs::of_any(&json)) {
-        put_all(&mut data.words, &read);
+        data.metadata.add_all(&read);
         return Ok(());
     }
     let name = texts::language(rest);
@@ -317,22 +315,15 @@ fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks)
 fn read_note(file: &File, data: &mut VideoData) -> Result<(), Unusable> {
     let unreadable = |error| format!("it cannot be read: {error}; its video is imported without it");
     let bytes =
-        read_text::read_bytes(&file.path, WORDS_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
+        read_text::read_bytes(&file.path, METADATA_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
     match file.ending.as_str() {
         "nfo" => {
             let read = nfo::read(&read_text::decode(&bytes, None)).unwrap_or_default();
-            put_all(&mut data.words, &read);
+            data.metadata.add_all(&read);
         }
         // A link in it can lead to any video, such as the previous part.
-        "description" => {
-            let text = read_text::decode(&bytes, None);
-            put(&mut data.words, "description", Some(&text.trim().into()));
-        }
-        _ => put(
-            &mut data.words,
-            LINK,
-            read_links(&bytes).links.first().map(|link| link.as_str().into()).as_ref(),
-        ),
+        "description" => data.metadata.add(Field::Description, read_text::decode(&bytes, None).trim()),
+        _ => data.metadata.add(Field::WebpageUrl, read_links(&bytes).links.first().map(|link| link.as_str())),
     }
     Ok(())
 }

@@ -13,9 +13,9 @@ use super::{
     file::{File, folder_name},
     group::{Beside, Video},
     kinds::Kind,
+    metadata::{Field, Metadata},
     sites::BILIBILI,
     walk::Folder,
-    words::{DATE, Words, put, put_id},
 };
 
 /// Names of the description on Windows and macOS.
@@ -26,12 +26,12 @@ const PADDING: &[u8] = b"000000000";
 /// Bilibili's numbers for audio formats, which are in the file names.
 const AUDIO: std::ops::Range<u32> = 30_200..30_300;
 /// Maps fields of the description to those of info.json.
-const WORDS: [(&str, &str); 5] = [
-    ("uname", "uploader"),
-    ("uid", "uploader_id"),
-    ("pubdate", DATE),
-    ("duration", "duration"),
-    ("coverUrl", "thumbnail"),
+const FIELDS: [(&str, Field); 5] = [
+    ("/uname", Field::Uploader),
+    ("/uid", Field::UploaderId),
+    ("/pubdate", Field::Timestamp),
+    ("/duration", Field::Duration),
+    ("/coverUrl", Field::Thumbnail),
 ];
 
 /// Removes the program's videos from the folders and returns them.
@@ -66,7 +66,7 @@ pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
         });
         let beside = beside.collect();
         let stem = folder_name(&folder.path);
-        videos.push(Video { stem, copies: vec![copy], beside, words: words(&info, has_parts) });
+        videos.push(Video { stem, copies: vec![copy], beside, metadata: metadata(&info, has_parts) });
     }
     videos
 }
@@ -91,20 +91,18 @@ fn is_danmaku(name: &str) -> bool {
 }
 
 /// Converts the description to the fields of info.json. Parts are named as by yt-dlp.
-fn words(info: &Value, has_parts: bool) -> Words {
-    let mut words = Words::new();
+fn metadata(info: &Value, has_parts: bool) -> Metadata {
+    let mut metadata = Metadata::default();
     let (title, number) = (text(&info["title"]).unwrap_or_default(), info["p"].as_u64().unwrap_or(1));
     let id = text(&info["bvid"]).map(|id| if has_parts { format!("{id}_p{number}") } else { id });
     if let Some(id) = id.and_then(|id| VideoId::new(BILIBILI, &id).ok()) {
-        put_id(&mut words, &id);
+        metadata.add_id(&id);
     }
     let whole = text(&info["groupTitle"]).filter(|_| has_parts);
     let title = whole.map_or(title.clone(), |whole| format!("{whole} p{number:02} {title}"));
-    put(&mut words, "title", Some(&title.into()));
-    for (field, word) in WORDS {
-        put(&mut words, word, Some(&info[field]));
-    }
-    words
+    metadata.add(Field::Title, title);
+    metadata.add_from(info, &FIELDS);
+    metadata
 }
 
 /// Returns the number of bytes that the program wrote in front of a media file.
@@ -131,8 +129,8 @@ mod tests {
             "title": "歌 p02 第二话", "uploader": "兔", "uploader_id": "7", "timestamp": 1_310_454_000, "upload_date": "20110712",
             "duration": 60,
         });
-        assert_eq!(Value::Object(words(&info, true)), expected);
-        assert_eq!(words(&info, false)["title"], "第二话");
+        assert_eq!(json!(metadata(&info, true)), expected);
+        assert_eq!(metadata(&info, false).get(Field::Title), Some("第二话"));
         assert!(is_danmaku("dm12") && !is_danmaku("dm") && !is_danmaku("dmg1"));
     }
 

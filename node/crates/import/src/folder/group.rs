@@ -10,8 +10,8 @@ use super::{
     file::File,
     ids::has_id,
     kinds::{self, Kind},
+    metadata::Metadata,
     stems::Stems,
-    words::Words,
 };
 
 /// Suffixes that yt-dlp and nndownload add to the names of unfinished videos.
@@ -30,7 +30,7 @@ pub(super) struct Video {
     pub(super) copies: Vec<Vec<File>>,
     pub(super) beside: Vec<Beside>,
     /// Metadata that is already known.
-    pub(super) words: Words,
+    pub(super) metadata: Metadata,
 }
 
 /// A file that belongs to a video.

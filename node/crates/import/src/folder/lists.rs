@@ -15,22 +15,22 @@ use super::{
     file::{File, head},
     group::Video,
     ids::{Archived, read_archive},
-    programs::{of_program, put_comments},
+    metadata::{Field, Metadata},
+    programs::{add_comments, of_program},
     takeout::Takeout,
-    words::{DATE, LINK, Words, put, put_all},
 };
 
 /// Maximum size of a list.
 const LIST_BYTES: u64 = 1 << 30;
 /// Maps the fields of PeerTube's exports to those of info.json.
-const PEERTUBE: [(&str, &str); 7] = [
-    ("/name", "title"),
-    ("/description", "description"),
-    ("/publishedAt", DATE),
-    ("/tags", "tags"),
-    ("/duration", "duration"),
-    ("/channel/name", "uploader"),
-    ("/url", LINK),
+const PEERTUBE: [(&str, Field); 7] = [
+    ("/name", Field::Title),
+    ("/description", Field::Description),
+    ("/publishedAt", Field::Timestamp),
+    ("/tags", Field::Tags),
+    ("/duration", Field::Duration),
+    ("/channel/name", Field::Uploader),
+    ("/url", Field::WebpageUrl),
 ];
 const KEEPS: &str = "it is a program's list of downloads";
 
@@ -40,9 +40,9 @@ pub(super) struct Lists {
     /// The site of each id.
     pub(super) archived: Archived,
     /// Metadata by file.
-    pub(super) files: HashMap<PathBuf, Words>,
+    pub(super) files: HashMap<PathBuf, Metadata>,
     /// Metadata of YouTube videos by id.
-    pub(super) records: HashMap<String, Words>,
+    pub(super) records: HashMap<String, Metadata>,
     takeout: Takeout,
 }
 
@@ -63,8 +63,8 @@ impl Lists {
     /// Finds the metadata of files that are named after the titles in a list.
     pub(super) fn find_titles(&mut self, videos: &[Video]) {
         for file in videos.iter().flat_map(|video| video.copies.iter().flatten()) {
-            if let Some(words) = self.takeout.find(&file.path, &file.stem) {
-                self.files.entry(file.path.clone()).or_insert(words);
+            if let Some(metadata) = self.takeout.find(&file.path, &file.stem) {
+                self.files.entry(file.path.clone()).or_insert(metadata);
             }
         }
     }
@@ -98,12 +98,12 @@ impl Lists {
     fn read_ytdl_sub(&mut self, file: &File, bytes: &[u8]) -> bool {
         let Ok(Value::Object(all)) = read_text::json(bytes) else { return false };
         for (id, entry) in &all {
-            let mut words = Words::new();
-            put(&mut words, "id", Some(&id.as_str().into()));
-            put(&mut words, "extractor_key", Some(&entry["extractor"]));
-            put(&mut words, DATE, Some(&entry["upload_date"]));
+            let mut metadata = Metadata::default();
+            metadata.add(Field::Id, id.as_str());
+            metadata
+                .add_from(entry, &[("/extractor", Field::ExtractorKey), ("/upload_date", Field::Timestamp)]);
             for name in entry["file_names"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-                self.files.insert(file.folder().join(name), words.clone());
+                self.files.insert(file.folder().join(name), metadata.clone());
             }
         }
         !all.is_empty()
@@ -115,11 +115,9 @@ impl Lists {
         let known = self.files.len();
         for video in json["videos"].as_array().into_iter().flatten() {
             let Some(path) = video["archiveFiles"]["videoFile"].as_str() else { continue };
-            let mut words = Words::new();
-            for (from, word) in PEERTUBE {
-                put(&mut words, word, video.pointer(from));
-            }
-            self.files.insert(without_dots(&file.folder().join(path)), words);
+            let mut metadata = Metadata::default();
+            metadata.add_from(video, &PEERTUBE);
+            self.files.insert(without_dots(&file.folder().join(path)), metadata);
         }
         self.files.len() > known
     }
@@ -131,9 +129,9 @@ impl Lists {
             let Some(id) = text(&record["youtube_id"]) else { continue };
             let known = self.records.entry(id).or_default();
             if record["comment_comments"].is_array() {
-                put_comments(known, &record);
-            } else if let Some(words) = of_program(&record) {
-                put_all(known, &words);
+                add_comments(known, &record);
+            } else if let Some(metadata) = of_program(&record) {
+                known.add_all(&metadata);
             }
         }
         true

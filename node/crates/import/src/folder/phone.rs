@@ -9,16 +9,16 @@ use std::{
 use horahora_protocol::VideoId;
 use horahora_sources::fields::text;
 use horahora_system::read_text;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
     Scan,
     file::{File, folder_name},
     group::{Beside, Video},
     kinds::Kind,
+    metadata::{Field, Metadata},
     sites::{BILIBILI, BILIBILI_SHOW, bv_of},
     walk::Folder,
-    words::{LINK, Words, put, put_id},
 };
 
 const ENTRY: &str = "entry.json";
@@ -26,8 +26,8 @@ const ENTRY_BYTES: u64 = 4 << 20;
 const UNFINISHED: &str =
     "the phone has not finished its download; finish it there, then import the folder again";
 /// Maps fields of `entry.json` to those of info.json.
-const WORDS: [(&str, &str); 3] =
-    [("owner_name", "uploader"), ("owner_id", "uploader_id"), ("cover", "thumbnail")];
+const FIELDS: [(&str, Field); 3] =
+    [("/owner_name", Field::Uploader), ("/owner_id", Field::UploaderId), ("/cover", Field::Thumbnail)];
 
 /// Removes the app's videos from the folders and returns them.
 pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
@@ -44,9 +44,9 @@ pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
             continue;
         }
         let video = videos.entry(top.to_owned()).or_insert_with(|| {
-            let words = entry.map(|entry| describe(entry, &pages)).unwrap_or_default();
+            let metadata = entry.map(|entry| describe(entry, &pages)).unwrap_or_default();
             let stem = folder_name(if entry.is_some() { top } else { top.parent().unwrap_or(top) });
-            Video { stem, copies: Vec::new(), beside: Vec::new(), words }
+            Video { stem, copies: Vec::new(), beside: Vec::new(), metadata }
         });
         video.copies.push(copy);
     }
@@ -128,16 +128,16 @@ fn bv(entry: &Value) -> Option<String> {
 }
 
 /// Converts `entry.json` to the fields of info.json. Parts are named as by yt-dlp.
-fn describe(entry: &Value, pages: &HashMap<String, u64>) -> Words {
-    let mut words = Words::new();
+fn describe(entry: &Value, pages: &HashMap<String, u64>) -> Metadata {
+    let mut metadata = Metadata::default();
     let title = text(&entry["title"]).unwrap_or_default();
     let (episode, page) = (&entry["ep"], &entry["page_data"]);
     let title = if let Some(id) = text(&episode["episode_id"]) {
         if let Ok(id) = VideoId::new(BILIBILI_SHOW, &id) {
-            put_id(&mut words, &id);
+            metadata.add_id(&id);
         }
-        put(&mut words, LINK, Some(&format!("https://www.bilibili.com/bangumi/play/ep{id}").into()));
-        put(&mut words, "series", Some(&title.as_str().into()));
+        metadata.add(Field::WebpageUrl, format!("https://www.bilibili.com/bangumi/play/ep{id}"));
+        metadata.add(Field::Series, title.as_str());
         let parts = [Some(title), text(&episode["index"]), text(&episode["index_title"])];
         parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
     } else {
@@ -146,29 +146,28 @@ fn describe(entry: &Value, pages: &HashMap<String, u64>) -> Words {
         let has_parts = id.as_ref().is_some_and(|(has_parts, _)| *has_parts);
         let id = id.map(|(_, id)| if has_parts { format!("{id}_p{number}") } else { id });
         if let Some(id) = id.and_then(|id| VideoId::new(BILIBILI, &id).ok()) {
-            put_id(&mut words, &id);
+            metadata.add_id(&id);
         }
         let part = text(&page["part"]).unwrap_or_default();
         if has_parts { format!("{title} p{number:02} {part}") } else { title }
     };
-    put(&mut words, "title", Some(&title.trim().into()));
-    for (field, word) in WORDS {
-        put(&mut words, word, Some(&entry[field]));
-    }
-    if let Some(ms) = entry["total_time_milli"].as_u64().filter(|ms| *ms > 0) {
-        put(&mut words, "duration", Some(&json!(ms as f64 / 1000.0)));
-    }
-    words
+    metadata.add(Field::Title, title.trim());
+    metadata.add_from(entry, &FIELDS);
+    let ms = entry["total_time_milli"].as_u64().filter(|ms| *ms > 0);
+    metadata.add(Field::Duration, ms.map(|ms| ms as f64 / 1000.0));
+    metadata
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn described(entry: &Value, others: &[Value]) -> Value {
         let all = others.iter().chain([entry]).enumerate();
         let entries = all.map(|(number, entry)| (PathBuf::from(number.to_string()), entry.clone())).collect();
-        Value::Object(describe(entry, &pages(&entries)))
+        json!(describe(entry, &pages(&entries)))
     }
 
     #[test]

@@ -4,9 +4,9 @@ use horahora_protocol::VideoId;
 use horahora_sources::fields::text;
 use horahora_subtitles::replies::text_of;
 use horahora_system::{links, read_text};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use super::words::{DATE, LINK, Words, put, put_id};
+use super::metadata::{Field, Metadata};
 
 /// A program with its own JSON format.
 struct Program {
@@ -14,7 +14,7 @@ struct Program {
     marks: [&'static str; 2],
     site: &'static str,
     /// Maps its fields to those of info.json.
-    fields: &'static [(&'static str, &'static str)],
+    fields: &'static [(&'static str, Field)],
 }
 
 const PROGRAMS: [Program; 3] = [
@@ -23,18 +23,18 @@ const PROGRAMS: [Program; 3] = [
         marks: ["/youtube_id", "/title"],
         site: "youtube",
         fields: &[
-            ("/youtube_id", "id"),
-            ("/title", "title"),
-            ("/description", "description"),
-            ("/tags", "tags"),
-            ("/category", "categories"),
-            ("/published", DATE),
-            ("/player/duration", "duration"),
-            ("/stats/view_count", "view_count"),
-            ("/stats/like_count", "like_count"),
-            ("/channel/channel_name", "uploader"),
-            ("/channel/channel_id", "channel_id"),
-            ("/vid_thumb_url", "thumbnail"),
+            ("/youtube_id", Field::Id),
+            ("/title", Field::Title),
+            ("/description", Field::Description),
+            ("/tags", Field::Tags),
+            ("/category", Field::Categories),
+            ("/published", Field::Timestamp),
+            ("/player/duration", Field::Duration),
+            ("/stats/view_count", Field::ViewCount),
+            ("/stats/like_count", Field::LikeCount),
+            ("/channel/channel_name", Field::Uploader),
+            ("/channel/channel_id", Field::ChannelId),
+            ("/vid_thumb_url", Field::Thumbnail),
         ],
     },
     // nndownload.
@@ -42,19 +42,19 @@ const PROGRAMS: [Program; 3] = [
         marks: ["/document_url", "/id"],
         site: "niconico",
         fields: &[
-            ("/id", "id"),
-            ("/title", "title"),
-            ("/description", "description"),
-            ("/tags", "tags"),
-            ("/published", DATE),
-            ("/duration", "duration"),
-            ("/view_count", "view_count"),
-            ("/like_count", "like_count"),
-            ("/comment_count", "comment_count"),
-            ("/uploader", "uploader"),
-            ("/uploader_id", "uploader_id"),
-            ("/thumbnail_url", "thumbnail"),
-            ("/document_url", LINK),
+            ("/id", Field::Id),
+            ("/title", Field::Title),
+            ("/description", Field::Description),
+            ("/tags", Field::Tags),
+            ("/published", Field::Timestamp),
+            ("/duration", Field::Duration),
+            ("/view_count", Field::ViewCount),
+            ("/like_count", Field::LikeCount),
+            ("/comment_count", Field::CommentCount),
+            ("/uploader", Field::Uploader),
+            ("/uploader_id", Field::UploaderId),
+            ("/thumbnail_url", Field::Thumbnail),
+            ("/document_url", Field::WebpageUrl),
         ],
     },
     // Bilibili's own API. Several programs save its responses.
@@ -62,16 +62,16 @@ const PROGRAMS: [Program; 3] = [
         marks: ["/bvid", "/owner/mid"],
         site: "bilibili",
         fields: &[
-            ("/bvid", "id"),
-            ("/title", "title"),
-            ("/desc", "description"),
-            ("/pubdate", DATE),
-            ("/duration", "duration"),
-            ("/stat/view", "view_count"),
-            ("/stat/like", "like_count"),
-            ("/owner/name", "uploader"),
-            ("/owner/mid", "uploader_id"),
-            ("/pic", "thumbnail"),
+            ("/bvid", Field::Id),
+            ("/title", Field::Title),
+            ("/desc", Field::Description),
+            ("/pubdate", Field::Timestamp),
+            ("/duration", Field::Duration),
+            ("/stat/view", Field::ViewCount),
+            ("/stat/like", Field::LikeCount),
+            ("/owner/name", Field::Uploader),
+            ("/owner/mid", Field::UploaderId),
+            ("/pic", Field::Thumbnail),
         ],
     },
 ];
@@ -89,24 +89,24 @@ const COMMENTS: [(&str, &str); 9] = [
 ];
 
 /// Common field names of unknown programs, best one first.
-const COMMON: [(&str, &str); 17] = [
-    ("title", "title"),
-    ("fulltitle", "title"),
-    ("description", "description"),
-    ("uploader", "uploader"),
-    ("author", "uploader"),
-    ("channel", "uploader"),
-    ("uploader_id", "uploader_id"),
-    ("timestamp", DATE),
-    ("upload_date", DATE),
-    ("published", DATE),
-    ("date", DATE),
-    ("duration", "duration"),
-    ("tags", "tags"),
-    ("thumbnail", "thumbnail"),
-    ("webpage_url", LINK),
-    ("source_url", LINK),
-    ("url", LINK),
+const COMMON: [(&str, Field); 17] = [
+    ("title", Field::Title),
+    ("fulltitle", Field::Title),
+    ("description", Field::Description),
+    ("uploader", Field::Uploader),
+    ("author", Field::Uploader),
+    ("channel", Field::Uploader),
+    ("uploader_id", Field::UploaderId),
+    ("timestamp", Field::Timestamp),
+    ("upload_date", Field::Timestamp),
+    ("published", Field::Timestamp),
+    ("date", Field::Timestamp),
+    ("duration", Field::Duration),
+    ("tags", Field::Tags),
+    ("thumbnail", Field::Thumbnail),
+    ("webpage_url", Field::WebpageUrl),
+    ("source_url", Field::WebpageUrl),
+    ("url", Field::WebpageUrl),
 ];
 
 /// Whether the JSON already has the format of an info.json.
@@ -116,21 +116,22 @@ pub(super) fn is_info(json: &Value) -> bool {
 }
 
 /// Reads the metadata from any JSON that contains a title.
-pub(super) fn of_any(json: &Value) -> Option<Words> {
+pub(super) fn of_any(json: &Value) -> Option<Metadata> {
     if text(&json["title"]).is_none() {
         return of_post(json);
     }
-    let mut words = Words::new();
-    for (from, word) in COMMON {
+    let mut metadata = Metadata::default();
+    for (from, field) in COMMON {
         // The link of a media file is not the link of the video's page.
-        let is_right = |value: &&Value| word != LINK || value.as_str().is_some_and(links::is_known_site);
-        put(&mut words, word, text(&json[from]).and(Some(&json[from])).filter(is_right));
+        let is_right =
+            |value: &&Value| field != Field::WebpageUrl || value.as_str().is_some_and(links::is_known_site);
+        metadata.add(field, text(&json[from]).and(Some(&json[from])).filter(is_right).cloned());
     }
-    Some(words)
+    Some(metadata)
 }
 
 /// Reads the metadata of a post without a title, as gallery-dl saves it. The first line of its text becomes the title.
-fn of_post(json: &Value) -> Option<Words> {
+fn of_post(json: &Value) -> Option<Metadata> {
     let first = |keys: &[&str]| keys.iter().find_map(|key| json.pointer(key).and_then(text));
     let (site, content) =
         (first(&["/category"])?, first(&["/content", "/description", "/caption", "/desc"])?);
@@ -146,19 +147,19 @@ fn of_post(json: &Value) -> Option<Words> {
         Some(number) => format!("{line} ({number})"),
         None => line.to_owned(),
     });
-    let mut words = Words::new();
-    put(&mut words, "title", title.map(Value::from).as_ref());
-    put(&mut words, "description", Some(&content.as_str().into()));
-    put(&mut words, "uploader", nick.or_else(|| name.clone()).map(Value::from).as_ref());
-    put(&mut words, "uploader_id", name.clone().map(Value::from).as_ref());
-    put(&mut words, DATE, json.get("date"));
-    put(&mut words, "tags", json.get("tags").or(json.get("hashtags")));
-    put(&mut words, LINK, link.map(Value::from).as_ref());
-    Some(words)
+    let mut metadata = Metadata::default();
+    metadata.add(Field::Title, title);
+    metadata.add(Field::Description, content);
+    metadata.add(Field::Uploader, nick.or_else(|| name.clone()));
+    metadata.add(Field::UploaderId, name);
+    metadata.add(Field::Timestamp, json["date"].clone());
+    metadata.add(Field::Tags, json.get("tags").or(json.get("hashtags")).cloned());
+    metadata.add(Field::WebpageUrl, link);
+    Some(metadata)
 }
 
 /// Reads the metadata from the JSON of a known program.
-pub(super) fn of_program(json: &Value) -> Option<Words> {
+pub(super) fn of_program(json: &Value) -> Option<Metadata> {
     let (video, comments) = match json {
         // Tube Archivist embeds all of its records, and Bilibili wraps its responses.
         Value::Object(all) if all.contains_key("video") => (&json["video"], &json["comments"]),
@@ -167,25 +168,21 @@ pub(super) fn of_program(json: &Value) -> Option<Words> {
     };
     let has = |mark: &&str| video.pointer(mark).and_then(text).is_some();
     let program = PROGRAMS.iter().find(|program| program.marks.iter().all(has))?;
-    let mut words = Words::new();
-    for (from, word) in program.fields {
-        put(&mut words, word, video.pointer(from));
-    }
+    let mut metadata = Metadata::default();
+    metadata.add_from(video, program.fields);
     if program.site == "niconico" {
         // nndownload writes the tags as Python prints a list, and the description as HTML.
-        if let Some(tags) =
-            words.get("tags").and_then(Value::as_str).filter(|tags| tags.starts_with('[')).map(python_list)
-        {
-            words.insert("tags".to_owned(), tags.into());
+        if let Some(tags) = metadata.get(Field::Tags).filter(|tags| tags.starts_with('[')).map(python_list) {
+            metadata.set(Field::Tags, tags);
         }
-        if let Some(html) = words.get("description").and_then(Value::as_str).map(text_of) {
-            words.insert("description".to_owned(), html.into());
+        if let Some(description) = metadata.get(Field::Description).map(text_of) {
+            metadata.set(Field::Description, description);
         }
     }
-    let id = words.get("id").and_then(text).and_then(|id| VideoId::new(program.site, &id).ok())?;
-    put_id(&mut words, &id);
-    put_comments(&mut words, comments);
-    Some(words)
+    let id = VideoId::new(program.site, &metadata.text(Field::Id)?).ok()?;
+    metadata.add_id(&id);
+    add_comments(&mut metadata, comments);
+    Some(metadata)
 }
 
 /// Reads a list of texts as Python prints it: `['a', "it's"]`.
@@ -203,22 +200,22 @@ fn python_list(text: &str) -> Vec<String> {
 }
 
 /// Adds the comments that Tube Archivist stored for a video.
-pub(super) fn put_comments(words: &mut Words, record: &Value) {
+pub(super) fn add_comments(metadata: &mut Metadata, record: &Value) {
     let comment = |comment: &Value| {
-        let field = |(from, word): &(&str, &str)| {
+        let field = |(from, to): &(&str, &str)| {
             let value = comment.get(format!("comment_{from}")).filter(|value| !value.is_null())?;
-            Some(((*word).to_owned(), value.clone()))
+            Some(((*to).to_owned(), value.clone()))
         };
-        let fields: Words = COMMENTS.iter().filter_map(field).collect();
+        let fields: Map<_, _> = COMMENTS.iter().filter_map(field).collect();
         (!fields.is_empty()).then_some(Value::Object(fields))
     };
     let comments: Value =
         record["comment_comments"].as_array().into_iter().flatten().filter_map(comment).collect();
-    put(words, "comments", Some(&comments));
+    metadata.add(Field::Comments, comments);
 }
 
 /// Reads the metadata that Tube Archivist embeds in videos.
-pub fn of_record(json: &str) -> Option<Words> {
+pub fn of_record(json: &str) -> Option<Metadata> {
     of_program(&read_text::json(json.as_bytes()).ok()?)
 }
 
@@ -228,8 +225,8 @@ mod tests {
 
     use super::*;
 
-    fn words(json: &Value) -> Value {
-        of_program(json).map_or(Value::Null, Value::Object)
+    fn read(json: &Value) -> Value {
+        json!(of_program(json))
     }
 
     #[test]
@@ -238,9 +235,9 @@ mod tests {
             "document_url": "https://www.nicovideo.jp/watch/sm9", "id": "sm9", "title": "A",
             "tags": r#"['陰陽師', "it's", 'a, b', 'c\'d']"#, "description": "one<br>two <a href=\"x\">sm10</a>",
         });
-        let words = words(&video);
-        assert_eq!(words["tags"], json!(["陰陽師", "it's", "a, b", "c'd"]));
-        assert_eq!(words["description"], "one\ntwo sm10");
+        let metadata = read(&video);
+        assert_eq!(metadata["tags"], json!(["陰陽師", "it's", "a, b", "c'd"]));
+        assert_eq!(metadata["description"], "one\ntwo sm10");
         assert_eq!(python_list("no list"), Vec::<String>::new());
     }
 
@@ -256,7 +253,7 @@ mod tests {
             "title": "A film", "upload_date": "20091025", "tags": ["a"], "duration": 212, "uploader": "One",
             "channel_id": "UCuAXFkgsw1L7xaCfnd5JJOw", "comments": [{ "id": "k", "text": "Hi", "parent": "root" }],
         });
-        assert_eq!(words(&json!({ "video": video, "comments": comments, "version": "v0.5" })), expected);
+        assert_eq!(read(&json!({ "video": video, "comments": comments, "version": "v0.5" })), expected);
     }
 
     #[test]
@@ -269,9 +266,9 @@ mod tests {
             "id": "sm9", "extractor_key": "niconico", "webpage_url": "https://www.nicovideo.jp/watch/sm9", "title": "豪血寺",
             "upload_date": "20070305", "timestamp": 1_173_108_780, "uploader": "中の", "uploader_id": 4, "tags": ["陰陽師"],
         });
-        assert_eq!(words(&json), expected);
+        assert_eq!(read(&json), expected);
         for other in [json!({ "id": "sm9" }), json!([1]), json!("text"), json!({ "data": [] })] {
-            assert_eq!(words(&other), Value::Null);
+            assert_eq!(read(&other), Value::Null);
         }
     }
 
@@ -284,7 +281,7 @@ mod tests {
         let expected = json!({
             "title": 1984, "uploader": "One", "upload_date": "20091025", "tags": ["a"], "webpage_url": "https://vimeo.com/1",
         });
-        assert_eq!(of_any(&json).map(Value::Object), Some(expected));
+        assert_eq!(json!(of_any(&json)), expected);
         assert_eq!(of_any(&json!([{ "title": "a" }])), None);
     }
 
@@ -298,11 +295,11 @@ mod tests {
             "title": "A cat", "description": "A cat\nhttps://t.co/x", "uploader": "Jack", "uploader_id": "jack", "tags": ["cat"],
             "upload_date": "20200102", "timestamp": 1_577_934_245, "webpage_url": "https://twitter.com/jack/status/1234",
         });
-        assert_eq!(of_any(&json).map(Value::Object), Some(expected));
+        assert_eq!(json!(of_any(&json)), expected);
         assert_eq!(of_any(&json!({ "category": "twitter" })), None);
         let second = json!({ "category": "twitter", "tweet_id": 1, "num": 2, "count": 3, "content": "Cats", "author": { "name": "jack" } });
         let expected =
             json!({ "title": "Cats (2)", "description": "Cats", "uploader": "jack", "uploader_id": "jack" });
-        assert_eq!(of_any(&second).map(Value::Object), Some(expected));
+        assert_eq!(json!(of_any(&second)), expected);
     }
 }

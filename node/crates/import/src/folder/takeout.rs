@@ -13,8 +13,8 @@ use horahora_system::read_text;
 
 use super::{
     file::File,
+    metadata::{Field, Metadata},
     sites::YOUTUBE,
-    words::{DATE, Words, put, put_id},
 };
 
 /// Maximum size of a table.
@@ -62,7 +62,7 @@ impl Takeout {
     }
 
     /// Returns the metadata of a video file, if exactly one upload has its name as title.
-    pub(super) fn find(&self, path: &Path, stem: &str) -> Option<Words> {
+    pub(super) fn find(&self, path: &Path, stem: &str) -> Option<Metadata> {
         let name = letters(stem);
         let near = || self.uploads.iter().filter(|upload| path.starts_with(&upload.root));
         // A folder can contain several exports of the same videos.
@@ -76,19 +76,15 @@ impl Takeout {
         Some(self.describe(upload, title))
     }
 
-    fn describe(&self, upload: &Upload, title: &str) -> Words {
-        let mut words = Words::new();
-        put_id(&mut words, &upload.id);
-        put(&mut words, "title", Some(&title.into()));
+    fn describe(&self, upload: &Upload, title: &str) -> Metadata {
+        let mut metadata = Metadata::default();
+        metadata.add_id(&upload.id);
+        metadata.add(Field::Title, title);
         let cells = || upload.header.iter().zip(&upload.row).filter(|(_, cell)| !cell.trim().is_empty());
         // The video was created first and published later.
-        put(
-            &mut words,
-            DATE,
-            cells().map(|(_, cell)| cell).filter(|cell| is_time(cell)).max().map(Into::into).as_ref(),
-        );
+        metadata.add(Field::Timestamp, cells().map(|(_, cell)| cell).filter(|cell| is_time(cell)).max());
         let tags = cells().filter(|(name, _)| name.ends_with(|last: char| last.is_ascii_digit()));
-        put(&mut words, "tags", Some(&tags.map(|(_, tag)| tag).collect()));
+        metadata.add(Field::Tags, tags.map(|(_, tag)| tag).collect::<Vec<_>>());
         let by_name =
             cells().find(|(name, _)| name.to_lowercase().starts_with("video description (original"));
         // In other languages, the longest text is usually the description.
@@ -96,12 +92,12 @@ impl Takeout {
         let is_english = upload.header.iter().any(|name| name.eq_ignore_ascii_case("video id"));
         let longest = || texts().max_by_key(|(_, cell)| cell.len()).filter(|_| !is_english);
         let description = by_name.or_else(longest);
-        put(&mut words, "description", description.map(|(_, cell)| cell.into()).as_ref());
+        metadata.add(Field::Description, description.map(|(_, cell)| cell));
         if let Some(channel) = upload.row.iter().find(|cell| address::is_channel_id(cell)) {
-            put(&mut words, "channel_id", Some(&channel.into()));
-            put(&mut words, "uploader", self.channels.get(channel).map(|name| name.as_str().into()).as_ref());
+            metadata.add(Field::ChannelId, channel);
+            metadata.add(Field::Uploader, self.channels.get(channel).cloned());
         }
-        words
+        metadata
     }
 }
 
@@ -170,8 +166,9 @@ mod tests {
             let id = |id: &str| Some(format!("youtube:{id}"));
             assert_eq!(ids, [id("dQw4w9WgXcQ"), None, id("jNQXAC9IVRw"), None], "{header}");
             assert_eq!(found[2].title, "Me at the \"zoo\": 1/2");
-            let words = found[2].described.as_ref().unwrap();
-            let details = ["description", "uploader", "tags", "upload_date"].map(|word| words[word].clone());
+            let metadata = json!(found[2].metadata);
+            let details =
+                ["description", "uploader", "tags", "upload_date"].map(|field| metadata[field].clone());
             assert_eq!(details, [json!("About, it"), json!("Jawed"), json!(["zoo"]), json!("20181202")]);
         }
     }

@@ -69,8 +69,8 @@ impl Folder {
     }
 }
 
-fn described(scan: &Scan, at: usize) -> &Value {
-    scan.videos[at].described.as_ref().unwrap()
+fn described(scan: &Scan, at: usize) -> Value {
+    json!(scan.videos[at].metadata.as_ref().unwrap())
 }
 
 #[test]
@@ -149,9 +149,9 @@ fn folders_of_tube_archivist_are_read() {
     ];
     assert_eq!(folder.videos(), expected);
     let scan = folder.scan();
-    let words = described(&scan, 0);
+    let metadata = described(&scan, 0);
     assert_eq!(
-        (&words["upload_date"], &words["uploader"], &words["comments"][0]["text"]),
+        (&metadata["upload_date"], &metadata["uploader"], &metadata["comments"][0]["text"]),
         (&json!("20091025"), &json!("One"), &json!("Hi"))
     );
 }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use horahora_import::{Found, complete_link};
+use horahora_import::{Field, Found, Metadata};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe};
 use horahora_protocol::{VideoId, group::GroupId};
@@ -312,9 +312,9 @@ pub(in crate::jobs) async fn readable(
 async fn read_tags(tools: &Toolset, found: &mut Found) {
     let Some(file) = found.files.media.first().filter(|_| found.files.info.is_none()) else { return };
     let tags = probe::tags(tools, file).await;
-    found.described = info::describe(found.described.take(), &tags);
-    found.described.iter_mut().for_each(complete_link);
-    let title = found.described.as_ref().and_then(|metadata| metadata["title"].as_str());
+    found.metadata = info::describe(found.metadata.take(), &tags);
+    found.metadata.iter_mut().for_each(Metadata::complete_link);
+    let title = found.metadata.as_ref().and_then(|metadata| metadata.get(Field::Title));
     if let Some(title) = title.map(str::to_owned) {
         found.title = title;
     }
@@ -323,13 +323,12 @@ async fn read_tags(tools: &Toolset, found: &mut Found) {
 #[cfg(test)]
 mod tests {
     use horahora_sources::Fetched;
-    use serde_json::json;
 
     use super::*;
 
     fn found(media: &Path) -> Found {
         let files = Fetched { media: vec![media.to_owned()], ..Fetched::default() };
-        Found { id: None, title: "a".to_owned(), url: None, files, described: None }
+        Found { id: None, title: "a".to_owned(), url: None, files, metadata: None }
     }
 
     #[tokio::test]
@@ -349,7 +348,7 @@ mod tests {
     fn the_link_comes_from_the_url_or_the_metadata() {
         let mut found = found(Path::new("/a.mp4"));
         assert_eq!(link_of(&found), None);
-        found.described = Some(json!({ "webpage_url": "https://a.example/1" }));
+        found.metadata.insert(Metadata::default()).set(Field::WebpageUrl, "https://a.example/1");
         assert_eq!(link_of(&found), Some("https://a.example/1"));
         found.url = Some("file:a.mp4".to_owned());
         assert_eq!(link_of(&found), None);

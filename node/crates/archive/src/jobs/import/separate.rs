@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
-use horahora_import::{Found, without_quality};
+use horahora_import::{Field, Found, Metadata, without_quality};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::VideoId;
@@ -97,7 +97,7 @@ pub(super) async fn separate(tools: &Tools, found: &mut [Found]) -> Result<(), F
             let has_same = |number: &usize| {
                 let one = &found[*number];
                 (one.files.info.is_some() && one.files.info == own.files.info)
-                    || (one.described.is_some() && one.described == own.described)
+                    || (one.metadata.is_some() && one.metadata == own.metadata)
             };
             let is_shared = numbers.iter().filter(|number| has_same(number)).count() > 1;
             forget_id(&mut found[numbers[other]], is_shared);
@@ -185,13 +185,13 @@ fn others(candidates: &[Candidate]) -> Vec<usize> {
 async fn candidate(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: bool) -> Candidate {
     // Embedded titles are often those of the whole, and names of files those of the chapters.
     let stem = stem_of(found).replace(id.site_id(), "").replace("[]", "");
-    let is_embedded = found.files.info.is_none() && found.described.is_some();
+    let is_embedded = found.files.info.is_none() && found.metadata.is_some();
     let title = without_quality(if is_embedded { &stem } else { &found.title });
     let Some(file) = found.files.media.first() else { return Candidate { title, ..Candidate::default() } };
     let Ok(probe) = probe(tools, file).await else { return Candidate { title, ..Candidate::default() } };
     let stated = found.files.info.as_ref().and_then(|info| info::clean(info).ok());
-    let stated = stated.as_ref().or(found.described.as_ref());
-    let number = |name: &str| stated.and_then(|metadata| metadata[name].as_f64());
+    let stated = stated.unwrap_or_else(|| json!(found.metadata));
+    let number = |name: &str| stated[name].as_f64();
     let is_whole = found.files.media.len() == 1 && !is_cut_off(file).unwrap_or(false);
     Candidate {
         title,
@@ -213,7 +213,7 @@ fn forget_id(found: &mut Found, has_others_metadata: bool) {
         let id = found.id.as_ref().map(|id| format!("[{}]", id.site_id())).unwrap_or_default();
         found.title = stem_of(found).replace(&id, "").trim().to_owned();
         // Embedded titles are those of the whole.
-        found.described = Some(json!({ "title": found.title }));
+        found.metadata.insert(Metadata::default()).set(Field::Title, found.title.as_str());
     }
     found.forget_id(true);
 }

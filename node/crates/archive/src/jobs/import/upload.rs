@@ -67,7 +67,7 @@ impl UploadImporter {
         })?;
         let id = known::hashed(&files.media.first().cloned().unwrap_or_default()).await?;
         let group = placement.group_for(audience, &id, "");
-        let found = Found { id: None, title: title.to_owned(), url: None, files, described: None };
+        let found = Found { id: None, title: title.to_owned(), url: None, files, metadata: None };
         let is_new_here = {
             let mut tx = Transaction::begin(&self.store);
             // The id is a hash of the content, so the files are equal.

@@ -60,9 +60,9 @@ pub(in crate::jobs) struct WaitingCopy {
 
 impl WaitingCopy {
     fn new(found: Found, request: Option<Cid>) -> Self {
-        let Found { title, files, described, .. } = found;
+        let Found { title, files, metadata, .. } = found;
         let versions = versions_of(&files.media);
-        let described = described.map(|metadata| metadata.to_string());
+        let described = metadata.map(|metadata| serde_json::json!(metadata).to_string());
         Self { title, files, described, versions, request, failed: false }
     }
 }
@@ -358,7 +358,7 @@ mod tests {
 
     fn copy(file: &str) -> WaitingCopy {
         let files = Fetched { media: vec![file.into()], ..Fetched::default() };
-        let found = Found { id: None, title: "a".to_owned(), url: None, files, described: None };
+        let found = Found { id: None, title: "a".to_owned(), url: None, files, metadata: None };
         WaitingCopy::new(found, None)
     }
 

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::of_record;
+use horahora_import::{Field, Metadata, of_record};
 use horahora_media::probe;
 use horahora_protocol::VideoId;
 use horahora_sources::check_link;
@@ -38,10 +38,10 @@ pub(in crate::jobs) fn clean(info: &Path) -> Result<Value, String> {
 }
 
 /// Adds fields that a damaged info.json lacks and that are known from other files.
-pub(in crate::jobs) fn complete(mut info: Value, described: Option<&Value>) -> Value {
-    if let (Value::Object(fields), Some(Value::Object(others))) = (&mut info, described) {
+pub(in crate::jobs) fn complete(mut info: Value, metadata: Option<&Metadata>) -> Value {
+    if let (Value::Object(fields), Value::Object(others)) = (&mut info, json!(metadata)) {
         for (name, value) in others {
-            fields.entry(name).or_insert_with(|| value.clone());
+            fields.entry(name).or_insert(value);
         }
     }
     info
@@ -72,18 +72,16 @@ fn remove_secrets(json: &mut Value, signed: bool) {
     }
 }
 
-/// Combines metadata and embedded tags in the format of an info.json. The metadata takes precedence. Returns `None` if
-/// nothing is known.
-pub(in crate::jobs) fn describe(described: Option<Value>, tags: &BTreeMap<String, String>) -> Option<Value> {
-    let mut metadata = of_tags(tags);
-    if let Some(Value::Object(fields)) = described {
-        metadata.extend(fields.into_iter().filter(|(_, value)| !value.is_null()));
-    }
-    (!metadata.is_empty()).then_some(Value::Object(metadata))
+/// Combines metadata and embedded tags. The metadata takes precedence. Returns `None` if nothing is known.
+pub(in crate::jobs) fn describe(
+    metadata: Option<Metadata>,
+    tags: &BTreeMap<String, String>,
+) -> Option<Metadata> {
+    metadata.unwrap_or_default().or(of_tags(tags)).non_empty()
 }
 
 /// Converts embedded tags, as written by `yt-dlp --embed-metadata` and others, to the fields of an info.json.
-fn of_tags(tags: &BTreeMap<String, String>) -> Map<String, Value> {
+fn of_tags(tags: &BTreeMap<String, String>) -> Metadata {
     let first = |names: &[&str]| names.iter().find_map(|name| tags.get(*name)).map(String::as_str);
     let is_link = |text: &&str| !text.contains(char::is_whitespace) && check_link(text).is_ok();
     // yt-dlp stores the link in the comment of MP4 files. Other programs may store any text there.
@@ -98,20 +96,14 @@ fn of_tags(tags: &BTreeMap<String, String>) -> Map<String, Value> {
     let is_day = |date: &String| date.len() == 8 && date.bytes().all(|digit| digit.is_ascii_digit());
     // Cameras and editors store titles such as "Untitled", which say less than the file's name.
     let title = first(&["title"]).filter(|_| link.is_some() || first(&["artist"]).is_some());
-    let metadata = [
-        ("title", title.map(str::to_owned)),
-        ("uploader", first(&["artist"]).map(str::to_owned)),
-        ("upload_date", date.filter(is_day)),
-        (
-            "description",
-            probe::description(tags).or(comment.filter(|text| !is_link(text))).map(str::to_owned),
-        ),
-        ("webpage_url", link.map(str::to_owned)),
-    ];
-    let metadata = metadata.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
     // Tube Archivist embeds all of its metadata as one record.
-    let record = tags.get("ta").and_then(|record| of_record(record)).unwrap_or_default();
-    metadata.chain(record).collect()
+    let mut metadata = tags.get("ta").and_then(|record| of_record(record)).unwrap_or_default();
+    metadata.add(Field::Title, title);
+    metadata.add(Field::Uploader, first(&["artist"]));
+    metadata.add(Field::UploadDate, date.filter(is_day));
+    metadata.add(Field::Description, probe::description(tags).or(comment.filter(|text| !is_link(text))));
+    metadata.add(Field::WebpageUrl, link);
+    metadata
 }
 
 /// Writes an info.json into the folder of a job. Adds the video's id if it is missing.
@@ -163,7 +155,7 @@ mod tests {
         assert_eq!(read(b"[]").unwrap_err(), "it cannot be read: it is not an object");
         let cut = read(b"{\"id\":\"a\",\"title\":\"half").unwrap();
         assert_eq!(cut, json!({ "id": "a" }));
-        let known = json!({ "id": "b", "description": "About it" });
+        let known = serde_json::from_str(r#"{"id":"b","description":"About it"}"#).unwrap();
         assert_eq!(complete(cut, Some(&known)), json!({ "id": "a", "description": "About it" }));
     }
 
@@ -181,24 +173,21 @@ mod tests {
             ("synopsis", "About it"),
             ("encoder", "Lavf61"),
         ]);
-        let described = describe(Some(json!({ "title": "Told", "duration": null })), &mp4).unwrap();
+        let described = describe(serde_json::from_str(r#"{"title":"Stated"}"#).ok(), &mp4);
         let expected = json!({
-            "title": "Told", "uploader": "うさぎP", "upload_date": "20091114", "description": "About it",
+            "title": "Stated", "uploader": "うさぎP", "upload_date": "20091114", "description": "About it",
             "webpage_url": "https://www.nicovideo.jp/watch/sm9",
         });
-        assert_eq!(described, expected);
+        assert_eq!(json!(described), expected);
         let other =
             tags(&[("comment", "http is a protocol"), ("date", "2009-11-14T01:02:03"), ("purl", "x")]);
         let expected = json!({ "description": "http is a protocol", "upload_date": "20091114" });
-        assert_eq!(describe(None, &other).unwrap(), expected);
+        assert_eq!(json!(describe(None, &other)), expected);
         assert_eq!(describe(None, &tags(&[("encoder", "Lavf61"), ("date", "2009")])), None);
         assert_eq!(describe(None, &tags(&[("title", "Untitled")])), None);
         let link = "https://www.bilibili.com/video/BV1GJ411x7h7/";
         let bbdown = tags(&[("comment", link), ("creation_time", "2020-01-05T04:00:00.000000Z")]);
-        assert_eq!(
-            describe(None, &bbdown).unwrap(),
-            json!({ "webpage_url": link, "upload_date": "20200105" })
-        );
+        assert_eq!(json!(describe(None, &bbdown)), json!({ "webpage_url": link, "upload_date": "20200105" }));
     }
 
     #[test]

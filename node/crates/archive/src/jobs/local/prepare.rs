@@ -16,7 +16,7 @@ use horahora_storage::{
     tables::Failure,
 };
 use horahora_system::{disk::Disk, tools::Tools};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 
 use super::{IMPORTS, check_files_exist, copies::WaitingCopies, info, name};
@@ -65,7 +65,8 @@ impl LocalFiles {
         if metadata.is_none() {
             let tools = self.tools.ready().await;
             let first = files.media.first().cloned().unwrap_or_default();
-            metadata = info::describe(described, &probe::tags(&tools, &first).await);
+            metadata =
+                info::describe(described, &probe::tags(&tools, &first).await).map(|metadata| json!(metadata));
         }
         if let Some(Value::Object(fields)) = &mut metadata
             && !info::has_title(fields)
