@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 use futures::{Stream, StreamExt};
 use horahora_accounts::{People, Rank, Uploaders};
 use horahora_archive::jobs::Jobs;
-use horahora_import::{is_beside_media, is_media};
+use horahora_import::{is_media, is_sidecar};
 use horahora_ledger::events::{Event, Events};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
@@ -162,7 +162,7 @@ impl Uploads {
         }
         let name = clean(name, file_system::max_name_bytes(&self.0.dir));
         if !is_media(&name) {
-            return Err(if is_beside_media(&name) { UploadError::Beside } else { UploadError::Kind });
+            return Err(if is_sidecar(&name) { UploadError::Beside } else { UploadError::Kind });
         }
         if bytes == 0 {
             return Err(UploadError::Empty);

@@ -1,10 +1,10 @@
 //! Finds the videos in a folder that yt-dlp or another program filled, or that contains ordinary video files. Nothing in
 //! the folder is moved or changed.
 //!
-//! `walk` lists the files and `kinds` detects their types. `group` and `adopt` find out by name (`stems`) which files belong
+//! `walk` lists the files and `kinds` detects their types. `group` and `orphans` find out by name (`stems`) which files belong
 //! together, and `phone`, `desktop`, `dvd` and `hls` do that for Bilibili's programs, discs and saved streams. `describe` reads what the files
 //! say about a video. It finds ids with `ids` and `sites`, and metadata with `nfo`, `programs`, `lists` and `takeout`.
-//! `metadata` holds it in yt-dlp's fields, and `texts` recognises subtitles and danmaku.
+//! `metadata` holds it in yt-dlp's fields, and `text_tracks` recognises subtitles and danmaku.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -16,7 +16,6 @@ use std::{
 use horahora_protocol::VideoId;
 use horahora_sources::{Fetched, address, sites};
 
-mod adopt;
 mod describe;
 mod desktop;
 mod dvd;
@@ -28,19 +27,20 @@ mod kinds;
 mod lists;
 mod metadata;
 mod nfo;
+mod orphans;
 mod phone;
 mod programs;
 mod stems;
 mod takeout;
 #[cfg(test)]
 mod tests;
-mod texts;
+mod text_tracks;
 mod walk;
 
 use describe::{Described, LIST, NO_VIDEO, describe, describes_list};
 use file::{File, folder_name};
 use group::{FINISH, Video, info_stem, unfinished};
-use ids::{Finder, UsualNames, is_quality};
+use ids::{Finder, NamePattern, is_quality};
 use kinds::Kind;
 use lists::Lists;
 use sites::YOUTUBE;
@@ -85,11 +85,11 @@ impl Found {
 
 /// A file or folder that is not imported.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Left {
+pub struct Skipped {
     /// Path of the file or folder.
     pub path: PathBuf,
     /// The reason, as the end of the sentence "It is not imported: …".
-    pub why: String,
+    pub reason: String,
 }
 
 /// The result of a scan.
@@ -98,34 +98,36 @@ pub struct Scan {
     /// The videos, sorted by file name. Several copies of a video have the same id.
     pub videos: Vec<Found>,
     /// Files of the user that are not imported.
-    pub left: Vec<Left>,
+    pub skipped: Vec<Skipped>,
     /// Files that are not videos, and internal files and folders of other programs. Only a dry run lists them.
-    pub ignored: Vec<Left>,
+    pub ignored: Vec<Skipped>,
 }
 
 impl Scan {
-    fn leave(&mut self, path: PathBuf, why: String) {
-        self.left.push(Left { path, why });
+    fn skip(&mut self, path: PathBuf, reason: String) {
+        self.skipped.push(Skipped { path, reason });
     }
 
-    fn ignore(&mut self, path: PathBuf, why: &str) {
-        self.ignored.push(Left { path, why: why.to_owned() });
+    fn ignore(&mut self, path: PathBuf, reason: &str) {
+        self.ignored.push(Skipped { path, reason: reason.to_owned() });
     }
 }
 
 /// Whether a file with this name contains video or audio.
 #[must_use]
 pub fn is_media(name: &str) -> bool {
-    let ending =
-        name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).map(|(_, ending)| ending.to_lowercase());
-    ending.and_then(|ending| kinds::by_ending(&ending)).is_some_and(Kind::is_media)
+    let extension = name
+        .rsplit_once('.')
+        .filter(|(stem, _)| !stem.is_empty())
+        .map(|(_, extension)| extension.to_lowercase());
+    extension.and_then(|extension| kinds::by_extension(&extension)).is_some_and(Kind::is_media)
 }
 
 /// Whether a file with this name contains subtitles, comments or metadata of a video.
 #[must_use]
-pub fn is_beside_media(name: &str) -> bool {
-    let ending = name.rsplit_once('.').map(|(_, ending)| ending.to_lowercase());
-    let kind = ending.and_then(|ending| kinds::by_ending(&ending));
+pub fn is_sidecar(name: &str) -> bool {
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension.to_lowercase());
+    let kind = extension.and_then(|extension| kinds::by_extension(&extension));
     matches!(kind, Some(Kind::Data | Kind::Note | Kind::Subtitles))
 }
 
@@ -138,15 +140,15 @@ pub fn scan(path: &Path) -> io::Result<Scan> {
     if path.is_dir() {
         let videos = read(path, Depth::All, &mut scan)?;
         scan.videos = without_duplicates(videos, &mut scan);
-        for list in [&mut scan.left, &mut scan.ignored] {
+        for list in [&mut scan.skipped, &mut scan.ignored] {
             list.sort_by(|a, b| a.path.cmp(&b.path));
         }
         return Ok(scan);
     }
-    let videos = read(path.parent().unwrap_or(path), Depth::Beside, &mut scan)?;
+    let videos = read(path.parent().unwrap_or(path), Depth::Siblings, &mut scan)?;
     let videos = videos.into_iter().map(|Described { found, .. }| found);
     scan.videos = videos.filter(|found| found.files.media.iter().any(|media| media == path)).collect();
-    scan.left.retain(|left| left.path == path);
+    scan.skipped.retain(|skipped| skipped.path == path);
     scan.ignored.retain(|ignored| ignored.path == path);
     Ok(scan)
 }
@@ -164,16 +166,16 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
         videos.extend(found);
         rest.extend(lists.take(others, scan));
     }
-    let rest = adopt::adopt(&mut videos, rest);
+    let rest = orphans::assign(&mut videos, rest);
     let name = |video: &Video| Some((folder_of(video)?.to_owned(), video.stem.to_lowercase()));
     let mut known: HashSet<_> = videos.iter().filter_map(name).collect();
-    rest.into_iter().for_each(|file| leave(file, &mut known, scan));
+    rest.into_iter().for_each(|file| skip(file, &mut known, scan));
     lists.find_titles(&videos);
-    let usual = with_ids(&videos, &lists);
+    let patterns = name_patterns(&videos, &lists);
     let mut described = Vec::with_capacity(videos.len());
     for video in videos {
-        let ids = folder_of(&video).and_then(|folder| usual.get(folder).copied()).unwrap_or_default();
-        described.extend(describe(video, &lists, ids, scan));
+        let pattern = folder_of(&video).and_then(|folder| patterns.get(folder).copied()).unwrap_or_default();
+        described.extend(describe(video, &lists, pattern, scan));
     }
     remove_wrong_ids(&mut described);
     described.sort_by(|a, b| a.found.files.media.cmp(&b.found.files.media));
@@ -183,7 +185,7 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
 /// Removes duplicate names of a file, such as links to it, unless they name different videos. The name with the most
 /// metadata stays.
 fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
-    let (mut kept, mut known) = (Vec::<Found>::new(), HashMap::<(u64, u64), Vec<usize>>::new());
+    let (mut unique, mut known) = (Vec::<Found>::new(), HashMap::<(u64, u64), Vec<usize>>::new());
     let worth = |found: &Found| {
         (
             found.id.is_some(),
@@ -195,23 +197,24 @@ fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
     for Described { found, .. } in videos {
         let first = found.files.media.first().cloned().unwrap_or_default();
         let Ok(file) = fs::metadata(&first) else {
-            kept.push(found);
+            unique.push(found);
             continue;
         };
         let same = known.entry((file.dev(), file.ino())).or_default();
         let is_same = |other: &Found| other.id == found.id || other.id.is_none() || found.id.is_none();
-        let Some(at) = same.iter().copied().find(|at| is_same(&kept[*at])) else {
-            same.push(kept.len());
-            kept.push(found);
+        let Some(at) = same.iter().copied().find(|at| is_same(&unique[*at])) else {
+            same.push(unique.len());
+            unique.push(found);
             continue;
         };
-        let other = if worth(&found) > worth(&kept[at]) { mem::replace(&mut kept[at], found) } else { found };
-        let name = kept[at].files.media.first().map(|file| folder_name(file)).unwrap_or_default();
-        let why = format!("it is the same file as {name}");
-        other.files.media.into_iter().for_each(|path| scan.ignore(path, &why));
+        let other =
+            if worth(&found) > worth(&unique[at]) { mem::replace(&mut unique[at], found) } else { found };
+        let name = unique[at].files.media.first().map(|file| folder_name(file)).unwrap_or_default();
+        let reason = format!("it is the same file as {name}");
+        other.files.media.into_iter().for_each(|path| scan.ignore(path, &reason));
     }
-    kept.sort_by(|a, b| a.files.media.cmp(&b.files.media));
-    kept
+    unique.sort_by(|a, b| a.files.media.cmp(&b.files.media));
+    unique
 }
 
 /// Beginnings of the names of archives that contain subscriptions instead of videos: Google Takeout and exports of YouTube
@@ -220,37 +223,37 @@ const SUBSCRIPTIONS: [&str; 4] = ["takeout", "newpipe", "libretube", "freetube"]
 
 /// Reports a file that belongs to no video, with the reason. `known` contains the folders and names of all videos, and of
 /// unfinished ones that are already reported.
-fn leave(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
+fn skip(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
     match file.kind {
         Kind::Temporary => {
             let name = unfinished(&file).map(|name| (file.folder().to_owned(), name.to_lowercase()));
             if name.is_some_and(|name| known.insert(name)) {
-                scan.leave(file.path, format!("its download is not finished; {FINISH}"));
+                scan.skip(file.path, format!("its download is not finished; {FINISH}"));
             } else {
                 scan.ignore(file.path, "its download is not finished");
             }
         }
         Kind::Packed if file.stem.starts_with("ta_backup-") => {
-            let why = "it contains the titles and comments of Tube Archivist's videos; unpack it here, then import the folder again";
-            scan.leave(file.path, why.to_owned());
+            let reason = "it contains the titles and comments of Tube Archivist's videos; unpack it here, then import the folder again";
+            scan.skip(file.path, reason.to_owned());
         }
         Kind::Packed if SUBSCRIPTIONS.iter().any(|name| file.stem.to_lowercase().starts_with(name)) => {
-            let why = "it contains subscriptions or a watch history; use `horahora archive --from FILE`";
-            scan.leave(file.path, why.to_owned());
+            let reason = "it contains subscriptions or a watch history; use `horahora archive --from FILE`";
+            scan.skip(file.path, reason.to_owned());
         }
         Kind::Packed => {
-            scan.leave(file.path, "it is packed; unpack it, then import the folder again".to_owned())
+            scan.skip(file.path, "it is packed; unpack it, then import the folder again".to_owned())
         }
         Kind::Other if is_volume(&file.stem) => {
-            let why = "it is a part of a split file; join the parts, then import the folder again";
-            scan.leave(file.path, why.to_owned());
+            let reason = "it is a part of a split file; join the parts, then import the folder again";
+            scan.skip(file.path, reason.to_owned());
         }
         Kind::Data if info_stem(&file.stem).is_some() => match describes_list(&file.path) {
             true => scan.ignore(file.path, LIST),
-            false => scan.leave(file.path, "the video that it describes is missing".to_owned()),
+            false => scan.skip(file.path, "the video that it describes is missing".to_owned()),
         },
-        Kind::Data | Kind::Subtitles if texts::is_lost(&file) => {
-            scan.leave(file.path, "no video has this name; rename the file like its video".to_owned());
+        Kind::Data | Kind::Subtitles if text_tracks::is_lost(&file) => {
+            scan.skip(file.path, "no video has this name; rename the file like its video".to_owned());
         }
         _ => scan.ignore(file.path, NO_VIDEO),
     }
@@ -259,7 +262,8 @@ fn leave(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
 /// Whether a name belongs to a part of a split file: `Film.mp4.001`.
 fn is_volume(name: &str) -> bool {
     let Some((name, number)) = name.rsplit_once('.') else { return false };
-    let kind = name.rsplit_once('.').and_then(|(_, ending)| kinds::by_ending(&ending.to_lowercase()));
+    let kind =
+        name.rsplit_once('.').and_then(|(_, extension)| kinds::by_extension(&extension.to_lowercase()));
     let is_number = number.len() == 3 && number.bytes().all(|digit| digit.is_ascii_digit());
     is_number && kind.is_some_and(|kind| kind.is_media() || kind == Kind::Packed)
 }
@@ -269,8 +273,8 @@ fn folder_of(video: &Video) -> Option<&Path> {
 }
 
 /// Returns the folders whose file names have ids. Tube Archivist names folders after channels, and files after their ids.
-fn with_ids(videos: &[Video], lists: &Lists) -> BTreeMap<PathBuf, UsualNames> {
-    let finder = Finder { archived: &lists.archived, usual: UsualNames::Any };
+fn name_patterns(videos: &[Video], lists: &Lists) -> BTreeMap<PathBuf, NamePattern> {
+    let finder = Finder { archived: &lists.archived, pattern: NamePattern::Any };
     let mut counts = HashMap::<&Path, (usize, usize, usize)>::new();
     for video in videos {
         let Some(folder) = folder_of(video) else { continue };
@@ -281,16 +285,16 @@ fn with_ids(videos: &[Video], lists: &Lists) -> BTreeMap<PathBuf, UsualNames> {
             *alone += usize::from(found.id.site_id() == video.stem);
         }
     }
-    let usual = |(folder, (all, named, alone)): (&Path, (usize, usize, usize))| {
-        let are_most = |count: usize| all > 1 && count * 2 >= all;
-        let usual = match () {
-            () if are_most(alone) || address::is_channel_id(&folder_name(folder)) => UsualNames::Ids,
-            () if are_most(named) => UsualNames::WithIds,
+    let pattern = |(folder, (all, named, alone)): (&Path, (usize, usize, usize))| {
+        let is_majority = |count: usize| all > 1 && count * 2 >= all;
+        let pattern = match () {
+            () if is_majority(alone) || address::is_channel_id(&folder_name(folder)) => NamePattern::Ids,
+            () if is_majority(named) => NamePattern::WithIds,
             () => return None,
         };
-        Some((folder.to_owned(), usual))
+        Some((folder.to_owned(), pattern))
     };
-    counts.into_iter().filter_map(usual).collect()
+    counts.into_iter().filter_map(pattern).collect()
 }
 
 /// Removes ids that were assigned wrongly. Copies of a video have the same title, so different titles with the same id

@@ -89,7 +89,7 @@ impl FolderListing {
             tracing::warn!(file = %path.display(), "file not imported: {why}");
             left.add(&relative(path, &dir), why);
         };
-        found.left.iter().for_each(|file| leave_out(&file.path, &file.why));
+        found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
         let group = row.group.unwrap_or_else(|| self.feeds.home());
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;

@@ -15,14 +15,14 @@ use super::{
     Found, Scan,
     dvd::blu_ray_name,
     file::{File, folder_name},
-    group::{Beside, Video, info_stem},
-    ids::{Finder, Named, UsualNames},
+    group::{Sidecar, Video, info_stem},
+    ids::{Finder, NamePattern, Named},
     kinds::Kind,
     lists::Lists,
     metadata::{Field, Metadata},
     nfo, programs,
     sites::{BILIBILI, YOUTUBE, of_link},
-    texts,
+    text_tracks,
 };
 use crate::link_file::read_links;
 
@@ -33,7 +33,8 @@ const METADATA_BYTES: u64 = 32 << 20;
 /// Extensions of images that can be thumbnails, best first.
 const THUMBNAILS: [&str; 6] = ["webp", "png", "jpg", "jpeg", "jpe", "jfif"];
 /// Suffixes in the names of thumbnails, best first. Images with other suffixes are logos and similar.
-const PICTURES: [&str; 8] = ["", "thumb", "thumbnail", "cover", "poster", "landscape", "folder", "preview"];
+const IMAGE_SUFFIXES: [&str; 8] =
+    ["", "thumb", "thumbnail", "cover", "poster", "landscape", "folder", "preview"];
 
 /// A video with its metadata, and how reliable its id is.
 #[derive(Debug)]
@@ -85,20 +86,20 @@ struct VideoData {
 }
 
 /// Reads the metadata of a video. Returns one entry for each of its copies.
-pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mut Scan) -> Vec<Described> {
-    let Video { stem, copies, beside, metadata } = video;
+pub(super) fn describe(video: Video, lists: &Lists, pattern: NamePattern, scan: &mut Scan) -> Vec<Described> {
+    let Video { stem, copies, sidecars, metadata } = video;
     let mut data = VideoData { metadata, ..VideoData::default() };
     let first = copies.iter().flatten().next().map(|file| file.path.clone()).unwrap_or_default();
     let folder = folder_name(first.parent().unwrap_or(&first));
-    let finder = Finder { archived: &lists.archived, usual };
+    let finder = Finder { archived: &lists.archived, pattern };
     let named = finder.find(&stem).or_else(|| finder.find_in_folder(&folder));
     let mut tracks = Tracks::new();
-    let (pictures, mut others): (Vec<Beside>, Vec<Beside>) =
-        beside.into_iter().partition(|beside| beside.file.kind == Kind::Image);
+    let (images, mut others): (Vec<Sidecar>, Vec<Sidecar>) =
+        sidecars.into_iter().partition(|sidecar| sidecar.file.kind == Kind::Image);
     // The file with the exact name comes before others with the same role.
-    others.sort_by_key(|Beside { file, rest }| (file.kind == Kind::Note, rest.len()));
-    for beside in others {
-        read(beside, &mut data, &mut tracks, scan);
+    others.sort_by_key(|Sidecar { file, rest }| (file.kind == Kind::Note, rest.len()));
+    for sidecar in others {
+        read(sidecar, &mut data, &mut tracks, scan);
     }
     data.metadata.add_part(&folder, &stem);
     data.metadata.add(Field::Timestamp, named.as_ref().and_then(|named| named.date.as_deref()));
@@ -110,7 +111,7 @@ pub(super) fn describe(video: Video, lists: &Lists, usual: UsualNames, scan: &mu
     let VideoData { info, is_incomplete, is_section, id, title, url, languages, metadata } = data;
     let is_known = info.is_some() && !is_incomplete;
     let metadata = metadata.non_empty().filter(|_| !is_known);
-    let (thumbnail, tracks) = (thumbnail(&pictures), text_tracks(tracks, &languages));
+    let (thumbnail, tracks) = (thumbnail(&images), text_tracks(tracks, &languages));
     let copy = |files: Vec<File>| {
         let media = files.into_iter().map(|file| file.path).collect();
         let files = Fetched {
@@ -151,7 +152,7 @@ fn complete(data: &mut VideoData, named: Option<&Named>, lists: &Lists, file: &P
     data.id = site.and_then(|(site, id)| VideoId::new(&site, &id).ok()).or(certain);
     let mut is_doubtful = false;
     if data.id.is_none() && by_link.is_some() {
-        // Several films can have the same link: yutto saves it for all parts, and descriptions can begin with that of another
+        // Several videos can have the same link: yutto saves it for all parts, and descriptions can begin with that of another
         // video.
         is_doubtful = true;
         data.id = by_link;
@@ -178,15 +179,15 @@ fn address_of(id: Option<&VideoId>) -> Option<String> {
 type Tracks = Vec<(String, File)>;
 
 /// Reads one of the files next to a video.
-fn read(beside: Beside, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Scan) {
-    let Beside { file, rest } = beside;
-    let is_info = file.ending == "json" && info_stem(&rest).is_some();
+fn read(sidecar: Sidecar, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Scan) {
+    let Sidecar { file, rest } = sidecar;
+    let is_info = file.extension == "json" && info_stem(&rest).is_some();
     let read = match file.kind {
         Kind::Data if is_info && data.info.is_some() => {
             return scan.ignore(file.path, "its video has another info.json");
         }
         Kind::Data if is_info => read_info(&file.path, data),
-        Kind::Data | Kind::Subtitles => match texts::track(&file, &rest) {
+        Kind::Data | Kind::Subtitles => match text_tracks::track(&file, &rest) {
             Some(lang) => return tracks.push((lang, file)),
             None => read_data(&file, &rest, data, tracks),
         },
@@ -198,7 +199,7 @@ fn read(beside: Beside, data: &mut VideoData, tracks: &mut Tracks, scan: &mut Sc
     match read {
         Ok(()) => {}
         Err(Unusable::List) => scan.ignore(file.path, LIST),
-        Err(Unusable::Faulty(why)) => scan.leave(file.path, why),
+        Err(Unusable::Faulty(reason)) => scan.skip(file.path, reason),
     }
 }
 
@@ -292,19 +293,20 @@ fn read_data(file: &File, rest: &str, data: &mut VideoData, tracks: &mut Tracks)
     let unreadable = |error| format!("it cannot be read: {error}");
     let bytes =
         read_text::read_bytes(&file.path, METADATA_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
-    let json = if file.ending == "json" { read_text::json(&bytes).unwrap_or_default() } else { Value::Null };
+    let json =
+        if file.extension == "json" { read_text::json(&bytes).unwrap_or_default() } else { Value::Null };
     if programs::is_info(&json) && data.info.is_none() {
         return read_info(&file.path, data);
     }
-    let xml = if file.ending == "xml" { read_text::decode(&bytes, None) } else { String::new() };
+    let xml = if file.extension == "xml" { read_text::decode(&bytes, None) } else { String::new() };
     let is_nicos = xml.contains("<nicovideo_thumb_response");
     let of_site = || if is_nicos { nfo::read(&xml) } else { None };
     if let Some(read) = programs::of_program(&json).or_else(of_site).or_else(|| programs::of_any(&json)) {
         data.metadata.add_all(&read);
         return Ok(());
     }
-    let name = texts::language(rest);
-    if name == texts::UNKNOWN && horahora_subtitles::texts::read(&bytes, None).is_none() {
+    let name = text_tracks::language(rest);
+    if name == text_tracks::UNKNOWN && horahora_subtitles::texts::read(&bytes, None).is_none() {
         return Err(Unusable::Faulty("it contains no known kind of metadata, comments or subtitles".into()));
     }
     // Other text formats are kept under their names, for example YouTube's annotations.
@@ -316,7 +318,7 @@ fn read_note(file: &File, data: &mut VideoData) -> Result<(), Unusable> {
     let unreadable = |error| format!("it cannot be read: {error}; its video is imported without it");
     let bytes =
         read_text::read_bytes(&file.path, METADATA_BYTES).map_err(unreadable).map_err(Unusable::Faulty)?;
-    match file.ending.as_str() {
+    match file.extension.as_str() {
         "nfo" => {
             let read = nfo::read(&read_text::decode(&bytes, None)).unwrap_or_default();
             data.metadata.add_all(&read);
@@ -329,14 +331,14 @@ fn read_note(file: &File, data: &mut VideoData) -> Result<(), Unusable> {
 }
 
 /// Returns the image that is most likely the thumbnail of the video.
-fn thumbnail(pictures: &[Beside]) -> Option<PathBuf> {
-    let rank = |beside: &Beside| {
-        let ending = THUMBNAILS.iter().position(|ending| *ending == beside.file.ending)?;
-        let rest = beside.rest.trim_start_matches(['.', '-', '_']).to_lowercase();
-        let word = PICTURES.iter().position(|word| *word == rest).unwrap_or(PICTURES.len());
-        Some((word, Reverse(beside.file.bytes), ending))
+fn thumbnail(images: &[Sidecar]) -> Option<PathBuf> {
+    let rank = |sidecar: &Sidecar| {
+        let extension = THUMBNAILS.iter().position(|extension| *extension == sidecar.file.extension)?;
+        let rest = sidecar.rest.trim_start_matches(['.', '-', '_']).to_lowercase();
+        let suffix = IMAGE_SUFFIXES.iter().position(|suffix| *suffix == rest).unwrap_or(IMAGE_SUFFIXES.len());
+        Some((suffix, Reverse(sidecar.file.bytes), extension))
     };
-    let ranked = pictures.iter().filter_map(|beside| Some((rank(beside)?, &beside.file.path)));
+    let ranked = images.iter().filter_map(|sidecar| Some((rank(sidecar)?, &sidecar.file.path)));
     ranked.min().map(|(_, path)| path.clone())
 }
 
@@ -345,12 +347,12 @@ fn thumbnail(pictures: &[Beside]) -> Option<PathBuf> {
 fn text_tracks(mut tracks: Tracks, languages: &[String]) -> Vec<TrackFile> {
     let has_danmaku = tracks.iter().any(|(lang, _)| lang == "danmaku");
     // In each language, the file with the plain name comes before `en.forced` and `en-2`.
-    tracks.sort_by_cached_key(|(lang, File { ending, path, .. })| {
-        (lang.clone(), ending.clone(), path.as_os_str().len(), path.clone())
+    tracks.sort_by_cached_key(|(lang, File { extension, path, .. })| {
+        (lang.clone(), extension.clone(), path.as_os_str().len(), path.clone())
     });
     let track = |(lang, file): (String, File)| {
-        let lang = if has_danmaku && texts::is_moving(&file) { "danmaku".to_owned() } else { lang };
-        TrackFile { lang, format: file.ending, path: file.path }
+        let lang = if has_danmaku && text_tracks::is_moving(&file) { "danmaku".to_owned() } else { lang };
+        TrackFile { lang, format: file.extension, path: file.path }
     };
     let mut tracks: Vec<_> = tracks.into_iter().map(track).collect();
     tracks.sort_by_key(|track| languages.iter().position(|lang| *lang == track.lang).unwrap_or(usize::MAX));

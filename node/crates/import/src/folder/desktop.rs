@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{
     Scan,
     file::{File, folder_name},
-    group::{Beside, Video},
+    group::{Sidecar, Video},
     kinds::Kind,
     metadata::{Field, Metadata},
     sites::BILIBILI,
@@ -49,24 +49,24 @@ pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
     let mut videos = Vec::new();
     for (at, info) in described {
         let folder = &mut folders[at];
-        let mut copy: Vec<File> = folder.files.extract_if(.., |file| file.ending == "m4s").collect();
+        let mut copy: Vec<File> = folder.files.extract_if(.., |file| file.extension == "m4s").collect();
         copy.sort_by_key(|file| (is_audio(file), Reverse(file.bytes)));
         folder.files.retain(|file| !DESCRIPTIONS.contains(&file.name().as_str()));
         if copy.is_empty() {
-            scan.leave(folder.path.clone(), "its video is missing".to_owned());
+            scan.skip(folder.path.clone(), "its video is missing".to_owned());
             continue;
         }
         let has_parts = pages.get(&text(&info["bvid"]).unwrap_or_default()).is_some_and(|pages| *pages > 1);
-        let is_beside = |file: &mut File| file.kind == Kind::Image || is_danmaku(&file.stem);
-        let beside = folder.files.extract_if(.., is_beside).map(|file| {
+        let is_sidecar = |file: &mut File| file.kind == Kind::Image || is_danmaku(&file.stem);
+        let sidecars = folder.files.extract_if(.., is_sidecar).map(|file| {
             let is_image = file.kind == Kind::Image;
             // These files have no extension.
-            let segment = File { ending: "pb".to_owned(), kind: Kind::Subtitles, ..file.clone() };
-            Beside { file: if is_image { file } else { segment }, rest: String::new() }
+            let segment = File { extension: "pb".to_owned(), kind: Kind::Subtitles, ..file.clone() };
+            Sidecar { file: if is_image { file } else { segment }, rest: String::new() }
         });
-        let beside = beside.collect();
+        let sidecars = sidecars.collect();
         let stem = folder_name(&folder.path);
-        videos.push(Video { stem, copies: vec![copy], beside, metadata: metadata(&info, has_parts) });
+        videos.push(Video { stem, copies: vec![copy], sidecars, metadata: metadata(&info, has_parts) });
     }
     videos
 }

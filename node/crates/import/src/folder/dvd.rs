@@ -41,14 +41,14 @@ pub(super) fn take(folder: &mut Folder, scan: &mut Scan) -> Vec<Video> {
 pub(super) fn blu_ray_name(folder: &Path, stem: &str) -> Option<String> {
     let disc =
         folder.parent().filter(|disc| folder_name(folder) == "STREAM" && folder_name(disc) == "BDMV")?;
-    let film = folder_name(disc.parent()?);
-    (!film.is_empty()).then(|| format!("{film} {stem}"))
+    let title = folder_name(disc.parent()?);
+    (!title.is_empty()).then(|| format!("{title} {stem}"))
 }
 
 /// Returns the numbers of the title and the part in a name like `VTS_01_2.VOB`. Part 0 is a menu.
 fn part_of(file: &File) -> Option<(u32, u32)> {
     let stem = file.stem.to_ascii_uppercase();
-    if file.ending != "vob" {
+    if file.extension != "vob" {
         return None;
     }
     if stem == DISC_FOLDER {
@@ -60,7 +60,8 @@ fn part_of(file: &File) -> Option<(u32, u32)> {
 
 /// Whether the files are consecutive parts of a video that are joined byte by byte.
 pub fn are_title(media: &[PathBuf]) -> bool {
-    let is_part = |path: &PathBuf| path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("vob"));
+    let is_part =
+        |path: &PathBuf| path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("vob"));
     media.len() > 1 && media.iter().all(is_part)
 }
 

@@ -18,7 +18,7 @@ use super::kinds::{self, Kind};
 /// Number of bytes to read for detecting the type of a file.
 const HEAD: usize = 4 << 10;
 /// Maximum length of an unknown extension. A longer one is part of the name.
-const ENDING: usize = 5;
+const MAX_EXTENSION_BYTES: usize = 5;
 
 /// A file in a folder.
 #[derive(Debug, Clone)]
@@ -28,7 +28,7 @@ pub(super) struct File {
     /// File name without the extension, in the Unicode form NFC.
     pub(super) stem: String,
     /// Extension in lower case.
-    pub(super) ending: String,
+    pub(super) extension: String,
     pub(super) kind: Kind,
     pub(super) bytes: u64,
 }
@@ -37,28 +37,33 @@ impl File {
     /// Creates the entry for a file from its decoded name. The file is only opened if its extension does not identify the
     /// type.
     pub(super) fn new(path: PathBuf, name: &str, found: &Metadata) -> io::Result<Self> {
-        let (mut stem, mut ending) = match name.rsplit_once('.') {
-            Some((stem, ending)) if !stem.is_empty() => (stem, ending.to_lowercase()),
+        let (mut stem, mut extension) = match name.rsplit_once('.') {
+            Some((stem, extension)) if !stem.is_empty() => (stem, extension.to_lowercase()),
             _ => (name, String::new()),
         };
-        let known = kinds::by_ending(&ending);
+        let known = kinds::by_extension(&extension);
         let kind = match known {
-            Some(_) if kinds::is_ambiguous(&ending) && kinds::is_text(&head(&path)?) => Kind::Other,
-            Some(_) if ending == "txt" && kinds::is_timed(&head(&path)?) => Kind::Subtitles,
+            Some(_) if kinds::is_ambiguous(&extension) && kinds::is_text(&head(&path)?) => Kind::Other,
+            Some(_) if extension == "txt" && kinds::is_timed(&head(&path)?) => Kind::Subtitles,
             Some(kind) => kind,
             None if found.len() > 0 && kinds::is_media(&head(&path)?) => Kind::Video,
             None => Kind::Other,
         };
-        let is_ending = ending.len() <= ENDING && ending.bytes().any(|letter| letter.is_ascii_alphabetic());
-        if known.is_none() && !is_ending {
-            (stem, ending) = (name, String::new());
+        let is_extension = extension.len() <= MAX_EXTENSION_BYTES
+            && extension.bytes().any(|letter| letter.is_ascii_alphabetic());
+        if known.is_none() && !is_extension {
+            (stem, extension) = (name, String::new());
         }
-        Ok(Self { path, stem: stem.to_owned(), ending, kind, bytes: found.len() })
+        Ok(Self { path, stem: stem.to_owned(), extension, kind, bytes: found.len() })
     }
 
     /// Returns the file name as text.
     pub(super) fn name(&self) -> String {
-        if self.ending.is_empty() { self.stem.clone() } else { format!("{}.{}", self.stem, self.ending) }
+        if self.extension.is_empty() {
+            self.stem.clone()
+        } else {
+            format!("{}.{}", self.stem, self.extension)
+        }
     }
 
     /// Returns the folder that contains the file.
@@ -195,9 +200,10 @@ mod tests {
             let path = dir.path().join(name);
             fs::write(&path, content).unwrap();
             let file = File::new(path.clone(), name, &path.metadata().unwrap()).unwrap();
-            (file.stem, file.ending, file.kind)
+            (file.stem, file.extension, file.kind)
         };
-        let expected = |stem: &str, ending: &str, kind: Kind| (stem.to_owned(), ending.to_owned(), kind);
+        let expected =
+            |stem: &str, extension: &str, kind: Kind| (stem.to_owned(), extension.to_owned(), kind);
         assert_eq!(split("V.INFO.JSON", "{}"), expected("V.INFO", "json", Kind::Data));
         assert_eq!(split("Vol.2", "OggS"), expected("Vol.2", "", Kind::Video));
         assert_eq!(split("film.xyz", "OggS"), expected("film", "xyz", Kind::Video));

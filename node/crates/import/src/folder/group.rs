@@ -15,7 +15,7 @@ use super::{
 };
 
 /// Suffixes that yt-dlp and nndownload add to the names of unfinished videos.
-const IN_THE_MAKING: [&str; 2] = [".temp", ".part"];
+const IN_PROGRESS: [&str; 2] = [".temp", ".part"];
 /// Beginnings of format names without a number. yt-dlp puts an `f` in front of them.
 const FORMATS: [&str; 5] = ["dash", "hls", "http", "mpd", "rtmp"];
 pub(super) const FINISH: &str =
@@ -28,14 +28,14 @@ pub(super) struct Video {
     pub(super) stem: String,
     /// The copies of the video. Each one is a single file, separate video and audio files, or consecutive parts.
     pub(super) copies: Vec<Vec<File>>,
-    pub(super) beside: Vec<Beside>,
+    pub(super) sidecars: Vec<Sidecar>,
     /// Metadata that is already known.
     pub(super) metadata: Metadata,
 }
 
 /// A file that belongs to a video.
 #[derive(Debug)]
-pub(super) struct Beside {
+pub(super) struct Sidecar {
     pub(super) file: File,
     /// The part of the file name between the video's name and the extension, for example `.en` or `-thumb`.
     pub(super) rest: String,
@@ -48,9 +48,9 @@ pub(super) fn group(files: Vec<File>, scan: &mut Scan) -> (Vec<Video>, Vec<File>
     let mut copies = Copies::default();
     let mut later = Vec::new();
     for file in media {
-        if let Some(why) = marks.why_unfinished(&file) {
-            scan.leave(file.path, why);
-        } else if let Some(base) = IN_THE_MAKING.iter().find_map(|end| file.stem.strip_suffix(end)) {
+        if let Some(reason) = marks.unfinished_reason(&file) {
+            scan.skip(file.path, reason);
+        } else if let Some(base) = IN_PROGRESS.iter().find_map(|end| file.stem.strip_suffix(end)) {
             later.push((base.to_owned(), file, None));
         } else if let Some((base, is_certain)) = part_of(&file.stem) {
             later.push((base, file, Some(is_certain)));
@@ -64,7 +64,7 @@ pub(super) fn group(files: Vec<File>, scan: &mut Scan) -> (Vec<Video>, Vec<File>
         match part {
             Some(is_certain) => {
                 let is_described = marks.described.contains(&base) && !copies.wholes.contains_key(&base);
-                if is_certain || is_described || file.ending == "m4s" {
+                if is_certain || is_described || file.extension == "m4s" {
                     copies.parts.entry(base).or_default().push(file);
                 } else {
                     copies.wholes.entry(file.stem.clone()).or_default().push(file);
@@ -73,7 +73,7 @@ pub(super) fn group(files: Vec<File>, scan: &mut Scan) -> (Vec<Video>, Vec<File>
             None if copies.has(&base) => {
                 scan.ignore(file.path, "it is a temporary file of the video next to it")
             }
-            None => scan.leave(
+            None => scan.skip(
                 file.path,
                 format!("a program has not finished it; {FINISH}. If it is complete, rename it"),
             ),
@@ -84,7 +84,7 @@ pub(super) fn group(files: Vec<File>, scan: &mut Scan) -> (Vec<Video>, Vec<File>
     let mut rest = Vec::new();
     for file in others {
         match stems.find(&file).filter(|_| file.kind != Kind::Temporary) {
-            Some((number, end)) => videos[number].beside.push(Beside { file, rest: end }),
+            Some((number, end)) => videos[number].sidecars.push(Sidecar { file, rest: end }),
             None => rest.push(file),
         }
     }
@@ -103,16 +103,17 @@ impl Marks {
     fn of(files: &[File]) -> Self {
         let mut unfinished = HashMap::<String, Vec<String>>::new();
         for file in files.iter().filter(|file| file.kind == Kind::Temporary) {
-            unfinished.entry(file.stem.to_lowercase()).or_default().push(file.ending.clone());
+            unfinished.entry(file.stem.to_lowercase()).or_default().push(file.extension.clone());
         }
-        let info = |file: &File| (file.ending == "json").then(|| info_stem(&file.stem).map(str::to_owned))?;
+        let info =
+            |file: &File| (file.extension == "json").then(|| info_stem(&file.stem).map(str::to_owned))?;
         Self { unfinished, described: files.iter().filter_map(info).collect() }
     }
 
-    fn why_unfinished(&self, file: &File) -> Option<String> {
+    fn unfinished_reason(&self, file: &File) -> Option<String> {
         let name = file.name();
         let notes = self.unfinished.get(&name.to_lowercase());
-        let has = |ending: &str| notes.is_some_and(|notes| notes.iter().any(|note| note == ending));
+        let has = |extension: &str| notes.is_some_and(|notes| notes.iter().any(|note| note == extension));
         // If there is a `.part` file, yt-dlp's `.ytdl` file refers to that one. Browsers reserve the final name with an
         // empty file.
         let note = match () {
@@ -164,9 +165,10 @@ fn part_of(stem: &str) -> Option<(String, bool)> {
 /// Returns the name of the video of which a file is an unfinished download: `X` for `X.f137.mp4.part`. Notes and fragments
 /// next to such a file do not count.
 pub(super) fn unfinished(file: &File) -> Option<String> {
-    let is_note = ["aria2", "ytdl"].contains(&file.ending.as_str()) || file.ending.starts_with("part-frag");
-    let (stem, ending) = file.stem.rsplit_once('.').filter(|_| !is_note && file.bytes > 0)?;
-    let is_media = kinds::by_ending(&ending.to_lowercase()).is_some_and(Kind::is_media);
+    let is_note =
+        ["aria2", "ytdl"].contains(&file.extension.as_str()) || file.extension.starts_with("part-frag");
+    let (stem, extension) = file.stem.rsplit_once('.').filter(|_| !is_note && file.bytes > 0)?;
+    let is_media = kinds::by_extension(&extension.to_lowercase()).is_some_and(Kind::is_media);
     is_media.then(|| part_of(stem).map_or_else(|| stem.to_owned(), |(base, _)| base))
 }
 
@@ -190,8 +192,8 @@ impl Copies {
                     .into_iter()
                     .for_each(|part| scan.ignore(part.path, "the video next to it was merged from it"));
             } else if parts.len() == 1 && marks.lack_part(&stem) {
-                let why = format!("the video or audio part is not downloaded yet; {FINISH}");
-                parts.into_iter().for_each(|part| scan.leave(part.path, why.clone()));
+                let reason = format!("the video or audio part is not downloaded yet; {FINISH}");
+                parts.into_iter().for_each(|part| scan.skip(part.path, reason.clone()));
             } else {
                 copies.push((stem, sorted(parts)));
             }
@@ -215,13 +217,13 @@ impl Copies {
 
 /// Whether a complete video may have been merged from this part.
 fn is_in(part: &File, whole: &File) -> bool {
-    part.bytes <= whole.bytes && (whole.kind == Kind::Video || part.kind == Kind::Sound)
+    part.bytes <= whole.bytes && (whole.kind == Kind::Video || part.kind == Kind::Audio)
 }
 
 /// Sorts the files of a copy: best video first, then audio.
 fn sorted(mut files: Vec<File>) -> Vec<File> {
     files
-        .sort_by_key(|file| (file.kind == Kind::Sound || file.stem.ends_with("_audio"), Reverse(file.bytes)));
+        .sort_by_key(|file| (file.kind == Kind::Audio || file.stem.ends_with("_audio"), Reverse(file.bytes)));
     files
 }
 
@@ -258,9 +260,12 @@ mod tests {
                 .iter()
                 .map(|copy| copy.iter().map(|file| name(&file.path)).collect::<Vec<_>>().join("+"))
                 .collect();
-            let beside: Vec<_> =
-                video.beside.iter().map(|beside| format!("{}|{}", beside.rest, beside.file.ending)).collect();
-            shown.push(format!("{}: {} ({})", video.stem, copies.join(", "), beside.join(" ")));
+            let sidecars: Vec<_> = video
+                .sidecars
+                .iter()
+                .map(|sidecar| format!("{}|{}", sidecar.rest, sidecar.file.extension))
+                .collect();
+            shown.push(format!("{}: {} ({})", video.stem, copies.join(", "), sidecars.join(" ")));
         }
         shown.extend(rest.iter().map(|file| name(&file.path)));
         (shown, scan)
@@ -276,15 +281,18 @@ mod tests {
             "Talk (720p).mp4",
         ];
         let (videos, _) = grouped(&names);
-        let film = format!("Film: {}, {} ( (English)|srt)", names[0], names[1]);
-        assert_eq!(videos, [film, format!("Song: {} ()", names[3]), format!("Talk (720p): {} ()", names[4])]);
+        let video = format!("Film: {}, {} ( (English)|srt)", names[0], names[1]);
+        assert_eq!(
+            videos,
+            [video, format!("Song: {} ()", names[3]), format!("Talk (720p): {} ()", names[4])]
+        );
     }
 
     #[test]
     fn files_left_by_a_merge_are_not_separate_videos() {
         let (videos, scan) = grouped(&["X.mp4=20", "X.f137.mp4", "X.f140.m4a", "X.temp.mp4", "X.info.json"]);
         assert_eq!(videos, ["X: X.mp4 (.info|json)"]);
-        assert_eq!((scan.ignored.len(), scan.left.len()), (3, 0));
+        assert_eq!((scan.ignored.len(), scan.skipped.len()), (3, 0));
         let (videos, _) = grouped(&[
             "X.f140.m4a",
             "X.f137.mp4",
@@ -342,9 +350,9 @@ mod tests {
             "g.temp.mp4",
         ]);
         assert_eq!(videos[0], "c: c.mp4 ()");
-        let left: Vec<_> =
-            scan.left.iter().map(|left| left.path.file_name().unwrap().to_str().unwrap()).collect();
-        assert_eq!(left, ["a.mp4", "b.mp4", "d.mp4", "e.mp4", "g.temp.mp4", "f.f137.mp4"]);
+        let skipped: Vec<_> =
+            scan.skipped.iter().map(|skipped| skipped.path.file_name().unwrap().to_str().unwrap()).collect();
+        assert_eq!(skipped, ["a.mp4", "b.mp4", "d.mp4", "e.mp4", "g.temp.mp4", "f.f137.mp4"]);
     }
 
     #[test]

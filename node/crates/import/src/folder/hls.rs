@@ -9,12 +9,12 @@ use super::{Scan, walk::Folder};
 
 /// Maximum size of a playlist. A day in pieces of two seconds has about 3 MB.
 const PLAYLIST_BYTES: u64 = 16 << 20;
-/// Line that every playlist of pieces has. Other playlists list whole films.
+/// Line that every playlist of pieces has. Other playlists list whole videos.
 const MARK: &str = "#EXT-X-TARGETDURATION";
 
 /// Removes the pieces of streams from a folder, and reports each stream with a command that joins it.
 pub(super) fn take(folder: &mut Folder, scan: &mut Scan) {
-    let playlists: Vec<_> = folder.files.iter().filter(|file| file.ending == "m3u8").cloned().collect();
+    let playlists: Vec<_> = folder.files.iter().filter(|file| file.extension == "m3u8").cloned().collect();
     for playlist in playlists {
         let text = read_text::read_file(&playlist.path, PLAYLIST_BYTES).unwrap_or_default();
         if !text.contains(MARK) {
@@ -39,15 +39,15 @@ pub(super) fn take(folder: &mut Folder, scan: &mut Scan) {
             }
         });
         let name = playlist.name();
-        let why = format!(
+        let reason = format!(
             "its stream is saved in {count} pieces; join them with `ffmpeg -allowed_extensions ALL -i {name} -c copy film.mkv`, then \
              import the folder again"
         );
-        scan.leave(playlist.path, why);
+        scan.skip(playlist.path, reason);
     }
 }
 
-/// Streams in MP4 have a first piece without pictures, which a line of its own names.
+/// Streams in MP4 have a first piece without frames, which a line of its own names.
 fn first_piece(line: &str) -> Option<&str> {
     line.strip_prefix("#EXT-X-MAP:")?.split_once("URI=\"")?.1.split('"').next()
 }
@@ -81,7 +81,9 @@ mod tests {
         }
         let found = scan(dir.path()).unwrap();
         let titles: Vec<_> = found.videos.iter().map(|found| found.title.as_str()).collect();
-        assert_eq!((titles, found.left.len()), (vec!["film", "other"], 1), "{found:?}");
-        assert!(found.left[0].path.ends_with("index.m3u8") && found.left[0].why.contains("in 3 pieces"));
+        assert_eq!((titles, found.skipped.len()), (vec!["film", "other"], 1), "{found:?}");
+        assert!(
+            found.skipped[0].path.ends_with("index.m3u8") && found.skipped[0].reason.contains("in 3 pieces")
+        );
     }
 }

@@ -62,7 +62,7 @@ enum Place {
 
 /// The form of most file names in a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum UsualNames {
+pub(super) enum NamePattern {
     /// Any names.
     #[default]
     Any,
@@ -77,7 +77,7 @@ pub(super) enum UsualNames {
 pub(super) struct Finder<'a> {
     pub(super) archived: &'a Archived,
     /// The other names in the folder.
-    pub(super) usual: UsualNames,
+    pub(super) pattern: NamePattern,
 }
 
 impl Finder<'_> {
@@ -210,9 +210,9 @@ impl Finder<'_> {
         }
         let (changes, is_likely) = match place {
             Place::Bracketed => (3, is_mixed(text)),
-            Place::Alone => (3, self.usual == UsualNames::Ids && is_youtube(text)),
+            Place::Alone => (3, self.pattern == NamePattern::Ids && is_youtube(text)),
             // Titles can end with a word of eleven letters, such as `Introduction to Programming`.
-            Place::Loose => (if self.usual == UsualNames::Any { 4 } else { 3 }, false),
+            Place::Loose => (if self.pattern == NamePattern::Any { 4 } else { 3 }, false),
         };
         let is_certain = is_random(text, changes);
         let id = VideoId::new(YOUTUBE, text).ok().filter(|_| is_certain || is_likely)?;
@@ -220,13 +220,13 @@ impl Finder<'_> {
     }
 }
 
-/// Returns the link to a video from a text that is only its id. If `is_usual`, the text is one of many ids, so that it need
+/// Returns the link to a video from a text that is only its id. If `expects_id`, the text is one of many ids, so that it need
 /// not look random.
-pub(crate) fn link_of_id(text: &str, is_usual: bool) -> Option<String> {
+pub(crate) fn link_of_id(text: &str, expects_id: bool) -> Option<String> {
     let archived = Archived::new();
-    let usual = if is_usual { UsualNames::Ids } else { UsualNames::Any };
-    let (id, is_certain) = Finder { archived: &archived, usual }.recognise(text, Place::Alone)?;
-    address::video(id.site(), id.site_id()).filter(|_| is_certain || is_usual)
+    let pattern = if expects_id { NamePattern::Ids } else { NamePattern::Any };
+    let (id, is_certain) = Finder { archived: &archived, pattern }.recognise(text, Place::Alone)?;
+    address::video(id.site(), id.site_id()).filter(|_| is_certain || expects_id)
 }
 
 /// Removes the separators that are left in a title after the id was cut out.
@@ -373,7 +373,7 @@ mod tests {
     fn found(stem: &str) -> Option<String> {
         let mut archived = Archived::new();
         assert!(read_archive("vimeo 76979871\r\ntwitch:vod v12\n", &mut archived));
-        Finder { archived: &archived, usual: UsualNames::Any }.find(stem).map(|named| {
+        Finder { archived: &archived, pattern: NamePattern::Any }.find(stem).map(|named| {
             let date = named.date.map(|date| format!(" {date}")).unwrap_or_default();
             format!("{} {}{date}", named.id, named.title)
         })
@@ -382,7 +382,7 @@ mod tests {
     #[test]
     fn words_are_not_ids_in_a_folder_with_ids() {
         let archived = Archived::new();
-        let finder = Finder { archived: &archived, usual: UsualNames::WithIds };
+        let finder = Finder { archived: &archived, pattern: NamePattern::WithIds };
         let words = [
             "Introduction to Programming",
             "Holiday in Philippines",

@@ -10,7 +10,7 @@ const VIDEO: [&str; 81] = [
     "ts", "vc1", "vob", "vro", "webm", "wm", "wmv", "wtv", "xesc", "y4m",
 ];
 /// Extensions of audio files.
-const SOUND: [&str; 58] = [
+const AUDIO: [&str; 58] = [
     "3ga", "aac", "ac3", "adts", "aif", "aifc", "aiff", "alac", "amr", "ape", "au", "awb", "caf", "dff",
     "dsf", "dts", "dtshd", "eac3", "ec3", "f4a", "f4b", "flac", "gsm", "isma", "m4a", "m4b", "m4r", "mka",
     "mlp", "mp1", "mp2", "mp3", "mp4a", "mpa", "mpc", "mpga", "oga", "ogg", "oma", "omg", "opus", "qcp",
@@ -58,7 +58,7 @@ const OTHERS: [&str; 39] = [
     "ps1", "py", "rs", "sfv", "sh", "sha256", "thm", "torrent", "txt", "yaml",
 ];
 /// Video extensions that are also used for source code.
-const ALSO_TEXTS: [&str; 2] = ["mts", "ts"];
+const AMBIGUOUS: [&str; 2] = ["mts", "ts"];
 
 /// Type of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +66,7 @@ pub(super) enum Kind {
     /// Video, with or without audio.
     Video,
     /// Audio only.
-    Sound,
+    Audio,
     /// A single image.
     Image,
     /// Subtitles, judging by the extension.
@@ -86,21 +86,21 @@ pub(super) enum Kind {
 impl Kind {
     /// Whether the file contains video or audio.
     pub(super) fn is_media(self) -> bool {
-        matches!(self, Self::Video | Self::Sound)
+        matches!(self, Self::Video | Self::Audio)
     }
 }
 
 /// Returns the type of files with this lower-case extension, or `None` if the extension is unknown.
-pub(super) fn by_ending(ending: &str) -> Option<Kind> {
-    let has = |endings: &[&str]| endings.contains(&ending);
-    Some(match ending {
+pub(super) fn by_extension(extension: &str) -> Option<Kind> {
+    let has = |extensions: &[&str]| extensions.contains(&extension);
+    Some(match extension {
         "json" | "xml" => Kind::Data,
         _ if has(&VIDEO) => Kind::Video,
-        _ if has(&SOUND) => Kind::Sound,
+        _ if has(&AUDIO) => Kind::Audio,
         _ if has(&IMAGES) => Kind::Image,
         _ if has(&SUBTITLES) => Kind::Subtitles,
         _ if has(&NOTES) => Kind::Note,
-        _ if has(&TEMPORARY) || ending.starts_with("part-frag") => Kind::Temporary,
+        _ if has(&TEMPORARY) || extension.starts_with("part-frag") => Kind::Temporary,
         _ if has(&PACKED) => Kind::Packed,
         _ if has(&OTHERS) => Kind::Other,
         _ => return None,
@@ -108,8 +108,8 @@ pub(super) fn by_ending(ending: &str) -> Option<Kind> {
 }
 
 /// Whether files with this extension may be something other than a video, so that their content has to be checked.
-pub(super) fn is_ambiguous(ending: &str) -> bool {
-    ALSO_TEXTS.contains(&ending)
+pub(super) fn is_ambiguous(extension: &str) -> bool {
+    AMBIGUOUS.contains(&extension)
 }
 
 /// Whether a text begins with the times of MicroDVD or MPL2 subtitles: `{25}{50}` or `[10][20]`.
@@ -185,17 +185,17 @@ mod tests {
 
     #[test]
     fn extensions_identify_the_file_type() {
-        for (kind, endings) in [
+        for (kind, extensions) in [
             (Kind::Video, "mp4 mkv rmvb f4v mts m2ts vob asf swf 3g2 divx m4s blv ts webm"),
-            (Kind::Sound, "mka amr weba m4b wma m4a opus"),
+            (Kind::Audio, "mka amr weba m4b wma m4a opus"),
             (Kind::Temporary, "part ytdl crdownload aria2 !qb part-frag12"),
             (Kind::Data, "json xml"),
         ] {
-            for ending in endings.split(' ') {
-                assert_eq!(by_ending(ending), Some(kind), "{ending}");
+            for extension in extensions.split(' ') {
+                assert_eq!(by_extension(extension), Some(kind), "{extension}");
             }
         }
-        assert_eq!(by_ending("2010"), None);
+        assert_eq!(by_extension("2010"), None);
     }
 
     #[test]

@@ -32,7 +32,7 @@ const PEERTUBE: [(&str, Field); 7] = [
     ("/channel/name", Field::Uploader),
     ("/url", Field::WebpageUrl),
 ];
-const KEEPS: &str = "it is a program's list of downloads";
+const DOWNLOAD_LIST: &str = "it is a program's list of downloads";
 
 /// Information from the download lists of a folder.
 #[derive(Debug, Default)]
@@ -52,7 +52,7 @@ impl Lists {
         let mut rest = Vec::new();
         for file in files {
             if self.read(&file) {
-                scan.ignore(file.path, KEEPS);
+                scan.ignore(file.path, DOWNLOAD_LIST);
             } else {
                 rest.push(file);
             }
@@ -71,7 +71,7 @@ impl Lists {
 
     fn read(&mut self, file: &File) -> bool {
         let bytes = || read_text::read_bytes(&file.path, LIST_BYTES).unwrap_or_default();
-        match file.ending.as_str() {
+        match file.extension.as_str() {
             // Most text files are not lists, which is clear from their first lines.
             "txt" | "archive" | "" => {
                 let is_list = |head: Vec<u8>| {

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{
     Scan,
     file::{File, folder_name},
-    group::{Beside, Video},
+    group::{Sidecar, Video},
     kinds::Kind,
     metadata::{Field, Metadata},
     sites::{BILIBILI, BILIBILI_SHOW, bv_of},
@@ -39,20 +39,20 @@ pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
         let top = folder.path.parent().filter(|top| entries.contains_key(*top)).unwrap_or(&folder.path);
         let entry = entries.get(top);
         if entry.is_some_and(|entry| entry["is_completed"] == false) {
-            scan.leave(folder.path.clone(), UNFINISHED.to_owned());
+            scan.skip(folder.path.clone(), UNFINISHED.to_owned());
             unfinished.insert(top.to_owned());
             continue;
         }
         let video = videos.entry(top.to_owned()).or_insert_with(|| {
             let metadata = entry.map(|entry| describe(entry, &pages)).unwrap_or_default();
             let stem = folder_name(if entry.is_some() { top } else { top.parent().unwrap_or(top) });
-            Video { stem, copies: Vec::new(), beside: Vec::new(), metadata }
+            Video { stem, copies: Vec::new(), sidecars: Vec::new(), metadata }
         });
         video.copies.push(copy);
     }
     let mut without_video = BTreeSet::new();
     for (top, entry) in entries {
-        let why = match (videos.contains_key(&top), entry.is_null()) {
+        let reason = match (videos.contains_key(&top), entry.is_null()) {
             (true, true) => "it is damaged, so the title and the ID of its video are unknown",
             (false, false) if unfinished.contains(&top) => {
                 without_video.insert(top);
@@ -62,20 +62,20 @@ pub(super) fn take(folders: &mut [Folder], scan: &mut Scan) -> Vec<Video> {
             (false, false) => "its video is missing",
             _ => continue,
         };
-        scan.leave(top.join(ENTRY), why.to_owned());
+        scan.skip(top.join(ENTRY), reason.to_owned());
         without_video.insert(top);
     }
-    let is_beside = |file: &mut File| matches!(file.kind, Kind::Data | Kind::Image | Kind::Subtitles);
+    let is_sidecar = |file: &mut File| matches!(file.kind, Kind::Data | Kind::Image | Kind::Subtitles);
     for folder in folders.iter_mut() {
         let Some(video) = videos.get_mut(&folder.path) else {
             if without_video.contains(&folder.path) {
                 // The reason was already given for the video.
-                folder.files.extract_if(.., is_beside).for_each(drop);
+                folder.files.extract_if(.., is_sidecar).for_each(drop);
             }
             continue;
         };
-        let beside = folder.files.extract_if(.., is_beside).filter(|file| file.name() != ENTRY);
-        video.beside.extend(beside.map(|file| Beside { file, rest: String::new() }));
+        let sidecars = folder.files.extract_if(.., is_sidecar).filter(|file| file.name() != ENTRY);
+        video.sidecars.extend(sidecars.map(|file| Sidecar { file, rest: String::new() }));
     }
     videos.into_values().collect()
 }
@@ -96,8 +96,9 @@ fn entries(folders: &[Folder]) -> BTreeMap<PathBuf, Value> {
 
 /// Returns the files of one quality in order, if they have the names that the app uses.
 fn copy_of(files: &mut Vec<File>) -> Option<Vec<File>> {
-    let is_part = |file: &File| file.ending == "blv" && file.stem.bytes().all(|digit| digit.is_ascii_digit());
-    let is_stream = |file: &File| file.ending == "m4s" && ["video", "audio"].contains(&file.stem.as_str());
+    let is_part =
+        |file: &File| file.extension == "blv" && file.stem.bytes().all(|digit| digit.is_ascii_digit());
+    let is_stream = |file: &File| file.extension == "m4s" && ["video", "audio"].contains(&file.stem.as_str());
     let mut copy: Vec<File> = files.extract_if(.., |file| is_part(file) || is_stream(file)).collect();
     // `video` comes before `audio`, and part 2 before part 10.
     copy.sort_by_key(|file| (file.stem == "audio", file.stem.len(), file.stem.clone()));
@@ -106,7 +107,8 @@ fn copy_of(files: &mut Vec<File>) -> Option<Vec<File>> {
 
 /// Whether the files are consecutive parts of a video, as stored by old versions of Bilibili's mobile app.
 pub fn are_parts(media: &[PathBuf]) -> bool {
-    let is_part = |path: &PathBuf| path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("blv"));
+    let is_part =
+        |path: &PathBuf| path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("blv"));
     media.len() > 1 && media.iter().all(is_part)
 }
 

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use super::{file::File, group::info_stem, ids::token, kinds::Kind, texts};
+use super::{file::File, group::info_stem, ids::token, kinds::Kind, text_tracks};
 
 /// Suffixes that the names of a video's images have.
-const PICTURES: [&str; 11] = [
+const IMAGE_SUFFIXES: [&str; 11] = [
     "backdrop",
     "banner",
     "clearlogo",
@@ -97,9 +97,10 @@ fn is_mark(rest: &str, kind: Kind) -> bool {
     let word = rest.trim_start_matches([' ', '-', '_']);
     match kind {
         Kind::Image => {
-            rest.len() - word.len() == 1 && PICTURES.iter().any(|known| word.eq_ignore_ascii_case(known))
+            rest.len() - word.len() == 1
+                && IMAGE_SUFFIXES.iter().any(|known| word.eq_ignore_ascii_case(known))
         }
-        Kind::Subtitles => texts::is_role(rest),
+        Kind::Subtitles => text_tracks::is_role(rest),
         // TwitchDownloader writes `Film_chat.json`.
         Kind::Data => word.eq_ignore_ascii_case("chat"),
         _ => false,

@@ -42,7 +42,7 @@ struct Upload {
 impl Takeout {
     /// Reads a table. Returns false if it does not describe uploads or channels.
     pub(super) fn read(&mut self, file: &File) -> bool {
-        let Some(root) = file.folder().parent().filter(|_| file.ending == "csv") else { return false };
+        let Some(root) = file.folder().parent().filter(|_| file.extension == "csv") else { return false };
         let text =
             read_text::read_bytes(&file.path, TABLE_BYTES).map(|bytes| read_text::decode(&bytes, None));
         let Ok(text) = text else { return false };

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use unicode_normalization::UnicodeNormalization;
 
-use super::{Found, Left, Scan, scan};
+use super::{Found, Scan, Skipped, scan};
 
 const TUBE: &str = "https://www.youtube.com/watch?v=dQw4w9WgXcQ";
 const DANMAKU: &str =
@@ -60,12 +60,16 @@ impl Folder {
     /// Returns all videos of a folder, and checks that no file was skipped.
     fn videos(&self) -> Vec<String> {
         let scan = self.scan();
-        assert_eq!(scan.left, []);
+        assert_eq!(scan.skipped, []);
         scan.videos.iter().map(|found| self.show(found)).collect()
     }
 
-    fn left(&self) -> Vec<String> {
-        self.scan().left.iter().map(|Left { path, why }| format!("{}: {why}", self.name(path))).collect()
+    fn skipped(&self) -> Vec<String> {
+        self.scan()
+            .skipped
+            .iter()
+            .map(|Skipped { path, reason }| format!("{}: {reason}", self.name(path)))
+            .collect()
     }
 }
 
@@ -105,11 +109,11 @@ fn folders_of_yt_dlp_and_plain_files_are_read() {
     let scan = folder.scan();
     assert_eq!(described(&scan, 1)["description"], "https://a.example/\nAbout it");
     assert_eq!(scan.videos[1].url.as_deref(), Some(TUBE));
-    let ignored: Vec<_> = scan.ignored.iter().map(|left| folder.name(&left.path)).collect();
+    let ignored: Vec<_> = scan.ignored.iter().map(|skipped| folder.name(&skipped.path)).collect();
     assert_eq!(ignored, ["archive.txt", "holiday.mov.part", "list.info.json", "notes.txt"]);
     for (file, videos) in [("b.f140.m4a", 1), ("holiday.MOV", 1), ("nico/a.mkv", 1), ("archive.txt", 0)] {
         let alone = super::scan(&folder.path(file)).unwrap();
-        assert_eq!((alone.videos.len(), alone.left.len()), (videos, 0), "{file}");
+        assert_eq!((alone.videos.len(), alone.skipped.len()), (videos, 0), "{file}");
     }
 }
 
@@ -306,10 +310,13 @@ fn videos_of_bilibilis_mobile_app_are_read() {
     assert_eq!(folder.videos(), expected);
     folder.put("80433022/2/entry.json", entry(2, false).as_bytes());
     folder.put("80433022/c_1/entry.json", b"{\"avid\": 8043");
-    let left = folder.left();
-    assert_eq!(left.len(), 2, "{left:?}");
-    assert!(left[0].starts_with("80433022/2/lua.flv480.bili2api.32: the phone has not finished"), "{left:?}");
-    assert!(left[1].starts_with("80433022/c_1/entry.json: it is damaged"), "{left:?}");
+    let skipped = folder.skipped();
+    assert_eq!(skipped.len(), 2, "{skipped:?}");
+    assert!(
+        skipped[0].starts_with("80433022/2/lua.flv480.bili2api.32: the phone has not finished"),
+        "{skipped:?}"
+    );
+    assert!(skipped[1].starts_with("80433022/c_1/entry.json: it is damaged"), "{skipped:?}");
     assert_eq!(folder.scan().videos.len(), 2);
 }
 
@@ -321,7 +328,7 @@ fn other_files_complete_a_damaged_info_json() {
         ("a.description", "About it"),
     ]);
     let scan = folder.scan();
-    assert_eq!((scan.videos.len(), scan.left.len(), &scan.videos[0].title), (1, 1, &"A".to_owned()));
+    assert_eq!((scan.videos.len(), scan.skipped.len(), &scan.videos[0].title), (1, 1, &"A".to_owned()));
     assert_eq!(described(&scan, 0)["description"], "About it");
 }
 
@@ -338,8 +345,8 @@ fn git_annex_files_and_links_are_read_once() {
     let scan = folder.scan();
     let videos: Vec<_> = scan.videos.iter().map(|found| folder.show(found)).collect();
     assert_eq!(videos, ["youtube:n1, Film, film.mp4, info", "-, film, other/film.mp4"]);
-    assert_eq!(scan.left.len(), 1);
-    assert!(scan.left[0].why.contains("git annex get"), "{:?}", scan.left);
+    assert_eq!(scan.skipped.len(), 1);
+    assert!(scan.skipped[0].reason.contains("git annex get"), "{:?}", scan.skipped);
 }
 
 #[test]
@@ -380,7 +387,7 @@ fn skipped_files_are_reported_with_a_reason() {
         ("lost.xml", DANMAKU),
         ("photo.jpg", "x"),
     ]);
-    let left = folder.left();
+    let skipped = folder.skipped();
     let expected = [
         "broken.info.json: it cannot be read",
         "empty.mp4: it is empty",
@@ -391,8 +398,8 @@ fn skipped_files_are_reported_with_a_reason() {
         "lost.xml: no video has this name",
         "ta_backup-20250101-manual.zip: it contains the titles",
     ];
-    assert_eq!(left.len(), expected.len(), "{left:?}");
-    assert!(left.iter().zip(expected).all(|(left, start)| left.starts_with(start)), "{left:?}");
+    assert_eq!(skipped.len(), expected.len(), "{skipped:?}");
+    assert!(skipped.iter().zip(expected).all(|(skipped, start)| skipped.starts_with(start)), "{skipped:?}");
     assert_eq!(folder.scan().videos.len(), 1);
 }
 
@@ -416,7 +423,7 @@ fn neighbour() -> impl Strategy<Value = (Vec<u8>, Vec<u8>)> {
         Just("悪い [abc]".as_bytes().to_vec()),
         Just(b"._bad".to_vec()),
     ];
-    let endings = [
+    let extensions = [
         "",
         ".mp4",
         ".MP4",
@@ -449,11 +456,11 @@ fn neighbour() -> impl Strategy<Value = (Vec<u8>, Vec<u8>)> {
         Just(b"{\"page_data\": {}, \"avid\": -1}".to_vec()),
         Just(b"youtube x1\nniconico good\n".to_vec()),
     ];
-    (stem, prop::sample::select(endings.to_vec()), contents).prop_map(|(mut name, ending, content)| {
+    (stem, prop::sample::select(extensions.to_vec()), contents).prop_map(|(mut name, extension, content)| {
         name.retain(|byte| *byte != b'/');
         // A separate prefix, because files named like a good video would belong to it.
         name.splice(0..0, *b"z");
-        name.extend(ending.bytes());
+        name.extend(extension.bytes());
         (name, content)
     })
 }

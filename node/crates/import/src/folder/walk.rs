@@ -81,7 +81,7 @@ pub(super) enum Depth {
     /// All subfolders.
     All,
     /// Only folders with subtitles.
-    Beside,
+    Siblings,
 }
 
 #[derive(Debug)]
@@ -106,7 +106,7 @@ pub(super) fn walk(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec
     walk.read(root)?;
     while let Some(path) = walk.next.pop().or_else(|| walk.links.pop()) {
         if let Err(error) = walk.read(&path) {
-            walk.scan.leave(path, format!("the folder cannot be read: {error}"));
+            walk.scan.skip(path, format!("the folder cannot be read: {error}"));
         }
     }
     walk.folders.sort_by(|a, b| a.path.cmp(&b.path));
@@ -130,16 +130,16 @@ impl Walk<'_> {
                     }
                 }
                 Err(error) => {
-                    self.scan.leave(path.to_owned(), format!("not all of the folder can be read: {error}"));
+                    self.scan.skip(path.to_owned(), format!("not all of the folder can be read: {error}"));
                 }
             }
         }
         let mut files = Vec::with_capacity(paths.len());
         for ((path, found), name) in paths.into_iter().zip(decode(&names)) {
             match File::new(path.clone(), &name, &found) {
-                Ok(file) if is_stand_in(&file) => self.scan.leave(path, NOT_FETCHED.to_owned()),
+                Ok(file) if is_stand_in(&file) => self.scan.skip(path, NOT_FETCHED.to_owned()),
                 Ok(file) => files.push(file),
-                Err(error) => self.scan.leave(path, format!("it cannot be read: {error}")),
+                Err(error) => self.scan.skip(path, format!("it cannot be read: {error}")),
             }
         }
         files.sort_by(|a: &File, b| a.path.cmp(&b.path));
@@ -154,14 +154,14 @@ impl Walk<'_> {
         let found = match fs::metadata(&path) {
             Ok(found) => found,
             Err(error) => {
-                self.scan.leave(path.clone(), why_missing(&path, is_link, &error));
+                self.scan.skip(path.clone(), missing_reason(&path, is_link, &error));
                 return None;
             }
         };
         if found.is_dir() {
             let name = folder_name(&path);
-            if let Some(why) = system_folder(&name) {
-                self.scan.ignore(path, why);
+            if let Some(reason) = system_folder(&name) {
+                self.scan.ignore(path, reason);
             } else if self.depth == Depth::All || is_subtitles(&name) {
                 if is_link { &mut self.links } else { &mut self.next }.push(path);
             }
@@ -184,7 +184,7 @@ impl Walk<'_> {
 const NOT_FETCHED: &str = "its content is not on this computer; fetch it with `git annex get` or `git lfs pull`, then import the folder again";
 
 /// Returns the reason why a listed file cannot be opened.
-fn why_missing(path: &Path, is_link: bool, error: &io::Error) -> String {
+fn missing_reason(path: &Path, is_link: bool, error: &io::Error) -> String {
     let target = if is_link { fs::read_link(path).ok() } else { None };
     match target {
         Some(target) if target.components().any(|part| part.as_os_str() == "annex") => NOT_FETCHED.to_owned(),
@@ -205,7 +205,7 @@ pub fn system_folder(name: &str) -> Option<&'static str> {
         }
         None => name == known,
     };
-    SYSTEM.iter().find(|(known, _)| fits(known)).map(|(_, why)| *why)
+    SYSTEM.iter().find(|(known, _)| fits(known)).map(|(_, reason)| *reason)
 }
 
 /// Whether a folder with this name contains the subtitles of the videos next to it.
@@ -225,7 +225,7 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
-    use crate::Left;
+    use crate::Skipped;
 
     fn names(root: &Path, scan: &mut Scan) -> Vec<String> {
         let folders = walk(root, Depth::All, scan).unwrap();
@@ -249,9 +249,9 @@ mod tests {
         let mut scan = Scan::default();
         assert_eq!(names(&root, &mut scan), ["a/1.mp4", "disk/2.mp4"]);
         assert_eq!(scan.ignored.len(), 1, "{:?}", scan.ignored);
-        scan.left.sort_by(|a, b| a.path.cmp(&b.path));
-        let why: Vec<_> = scan.left.iter().map(|Left { why, .. }| &why[..20]).collect();
-        assert_eq!(why, ["it is a link to a fi", "its content is not o", "its content is not o"]);
+        scan.skipped.sort_by(|a, b| a.path.cmp(&b.path));
+        let reason: Vec<_> = scan.skipped.iter().map(|Skipped { reason, .. }| &reason[..20]).collect();
+        assert_eq!(reason, ["it is a link to a fi", "its content is not o", "its content is not o"]);
     }
 
     #[test]
@@ -275,6 +275,6 @@ mod tests {
         fs::write(dir.path().join("._c.mp4"), "x").unwrap();
         let mut scan = Scan::default();
         assert_eq!(names(dir.path(), &mut scan), ["._c.mp4", ".films/a.mp4", "Found/a.mp4"]);
-        assert_eq!((scan.ignored.len(), scan.left.len()), (8, 0));
+        assert_eq!((scan.ignored.len(), scan.skipped.len()), (8, 0));
     }
 }

@@ -15,7 +15,7 @@ use super::{FileError, LinkFile, address, json_parts::Part, lines::short};
 /// Keys that contain the link of an entry, best one first.
 const LINK_KEYS: [&str; 6] = ["webpage_url", "titleUrl", "url", "uri", "link", "href"];
 /// Keys whose links belong to images.
-const PICTURES: [&str; 5] = ["avatar", "icon", "iconuri", "thumbnail", "thumbnails"];
+const IMAGE_KEYS: [&str; 5] = ["avatar", "icon", "iconuri", "thumbnail", "thumbnails"];
 /// Keys of watch and search histories.
 const HISTORY: [&str; 5] = ["history", "searchHistory", "watchHistory", "watchPositions", "watch_history"];
 /// Keys of yt-dlp whose links belong to streams, subtitles and authors.
@@ -84,7 +84,7 @@ pub(super) fn read(text: &mut TextStream<'_>, file: &mut LinkFile) -> Result<boo
                     take_list(items, entries_before, file);
                     entries_before += items.len();
                 }
-                _ if profiles.keep(value) => {}
+                _ if profiles.apply(value) => {}
                 _ => take(value, file),
             }
         }
@@ -114,7 +114,7 @@ struct Profiles {
 
 impl Profiles {
     /// Returns whether the value is a profile or its deletion.
-    fn keep(&mut self, value: &Value) -> bool {
+    fn apply(&mut self, value: &Value) -> bool {
         let Some(id) = value["_id"].as_str() else { return false };
         self.by_id.remove(id);
         if value["subscriptions"].as_array().is_some_and(|channels| !channels.is_empty()) {
@@ -156,15 +156,15 @@ fn one_per_line(text: &str) -> (Vec<Value>, Vec<usize>) {
 
 /// Keeps only the last object with each id, because FreeTube appends a line for every change.
 fn latest(documents: Vec<Value>) -> Vec<Value> {
-    let (mut kept, mut places) = (Vec::new(), HashMap::new());
+    let (mut latest, mut places) = (Vec::new(), HashMap::new());
     for document in documents {
-        let place = document["_id"].as_str().and_then(|id| places.insert(id.to_owned(), kept.len()));
+        let place = document["_id"].as_str().and_then(|id| places.insert(id.to_owned(), latest.len()));
         if let Some(earlier) = place {
-            kept[earlier] = Value::Null;
+            latest[earlier] = Value::Null;
         }
-        kept.push(document);
+        latest.push(document);
     }
-    kept
+    latest
 }
 
 fn take(value: &Value, file: &mut LinkFile) {
@@ -229,7 +229,7 @@ fn take_parts(entry: &Value, file: &mut LinkFile) {
         let is_list = part.as_array().is_some_and(|items| !items.is_empty());
         match key.as_str() {
             "subscriptions" => {}
-            key if PICTURES.contains(&key) || DETAILS.contains(&key) || part.is_string() => {}
+            key if IMAGE_KEYS.contains(&key) || DETAILS.contains(&key) || part.is_string() => {}
             key if HISTORY.contains(&key) => {
                 let note = "the watch history is not requested; import it on the Watch history page";
                 if is_list && !file.notes.iter().any(|known| known == note) {

@@ -90,7 +90,8 @@ pub(super) fn each_text(
     let format = Format::of(&read_start(&mut file)?);
     file.rewind()?;
     let deadline = clock::steady().plus_ms(MAX_READ_MINUTES * 60_000);
-    let mut walk = Walk { unpacker, visit, left: Cell::new(MAX_FILE_BYTES), deadline, damaged: Vec::new() };
+    let mut walk =
+        Walk { unpacker, visit, remaining: Cell::new(MAX_FILE_BYTES), deadline, damaged: Vec::new() };
     match format {
         Format::Zip => walk.zip(file, file_bytes)?,
         Format::Tar => walk.tar(&mut file, file_bytes)?,
@@ -116,7 +117,7 @@ struct Walk<'a, 'b> {
     unpacker: &'a Unpacker,
     visit: &'a mut Visit<'b>,
     /// Number of bytes that all further texts may have together.
-    left: Cell<u64>,
+    remaining: Cell<u64>,
     deadline: Timestamp,
     damaged: Vec<String>,
 }
@@ -129,15 +130,18 @@ impl Walk<'_, '_> {
         if !end.windows(ZIP_END.len()).any(|bytes| bytes == ZIP_END) {
             return Err(FileError::Damaged("the end of the ZIP archive is missing".to_owned()));
         }
-        let left = Cell::new(MAX_ZIP_LIST_BYTES);
-        let opened =
-            ZipArchive::new(Limited { input: BufReader::new(file), left: &left, deadline: self.deadline });
+        let remaining = Cell::new(MAX_ZIP_LIST_BYTES);
+        let opened = ZipArchive::new(Limited {
+            input: BufReader::new(file),
+            remaining: &remaining,
+            deadline: self.deadline,
+        });
         let mut archive =
-            opened.map_err(|error| if left.get() == 0 { TOO_MANY_FILES } else { zip_error(error) })?;
+            opened.map_err(|error| if remaining.get() == 0 { TOO_MANY_FILES } else { zip_error(error) })?;
         if archive.len() > MAX_FILES {
             return Err(TOO_MANY_FILES);
         }
-        left.set(u64::MAX);
+        remaining.set(u64::MAX);
         let names = (0..archive.len()).filter_map(|index| Some((index, archive.name_for_index(index)?)));
         let texts: Vec<_> =
             names.filter(|(_, name)| is_text(name)).map(|(index, name)| (index, name.to_owned())).collect();
@@ -156,8 +160,9 @@ impl Walk<'_, '_> {
     }
 
     fn tar(&mut self, input: &mut dyn Read, max_bytes: u64) -> Result<(), FileError> {
-        let left = Cell::new(max_bytes.saturating_add(1));
-        let mut archive = tar::Archive::new(Limited { input, left: &left, deadline: self.deadline });
+        let remaining = Cell::new(max_bytes.saturating_add(1));
+        let mut archive =
+            tar::Archive::new(Limited { input, remaining: &remaining, deadline: self.deadline });
         let mut long_name = None;
         // The crate would read long names of any size into memory.
         for (number, entry) in archive.entries()?.raw(true).enumerate() {
@@ -179,7 +184,7 @@ impl Walk<'_, '_> {
             let name =
                 long_name.take().unwrap_or_else(|| String::from_utf8_lossy(&entry.path_bytes()).into_owned());
             let is_wanted = kind.is_file() && is_text(&name);
-            if is_wanted && entry.size() > self.left.get() {
+            if is_wanted && entry.size() > self.remaining.get() {
                 return Err(FileError::UNPACKS_TOO_LARGE);
             }
             if is_wanted {
@@ -194,8 +199,8 @@ impl Walk<'_, '_> {
 
     fn text(&mut self, name: Option<&str>, input: &mut dyn Read) -> Result<(), FileError> {
         // One more byte, so that the end of a text of exactly the maximum size can be read.
-        let left = Cell::new(self.left.get() + 1);
-        let mut input = Limited { input, left: &left, deadline: self.deadline };
+        let remaining = Cell::new(self.remaining.get() + 1);
+        let mut input = Limited { input, remaining: &remaining, deadline: self.deadline };
         let start = read_start(&mut input)?;
         let mut whole = start.as_slice().chain(input);
         let read = match Format::of(&start) {
@@ -207,7 +212,7 @@ impl Walk<'_, '_> {
                 .map_err(FileError::from)
                 .and_then(|mut text| (self.visit)(name, &mut text)),
         };
-        self.left.set(left.get().saturating_sub(1));
+        self.remaining.set(remaining.get().saturating_sub(1));
         read
     }
 
@@ -246,20 +251,20 @@ impl Unpacker {
 /// A reader that fails when its bytes or its time are used up. The sizes that an archive states can be wrong.
 struct Limited<'a, R> {
     input: R,
-    left: &'a Cell<u64>,
+    remaining: &'a Cell<u64>,
     deadline: Timestamp,
 }
 
 impl<R: Read> Read for Limited<'_, R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if self.left.get() == 0 {
+        if self.remaining.get() == 0 {
             return Err(ErrorKind::FileTooLarge.into());
         }
         if clock::steady() > self.deadline {
             return Err(ErrorKind::TimedOut.into());
         }
         let bytes = self.input.read(into)?;
-        self.left.set(self.left.get().saturating_sub(bytes as u64));
+        self.remaining.set(self.remaining.get().saturating_sub(bytes as u64));
         Ok(bytes)
     }
 }

@@ -19,8 +19,8 @@ pub(super) fn read(text: &str, file: &mut LinkFile) -> Option<u8> {
     // table.
     let filled = |row: &Row| row.fields.iter().filter(|field| !field.trim().is_empty()).count();
     let is_as_wide = |row: &&Row| row.fields.len() == rows[first].fields.len();
-    let most = rows[..first].iter().filter(is_as_wide).map(filled).max();
-    let header = rows[..first].iter().position(|row| is_as_wide(&row) && Some(filled(row)) == most);
+    let max_filled = rows[..first].iter().filter(is_as_wide).map(filled).max();
+    let header = rows[..first].iter().position(|row| is_as_wide(&row) && Some(filled(row)) == max_filled);
     let header = header.or((first > 0).then_some(0));
     let is_table = match header {
         Some(header) => is_header(&rows[header], &rows[header + 1..]),
@@ -130,10 +130,10 @@ fn entry(row: &[String]) -> Option<Entry<'_>> {
         let names = row.iter().filter(|field| !is_link(field) && **field != row[id] && !field.is_empty());
         return Some(Entry::Channel { id: &row[id], name: names.map(String::as_str).next() });
     }
-    let is_picture = |link: &str| [".jpg", ".jpeg", ".png", ".webp"].iter().any(|end| link.ends_with(end));
+    let is_image = |link: &str| [".jpg", ".jpeg", ".png", ".webp"].iter().any(|end| link.ends_with(end));
     let link = row.iter().find_map(|field| {
         let links = links::read(field);
-        links.found.into_iter().next().filter(|link| !links.words && !is_picture(link))
+        links.found.into_iter().next().filter(|link| !links.words && !is_image(link))
     });
     // Takeout writes playlists as video ids with times.
     let is_time = |field: &&str| {

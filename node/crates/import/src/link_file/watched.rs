@@ -25,7 +25,7 @@ use super::{
 };
 
 /// Times below this number are in seconds since 1970, larger ones in milliseconds.
-const MOST_S: f64 = 1e11;
+const MAX_SECONDS: f64 = 1e11;
 /// Keys whose videos were not necessarily watched, or whose words can look like ids.
 const NOT_HISTORY: [&str; 7] =
     ["playlists", "preferences", "searchHistory", "subscriptions", "tags", "videos", "products"];
@@ -224,7 +224,7 @@ fn video_of(entry: &Value) -> Option<VideoId> {
 
 /// Returns the first of these fields that is a number, as milliseconds since 1970.
 fn counted_ms(entry: &Value, keys: &[&str]) -> Option<f64> {
-    number(entry, keys).map(|time| if time < MOST_S { time * 1_000.0 } else { time })
+    number(entry, keys).map(|time| if time < MAX_SECONDS { time * 1_000.0 } else { time })
 }
 
 /// Returns the time when an entry was watched.

@@ -124,8 +124,9 @@ impl Previewer {
         };
         let found = found.map_err(gone)?;
         let name = |path: &Path| relative(path, dir);
-        let mut left: Vec<_> = found.left.iter().map(|file| (name(&file.path), file.why.clone())).collect();
-        let ignored = found.ignored.iter().map(|file| (name(&file.path), file.why.clone())).collect();
+        let mut left: Vec<_> =
+            found.skipped.iter().map(|file| (name(&file.path), file.reason.clone())).collect();
+        let ignored = found.ignored.iter().map(|file| (name(&file.path), file.reason.clone())).collect();
         let mut leave_out = |file: &Path, why: &str| left.push((name(file), why.to_owned()));
         let all = found.videos.len();
         let (mut remaining, unfinished) = finished(found.videos).await?;

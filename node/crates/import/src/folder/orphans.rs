@@ -8,11 +8,11 @@ use std::{
 
 use super::{
     file::{File, folder_name},
-    group::{Beside, Video, info_stem},
+    group::{Sidecar, Video, info_stem},
     ids::{has_id, token},
     kinds::Kind,
     stems::Stems,
-    texts,
+    text_tracks,
     walk::is_subtitles,
 };
 
@@ -84,8 +84,8 @@ const ROLES: [&str; 36] = [
 const SEPARATORS: [char; 4] = ['-', '_', ' ', '.'];
 
 struct Library {
-    /// The only film in each folder that has one. Short videos about it do not count.
-    films: HashMap<PathBuf, usize>,
+    /// The only main video in each folder that has one. Short videos about it do not count.
+    main_videos: HashMap<PathBuf, usize>,
     /// The videos of each folder: their numbers, in the order of the stems.
     folders: HashMap<PathBuf, (Vec<usize>, Stems)>,
     /// The names of all videos, and their folders.
@@ -96,12 +96,12 @@ struct Library {
 }
 
 /// Assigns files to the videos that they belong to. Returns the others.
-pub(super) fn adopt(videos: &mut [Video], files: Vec<File>) -> Vec<File> {
+pub(super) fn assign(videos: &mut [Video], files: Vec<File>) -> Vec<File> {
     let library = Library::of(videos);
     let mut rest = Vec::new();
     for file in files {
         match library.find(&file) {
-            Some((number, end)) => videos[number].beside.push(Beside { file, rest: end }),
+            Some((number, end)) => videos[number].sidecars.push(Sidecar { file, rest: end }),
             None => rest.push(file),
         }
     }
@@ -124,13 +124,13 @@ impl Library {
                 tokens.entry(token.to_owned()).and_modify(|known| *known = None).or_insert(Some(number));
             }
         }
-        let is_film = |number: &&usize| !is_extra(&videos[**number].stem);
+        let is_main = |number: &&usize| !is_extra(&videos[**number].stem);
         let only = |(path, numbers): (&PathBuf, &Vec<usize>)| {
-            let films: Vec<usize> = numbers.iter().filter(is_film).copied().collect();
-            let films = if films.is_empty() { numbers } else { &films };
-            if let [film] = films.as_slice() { Some((path.clone(), *film)) } else { None }
+            let main_videos: Vec<usize> = numbers.iter().filter(is_main).copied().collect();
+            let main_videos = if main_videos.is_empty() { numbers } else { &main_videos };
+            if let [video] = main_videos.as_slice() { Some((path.clone(), *video)) } else { None }
         };
-        let films = numbers.iter().filter_map(only).collect();
+        let main_videos = numbers.iter().filter_map(only).collect();
         let stems = |numbers: &[usize]| Stems::of(numbers.iter().map(|number| videos[*number].stem.as_str()));
         let folders = numbers.into_iter().map(|(path, numbers)| {
             let stems = stems(&numbers);
@@ -138,7 +138,7 @@ impl Library {
         });
         let place = |video: &Video| video.copies.iter().flatten().next().map(|file| file.folder().to_owned());
         Self {
-            films,
+            main_videos,
             folders: folders.collect(),
             places: videos.iter().map(|video| place(video).unwrap_or_default()).collect(),
             stems: Stems::of(videos.iter().map(|video| video.stem.as_str())),
@@ -153,7 +153,7 @@ impl Library {
         self.among_subtitles(file).or_else(|| self.alone(file)).or_else(|| self.elsewhere(file))
     }
 
-    /// Matches `Subs/Film.en.srt`, `Subs/Film/2_English.srt`, and `Subs/English.srt` if there is only one film.
+    /// Matches `Subs/Film.en.srt`, `Subs/Film/2_English.srt`, and `Subs/English.srt` if there is only one main video.
     fn among_subtitles(&self, file: &File) -> Option<(usize, String)> {
         let folder = file.folder();
         let above = folder.parent()?;
@@ -165,8 +165,8 @@ impl Library {
             return None;
         }
         let (numbers, stems) = self.folders.get(above.parent()?)?;
-        let film = File { stem: folder_name(folder), ..file.clone() };
-        let number = stems.find(&film).map(|(at, _)| numbers[at]).or_else(|| self.only(above.parent()?))?;
+        let video = File { stem: folder_name(folder), ..file.clone() };
+        let number = stems.find(&video).map(|(at, _)| numbers[at]).or_else(|| self.only(above.parent()?))?;
         Some((number, format!(".{}", file.stem)))
     }
 
@@ -177,12 +177,12 @@ impl Library {
 
     /// Returns the video of a folder that contains only one.
     fn only(&self, folder: &Path) -> Option<usize> {
-        self.films.get(folder).copied()
+        self.main_videos.get(folder).copied()
     }
 
     fn alone(&self, file: &File) -> Option<(usize, String)> {
         let number = self.only(file.folder())?;
-        if file.kind == Kind::Subtitles && texts::is_language(&file.stem) {
+        if file.kind == Kind::Subtitles && text_tracks::is_language(&file.stem) {
             return Some((number, format!(".{}", file.stem)));
         }
         // `info.json` means the same as `X.info.json`.
@@ -196,7 +196,7 @@ impl Library {
         }
         // yt-dlp can be told to use fixed names: `metadata.info.json`, `subtitles.en.vtt`.
         let (name, rest) = file.stem.split_once('.')?;
-        let is_role = info_stem(&file.stem).is_some() || texts::is_language(rest);
+        let is_role = info_stem(&file.stem).is_some() || text_tracks::is_language(rest);
         (is_named(name) && is_role).then(|| (number, format!(".{rest}")))
     }
 
@@ -249,7 +249,7 @@ fn is_role(folder: &Component<'_>) -> bool {
 fn is_role_or_language(folder: &Component<'_>) -> bool {
     let name = folder.as_os_str().to_string_lossy().to_lowercase();
     let mut parts = name.split(SEPARATORS).filter(|part| !part.is_empty());
-    parts.all(|part| ROLES.contains(&part) || texts::is_language(part))
+    parts.all(|part| ROLES.contains(&part) || text_tracks::is_language(part))
 }
 
 #[cfg(test)]

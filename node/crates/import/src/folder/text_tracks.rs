@@ -62,7 +62,7 @@ const ALIASES: [(&str, &str); 5] =
 /// video's name and the extension. Returns `None` for JSON and XML of an unknown type.
 pub(super) fn track(file: &File, rest: &str) -> Option<String> {
     // Danmaku in the format of Bilibili's apps.
-    if file.ending == "pb" {
+    if file.extension == "pb" {
         return Some("danmaku".to_owned());
     }
     let rest = rest.trim_start_matches(['.', '-', '_', ' ']);
@@ -92,10 +92,10 @@ pub(super) fn is_lost(file: &File) -> bool {
     };
     match file.kind {
         // Other programs use this extension as well.
-        Kind::Subtitles if file.ending == "pb" => {
+        Kind::Subtitles if file.extension == "pb" => {
             beginning(&file.path, SAMPLE).is_ok_and(|sample| is_danmaku(&sample))
         }
-        Kind::Subtitles => file.ending != "idx",
+        Kind::Subtitles => file.extension != "idx",
         Kind::Data => head(&file.path).is_ok_and(has_mark),
         _ => false,
     }
@@ -105,12 +105,12 @@ pub(super) fn is_lost(file: &File) -> bool {
 /// danmaku exist.
 pub(super) fn is_moving(file: &File) -> bool {
     let moves = |head: Vec<u8>| String::from_utf8_lossy(&head).contains("\\move(");
-    file.ending == "ass" && head(&file.path).is_ok_and(moves)
+    file.extension == "ass" && head(&file.path).is_ok_and(moves)
 }
 
 /// Returns the language from a part of a file name, or the part itself.
 pub(super) fn language(rest: &str) -> String {
-    let is_media = |part: &str| kinds::by_ending(&part.to_lowercase()).is_some_and(Kind::is_media);
+    let is_media = |part: &str| kinds::by_extension(&part.to_lowercase()).is_some_and(Kind::is_media);
     known_language(rest).unwrap_or_else(|| {
         let is_number =
             |part: &str| part.chars().all(|letter| letter.is_ascii_digit() || "()-_".contains(letter));
@@ -152,7 +152,7 @@ pub(super) fn is_role(rest: &str) -> bool {
     let has_name = LANGUAGES.iter().any(|(name, _)| {
         lower.strip_prefix(name).is_some_and(|end| !end.trim_start().starts_with(char::is_alphanumeric))
     });
-    let is_usual = ["-", "_"].iter().any(|mark| rest.strip_prefix(mark) == Some(word));
+    let is_common = ["-", "_"].iter().any(|mark| rest.strip_prefix(mark) == Some(word));
     let is_short = |word: &str| {
         let (code, region) = word.split_once(['-', '_']).unwrap_or((word, ""));
         code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_lowercase()) && region.len() <= 4
@@ -161,7 +161,7 @@ pub(super) fn is_role(rest: &str) -> bool {
         || inner.is_some_and(|word| {
             is_number(word) || ["cc", "forced", "sdh"].contains(&lower.as_str()) || is_short(word)
         })
-        || if is_usual { is_code(word) || is_number(word) } else { is_short(word) }
+        || if is_common { is_code(word) || is_number(word) } else { is_short(word) }
 }
 
 /// Whether a text looks like a language code: `ja`, `zh-Hans`, `en_US`.
@@ -176,7 +176,7 @@ pub(super) fn is_code(text: &str) -> bool {
     parts.next().is_some_and(is_first)
         && parts.all(is_next)
         && !["sdh", "cc"].contains(&text)
-        && kinds::by_ending(&text.to_lowercase()).is_none()
+        && kinds::by_extension(&text.to_lowercase()).is_none()
 }
 
 /// Removes the number that an exported folder adds to further files: `en-2`. Region codes have three digits.
