@@ -87,19 +87,6 @@ impl Strength {
             Self::Limits
         }
     }
-
-    /// A description for people.
-    #[must_use]
-    pub fn words(self) -> &'static str {
-        match self {
-            Self::Whole => "ffmpeg can only read its input and has no network access (Landlock).",
-            Self::Files => "ffmpeg can only read its input, but this kernel cannot block its network access.",
-            Self::Limits => {
-                "This kernel has no Landlock (needs Linux 5.13 or newer). Only limits for memory and time apply, and \
-                 ffmpeg's own lists of allowed formats and protocols."
-            }
-        }
-    }
 }
 
 /// Arguments of `horahora confine`.
