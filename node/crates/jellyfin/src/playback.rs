@@ -22,7 +22,7 @@ use crate::{
 };
 
 mod codecs;
-mod cues;
+
 mod danmaku;
 mod files;
 mod fonts;

@@ -2,13 +2,14 @@
 //! format.
 //!
 //! The format is detected from the content of a file, not from its name. Each format has a module. `cue` writes
-//! WebVTT.
+//! the WebVTT that is stored, and `output` converts it for other players.
 
 mod ass;
 mod cue;
 mod json;
 mod lrc;
 mod microdvd;
+pub mod output;
 #[cfg(test)]
 mod properties;
 mod sami;
@@ -21,7 +22,8 @@ use std::path::PathBuf;
 use horahora_protocol::manifest::TextTrack;
 use horahora_system::read_text;
 
-use self::cue::{Cue, webvtt};
+pub use self::cue::Cue;
+use self::cue::webvtt;
 
 /// The format that browsers can read.
 const SHOWN: &str = "vtt";

@@ -1,13 +1,12 @@
 //! Chapters, and preview images for the seek bar, as WebVTT.
 
-use std::fmt::Write as _;
-
 use axum::{
     extract::{Path, State},
     http::{HeaderMap, header},
     response::{IntoResponse, Response},
 };
 use horahora_protocol::manifest::File;
+use horahora_subtitles::texts::{Cue, output::Format};
 
 use crate::{
     error::ApiError,
@@ -70,30 +69,19 @@ const NO_STORYBOARD: &str = "The video has no preview images, or they are still 
 
 /// WebVTT (W3C) from cues with start and end in milliseconds.
 fn vtt(cues: impl Iterator<Item = (u64, u64, String)>) -> Response {
-    let mut text = "WEBVTT\n".to_owned();
-    for (from, to, words) in cues {
-        let _ = write!(text, "\n{} --> {}\n{words}\n", clock(from), clock(to));
-    }
-    ([(header::CONTENT_TYPE, "text/vtt; charset=utf-8")], text).into_response()
-}
-
-/// A time in the form `01:02:03.456`.
-fn clock(ms: u64) -> String {
-    let seconds = ms / 1000;
-    format!("{:02}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, ms % 1000)
+    let cues: Vec<_> = cues.map(|(start, end, text)| Cue { start, end: Some(end), text }).collect();
+    ([(header::CONTENT_TYPE, Format::Vtt.media_type())], Format::Vtt.write(&cues)).into_response()
 }
 
 /// Text for a cue: one line, without markup.
 fn plain(text: &str) -> String {
-    let line: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    line.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    html_escape::encode_text(&text.replace(char::is_control, " ")).into_owned()
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn cues_are_valid_webvtt() {
-        assert_eq!(super::clock(3_723_004), "01:02:03.004");
         assert_eq!(super::plain("a --> <b>\n& c"), "a --&gt; &lt;b&gt; &amp; c");
     }
 }

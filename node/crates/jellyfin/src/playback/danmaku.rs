@@ -3,9 +3,13 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use horahora_subtitles::danmaku::{Comment, Place, Size};
-
-use crate::playback::cues::{Cue, ass_clock, ass_text, vtt_text};
+use horahora_subtitles::{
+    danmaku::{Comment, Place, Size},
+    texts::{
+        Cue,
+        output::{ass_clock, ass_text},
+    },
+};
 
 /// Height of the screen in the units of the ASS file. Its width follows the video.
 const HEIGHT: f64 = 1080.0;
@@ -87,10 +91,10 @@ pub(super) fn cues(comments: &[Comment]) -> Vec<Cue> {
         *row = comment.t_ms + ROW_MS;
         let text = lines(&comment.text).join(" ");
         (!text.is_empty()).then(|| Cue {
-            start_ms: comment.t_ms,
-            end_ms: comment.t_ms + ROW_MS,
+            start: comment.t_ms,
+            end: Some(comment.t_ms + ROW_MS),
             // Players convert every format to ASS, and some then apply its codes.
-            text: vtt_text(&ass_text(&text)),
+            text: html_escape::encode_text(&ass_text(&text)).into_owned(),
         })
     });
     shown.collect()
@@ -364,7 +368,7 @@ mod tests {
 
     #[test]
     fn codes_in_comments_are_text_in_every_format() {
-        use crate::playback::cues::Format;
+        use horahora_subtitles::texts::output::Format;
 
         let comments =
             [comment(0, "<font color=red>a</font> {\\an8} \\N 0:0:1,0 --> 0:0:2,0", Place::Scroll)];
@@ -380,9 +384,9 @@ mod tests {
     fn the_text_version_shows_a_few_comments_at_a_time() {
         let all: Vec<_> =
             (0..9).map(|number| comment(number * 1_000, &format!("{number} <b>"), Place::Scroll)).collect();
-        let shown: Vec<_> = cues(&all).into_iter().map(|cue| (cue.start_ms, cue.end_ms, cue.text)).collect();
+        let shown: Vec<_> = cues(&all).into_iter().map(|cue| (cue.start, cue.end, cue.text)).collect();
         let starts: Vec<_> = shown.iter().map(|cue| cue.0).collect();
         assert_eq!(starts, [0, 1_000, 2_000, 4_000, 5_000, 6_000, 8_000]);
-        assert_eq!(shown[0], (0, 4_000, "0 &lt;b&gt;".to_owned()));
+        assert_eq!(shown[0], (0, Some(4_000), "0 &lt;b&gt;".to_owned()));
     }
 }

@@ -13,6 +13,7 @@ use horahora_http::{
 };
 use horahora_protocol::manifest::Manifest;
 use horahora_storage::tables::VideoRow;
+use horahora_subtitles::texts::output::Format;
 use horahora_system::clock;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
@@ -21,9 +22,7 @@ use crate::{
     asker::AppUser,
     body::Body,
     playback::{
-        Film,
-        cues::Format,
-        film, fonts, has_danmaku,
+        Film, film, fonts, has_danmaku,
         hls::StreamOptions,
         original::probed,
         profile::{Delivery, Profile},

@@ -2,11 +2,11 @@
 //!
 //! Source: `MediaBrowser.Model/Dlna` of Jellyfin, which has no other description of these rules.
 
+use horahora_subtitles::texts::output::Format;
 use serde_json::Value;
 
 use crate::{
     body::Body,
-    playback::cues::Format,
     types::{MediaSource, MediaStream},
 };
 

@@ -19,14 +19,18 @@ use horahora_http::{
     services::comments::{self, Danmaku},
     state::{AppState, Shared},
 };
-use horahora_subtitles::danmaku::{Comment, Place, Size, Whole};
+use horahora_subtitles::{
+    danmaku::{Comment, Place, Size, Whole},
+    texts::{
+        Cue,
+        output::{self, Format},
+    },
+};
 
 use crate::{
     access::Access,
     playback::{
-        Film,
-        cues::{self, Cue, Format},
-        danmaku, film, hls,
+        Film, danmaku, film, hls,
         streams::{Text, pictures, texts},
     },
     types::TICKS_PER_MS,
@@ -61,10 +65,10 @@ impl Part {
     }
 
     fn of_cues(self, mut cues: Vec<Cue>) -> Vec<Cue> {
-        cues.retain(|cue| cue.end_ms > self.from_ms && cue.start_ms < self.until_ms);
+        cues.retain(|cue| cue.end > Some(self.from_ms) && cue.start < self.until_ms);
         for cue in &mut cues {
-            cue.start_ms = cue.start_ms.saturating_sub(self.shift());
-            cue.end_ms = cue.end_ms.saturating_sub(self.shift());
+            cue.start = cue.start.saturating_sub(self.shift());
+            cue.end = cue.end.map(|end| end.saturating_sub(self.shift()));
         }
         cues
     }
@@ -130,7 +134,7 @@ async fn text(
                 (vec![&film.manifest.subtitles[number].file], format!("subtitles {format:?} {part:?}"));
             let convert = move |contents: Vec<Vec<u8>>| {
                 Ok(format
-                    .write(&part.of_cues(cues::read(&String::from_utf8_lossy(&contents[0]))))
+                    .write(&part.of_cues(output::read(&String::from_utf8_lossy(&contents[0]))))
                     .into_bytes())
             };
             Conversion { cid: film.cid, manifest: &film.manifest, files, options }
@@ -200,7 +204,7 @@ mod tests {
 
     #[test]
     fn apps_can_request_a_part() {
-        let cue = |start_ms, end_ms| Cue { start_ms, end_ms, text: "a".to_owned() };
+        let cue = |start, end| Cue { start, end: Some(end), text: "a".to_owned() };
         let part = |query: &str, start| Part::read(&Params::read(Some(query)), start);
         assert!(part("", None).is_all() && part("endPositionTicks=0", Some(0)).is_all());
         let cues = || vec![cue(0, 900), cue(500, 1_500), cue(2_000, 3_000)];

@@ -9,13 +9,20 @@ const LAST_MS: u64 = 5_000;
 
 /// A text with the time at which it is shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Cue {
+pub struct Cue {
     /// Start time in the video in milliseconds.
-    pub(super) start: u64,
+    pub start: u64,
     /// End time. `None` means that the text stays until the next one.
-    pub(super) end: Option<u64>,
+    pub end: Option<u64>,
     /// The text with WebVTT markup.
-    pub(super) text: String,
+    pub text: String,
+}
+
+impl Cue {
+    /// The end time, or the start time if it is unknown.
+    pub(super) fn end(&self) -> u64 {
+        self.end.unwrap_or(self.start)
+    }
 }
 
 /// Writes all cues as WebVTT, ordered by time. Nodes compare hashes of the result, so the output for valid files must
@@ -32,7 +39,7 @@ pub(super) fn webvtt(mut cues: Vec<Cue>) -> String {
     }
     let mut out = "WEBVTT\n".to_owned();
     for cue in &cues {
-        let _ = writeln!(out, "\n{} --> {}", clock(cue.start), clock(cue.end.unwrap_or(cue.start)));
+        let _ = writeln!(out, "\n{} --> {}", clock(cue.start), clock(cue.end()));
         // An empty line would end the cue.
         let lines: Vec<_> = cue.text.split('\n').filter(|line| !line.is_empty()).collect();
         let _ = writeln!(out, "{}", lines.join("\n"));

@@ -1,23 +1,17 @@
-//! Subtitles in the formats that apps request: WebVTT, SubRip, ASS, and the JSON of jellyfin-web.
+//! Writes cues in the formats that players request: WebVTT, SubRip, ASS, and the JSON of jellyfin-web.
 
 use std::fmt::Write as _;
 
 use serde_json::json;
 
-use crate::types::ticks;
+use super::cue::{Cue, time};
 
-/// A text with the time at which it is shown.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Cue {
-    pub(super) start_ms: u64,
-    pub(super) end_ms: u64,
-    /// The text with WebVTT markup.
-    pub(super) text: String,
-}
+/// Jellyfin counts time in ticks of 100 ns.
+const TICKS_PER_MS: u64 = 10_000;
 
 /// A subtitle format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Format {
+pub enum Format {
     Vtt,
     Srt,
     Ass,
@@ -26,7 +20,7 @@ pub(super) enum Format {
 
 impl Format {
     /// The format with a name or file extension. Codecs have other names than files.
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         match name.to_ascii_lowercase().as_str() {
             "vtt" | "webvtt" => Some(Self::Vtt),
             "srt" | "subrip" => Some(Self::Srt),
@@ -36,7 +30,7 @@ impl Format {
         }
     }
 
-    pub(super) fn media_type(self) -> &'static str {
+    pub fn media_type(self) -> &'static str {
         match self {
             Self::Vtt => "text/vtt; charset=utf-8",
             Self::Srt => "application/x-subrip; charset=utf-8",
@@ -45,15 +39,15 @@ impl Format {
         }
     }
 
-    pub(super) fn write(self, cues: &[Cue]) -> String {
+    pub fn write(self, cues: &[Cue]) -> String {
         match self {
             Self::Vtt => cues.iter().fold("WEBVTT\n".to_owned(), |mut text, cue| {
-                let (start, end) = (clock(cue.start_ms, '.'), clock(cue.end_ms, '.'));
+                let (start, end) = (clock(cue.start, '.'), clock(cue.end(), '.'));
                 let _ = write!(text, "\n{start} --> {end}\n{}\n", cue.text);
                 text
             }),
             Self::Srt => cues.iter().enumerate().fold(String::new(), |mut text, (number, cue)| {
-                let (start, end) = (clock(cue.start_ms, ','), clock(cue.end_ms, ','));
+                let (start, end) = (clock(cue.start, ','), clock(cue.end(), ','));
                 let words = converted(&cue.text, srt_text, |style, on| {
                     format!("<{}{style}>", if on { "" } else { "/" })
                 });
@@ -61,7 +55,7 @@ impl Format {
                 text
             }),
             Self::Ass => cues.iter().fold(ASS.to_owned(), |mut text, cue| {
-                let (start, end) = (ass_clock(cue.start_ms), ass_clock(cue.end_ms));
+                let (start, end) = (ass_clock(cue.start), ass_clock(cue.end()));
                 let words =
                     converted(&cue.text, ass_text, |style, on| format!("{{\\{style}{}}}", u8::from(on)));
                 let _ = writeln!(
@@ -76,8 +70,8 @@ impl Format {
                     json!({
                         "Id": (number + 1).to_string(),
                         "Text": cue.text,
-                        "StartPositionTicks": ticks(cue.start_ms),
-                        "EndPositionTicks": ticks(cue.end_ms),
+                        "StartPositionTicks": cue.start.saturating_mul(TICKS_PER_MS),
+                        "EndPositionTicks": cue.end().saturating_mul(TICKS_PER_MS),
                     })
                 };
                 let events: Vec<_> = cues.iter().enumerate().map(event).collect();
@@ -96,12 +90,12 @@ const ASS: &str = "[Script Info]\nScriptType: v4.00+\nPlayResX: 1920\nPlayResY: 
     [Events]\nFormat: Layer, Start, End, Style, Name, MarginL, MarginR, MarginV, Effect, Text\n";
 
 /// Reads valid WebVTT. Apps get only subtitles that are stored in this format.
-pub(super) fn read(webvtt: &str) -> Vec<Cue> {
+pub fn read(webvtt: &str) -> Vec<Cue> {
     let mut cues: Vec<Cue> = Vec::new();
     let mut in_cue = false;
     for line in webvtt.lines() {
-        if let Some((start_ms, end_ms)) = times(line) {
-            cues.push(Cue { start_ms, end_ms, text: String::new() });
+        if let Some((start, end)) = times(line) {
+            cues.push(Cue { start, end: Some(end), text: String::new() });
             in_cue = true;
         } else if line.trim().is_empty() {
             in_cue = false;
@@ -116,15 +110,7 @@ pub(super) fn read(webvtt: &str) -> Vec<Cue> {
 
 fn times(line: &str) -> Option<(u64, u64)> {
     let (start, rest) = line.split_once("-->")?;
-    Some((time(start.trim())?, time(rest.split_whitespace().next()?)?))
-}
-
-/// A time such as `01:02:03.456` or `02:03.456`.
-fn time(text: &str) -> Option<u64> {
-    let (clock, ms) = text.split_once('.')?;
-    let seconds =
-        clock.split(':').try_fold(0_u64, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))?;
-    seconds.checked_mul(1_000)?.checked_add(ms.parse().ok()?)
+    Some((time(start)?, time(rest.split_whitespace().next()?)?))
 }
 
 /// Converts WebVTT markup. `plain` converts the text between the tags. `style` writes the start and end of bold, italic and
@@ -148,14 +134,9 @@ fn converted(text: &str, plain: impl Fn(&str) -> String, style: impl Fn(&str, bo
     out
 }
 
-/// Escapes text for WebVTT.
-pub(super) fn vtt_text(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
 /// Text for ASS that players show as it is. Codes are between braces or begin with a backslash, and not all players know an
 /// escape for them, so similar characters replace these.
-pub(super) fn ass_text(text: &str) -> String {
+pub fn ass_text(text: &str) -> String {
     text.replace('{', "｛").replace('}', "｝").replace('\\', "＼")
 }
 
@@ -171,7 +152,7 @@ fn srt_text(text: &str) -> String {
 }
 
 /// A time in the form `1:02:03.45`.
-pub(super) fn ass_clock(ms: u64) -> String {
+pub fn ass_clock(ms: u64) -> String {
     let seconds = ms / 1_000;
     format!("{}:{:02}:{:02}.{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60, ms % 1_000 / 10)
 }
@@ -207,8 +188,7 @@ mod tests {
 
     #[test]
     fn text_stays_text() {
-        assert_eq!(vtt_text("a & b --> <i>"), "a &amp; b --&gt; &lt;i&gt;");
         assert_eq!(converted("a < b &amp;&lt;i&gt;", str::to_owned, |_, _| "!".to_owned()), "a  b &<i>");
-        assert_eq!(time("99999999999999999999:00.000"), None);
+        assert_eq!(read("99999999999999999999:00.000 --> 00:01.000\na"), []);
     }
 }
