@@ -20,7 +20,7 @@ pub mod danmaku;
 pub mod direct;
 pub mod download;
 pub mod files;
-pub(super) mod playlists;
+pub mod playlists;
 pub mod segments;
 pub mod storyboard;
 pub mod thumbnails;

@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use horahora_protocol::manifest::{MediaKind, Rendition};
+use horahora_protocol::manifest::{MediaKind, Rendition, is_language};
 
 use super::{
     mpd::Presentation,
@@ -46,16 +46,49 @@ impl<'a> Member<'a> {
     }
 }
 
+/// What a main playlist adds for players that do not load it from the manifest's folder.
+#[derive(Debug, Default)]
+pub struct Additions<'a> {
+    /// The path from the main playlist to the folders of the renditions.
+    pub folder: &'a str,
+    /// The end of the renditions' URLs, such as `?tag=x`.
+    pub query: &'a str,
+    pub subtitles: &'a [Subtitles<'a>],
+}
+
+/// A subtitle track with a playlist of its own.
+#[derive(Debug)]
+pub struct Subtitles<'a> {
+    /// Position among the subtitles of the manifest.
+    pub number: usize,
+    pub lang: &'a str,
+    pub is_default: bool,
+    pub url: String,
+}
+
+impl Additions<'_> {
+    fn url(&self, rendition: &Rendition) -> String {
+        format!("{}{}/playlist.m3u8{}", self.folder, rendition.id, self.query)
+    }
+}
+
 /// The main playlist, which lists all renditions. The playlist of each rendition is at `<rendition>/playlist.m3u8`
 /// beside it. `target` is their common target duration in seconds.
-#[must_use]
-pub fn multivariant(renditions: &[Rendition], target: u64) -> String {
+pub fn multivariant(renditions: &[Rendition], target: u64, additions: &Additions<'_>) -> String {
     let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-INDEPENDENT-SEGMENTS\n");
-    write_variants(&mut text, renditions, target).expect("writing to a String cannot fail");
+    write_variants(&mut text, renditions, target, additions)
+        .and_then(|()| write_subtitles(&mut text, additions.subtitles))
+        .expect("writing to a String cannot fail");
     text
 }
 
-fn write_variants(text: &mut String, renditions: &[Rendition], target: u64) -> std::fmt::Result {
+fn write_variants(
+    text: &mut String,
+    renditions: &[Rendition],
+    target: u64,
+    additions: &Additions<'_>,
+) -> std::fmt::Result {
+    let subtitles = if additions.subtitles.is_empty() { "" } else { ",SUBTITLES=\"texts\"" };
     let (mut pictures, mut sounds) = (Vec::new(), Vec::new());
     for track in tracks(renditions) {
         match track.kind {
@@ -65,14 +98,15 @@ fn write_variants(text: &mut String, renditions: &[Rendition], target: u64) -> s
     }
     if pictures.is_empty() {
         return sounds.iter().try_for_each(|sound| {
-            writeln!(text, "#EXT-X-STREAM-INF:{},CODECS=\"{}\"", rate(sound, &[], target), codec(sound))?;
-            writeln!(text, "{}/playlist.m3u8", sound.id)
+            let rate = rate(sound, &[], target);
+            writeln!(text, "#EXT-X-STREAM-INF:{rate},CODECS=\"{}\"{subtitles}", codec(sound))?;
+            writeln!(text, "{}", additions.url(sound))
         });
     }
     let members = Member::all(&sounds);
     let groups = if members.iter().any(|member| member.surround.is_some()) { 2 } else { 1 };
     for group in 0..groups {
-        write_group(text, &members, group)?;
+        write_group(text, &members, group, additions)?;
     }
     for (group, name) in GROUPS.iter().enumerate().take(groups) {
         let forms: Vec<_> = members.iter().map(|member| member.form(group)).collect();
@@ -87,21 +121,26 @@ fn write_variants(text: &mut String, renditions: &[Rendition], target: u64) -> s
             let audio = if forms.is_empty() { String::new() } else { format!(",AUDIO=\"{name}\"") };
             writeln!(
                 text,
-                "#EXT-X-STREAM-INF:{},CODECS=\"{}\",RESOLUTION={}x{},FRAME-RATE={:.3}{audio}",
+                "#EXT-X-STREAM-INF:{},CODECS=\"{}\",RESOLUTION={}x{},FRAME-RATE={:.3}{audio}{subtitles}",
                 rate(picture, &forms, target),
                 codecs.join(","),
                 picture.width,
                 picture.height,
                 f64::from(n) / f64::from(d)
             )?;
-            writeln!(text, "{}/playlist.m3u8", picture.id)?;
+            writeln!(text, "{}", additions.url(picture))?;
         }
     }
     Ok(())
 }
 
 /// Writes a group of audio tracks. The two groups differ only in numbers of channels and addresses.
-fn write_group(text: &mut String, members: &[Member<'_>], group: usize) -> std::fmt::Result {
+fn write_group(
+    text: &mut String,
+    members: &[Member<'_>],
+    group: usize,
+    additions: &Additions<'_>,
+) -> std::fmt::Result {
     for (number, member) in members.iter().enumerate() {
         let (sound, stereo) = (member.form(group), member.stereo);
         // Names must be unique within a group, so each begins with a number.
@@ -113,26 +152,43 @@ fn write_group(text: &mut String, members: &[Member<'_>], group: usize) -> std::
         // Players choose a track by language. If several have the same one, only the first may be chosen
         // automatically.
         let chosen = members[..number].iter().all(|earlier| earlier.stereo.lang != stereo.lang);
-        let yes = |is: bool| if is { "YES" } else { "NO" };
         writeln!(
             text,
-            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"{}\",NAME=\"{name}\"{lang},DEFAULT={},AUTOSELECT={},CHANNELS=\"{}\",URI=\"{}/playlist.m3u8\"",
+            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"{}\",NAME=\"{name}\"{lang},DEFAULT={},AUTOSELECT={},CHANNELS=\"{}\",URI=\"{}\"",
             GROUPS[group],
             yes(number == 0),
             yes(chosen),
             sound.channels,
-            sound.id
+            additions.url(sound)
         )?;
     }
     Ok(())
 }
 
+fn write_subtitles(text: &mut String, subtitles: &[Subtitles<'_>]) -> std::fmt::Result {
+    for Subtitles { number, lang, is_default, url } in subtitles {
+        let name = format!("{} {}", number + 1, quoted(&lang.replace('"', "")));
+        let language = if is_language(lang) { format!(",LANGUAGE=\"{lang}\"") } else { String::new() };
+        let chosen = yes(*is_default);
+        writeln!(
+            text,
+            "#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID=\"texts\",NAME=\"{name}\"{language},DEFAULT={chosen},AUTOSELECT={chosen},\
+            FORCED=NO,URI=\"{url}\""
+        )?;
+    }
+    Ok(())
+}
+
+fn yes(is: bool) -> &'static str {
+    if is { "YES" } else { "NO" }
+}
+
 /// The playlist of one rendition. Its segments are at `<number>.m4s` beside it, counted from 1. `target` is the same
-/// for all renditions of a video and must not change while players reload the playlist.
+/// for all renditions of a video and must not change while players reload the playlist. `query` ends each URL.
 #[must_use]
-pub fn media(rendition: &Rendition, target: u64, presentation: Presentation) -> String {
+pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, query: &str) -> String {
     let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n");
-    write_media(&mut text, rendition, target, presentation).expect("writing to a String cannot fail");
+    write_media(&mut text, rendition, target, presentation, query).expect("writing to a String cannot fail");
     text
 }
 
@@ -141,6 +197,7 @@ fn write_media(
     rendition: &Rendition,
     target: u64,
     presentation: Presentation,
+    query: &str,
 ) -> std::fmt::Result {
     // Videos that are still being archived start at the beginning, not at the latest segment as a live stream would.
     let (kind, start, end) = match presentation {
@@ -151,10 +208,10 @@ fn write_media(
         text,
         "#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n#EXT-X-INDEPENDENT-SEGMENTS"
     )?;
-    writeln!(text, "{start}#EXT-X-MAP:URI=\"init.mp4\"")?;
+    writeln!(text, "{start}#EXT-X-MAP:URI=\"init.mp4{query}\"")?;
     for (number, segment) in (1..).zip(&rendition.segments) {
         let seconds = segment.duration as f64 / f64::from(rendition.timescale);
-        writeln!(text, "#EXTINF:{seconds:.6},\n{number}.m4s")?;
+        writeln!(text, "#EXTINF:{seconds:.6},\n{number}.m4s{query}")?;
     }
     text.write_str(end)
 }
@@ -223,8 +280,8 @@ mod tests {
             v720/playlist.m3u8\n\
             #EXT-X-STREAM-INF:BANDWIDTH=1600000,AVERAGE-BANDWIDTH=1600000,CODECS=\"avc1.64001f,mp4a.40.2,Opus\",RESOLUTION=426x240,FRAME-RATE=25.000,AUDIO=\"surround\"\n\
             v240/playlist.m3u8\n";
-        assert_eq!(multivariant(&all, target(&all)), wanted);
-        let silent = multivariant(&all[..1], 4);
+        assert_eq!(multivariant(&all, target(&all), &Additions::default()), wanted);
+        let silent = multivariant(&all[..1], 4, &Additions::default());
         assert!(
             silent.ends_with(
                 "CODECS=\"avc1.64001f\",RESOLUTION=1280x720,FRAME-RATE=25.000\nv720/playlist.m3u8\n"
@@ -232,18 +289,20 @@ mod tests {
             "{silent}"
         );
         let lossless = Rendition { codecs: "flac".to_owned(), ..sound("a0", None, 2) };
-        let alone = multivariant(&[lossless], 4);
+        let alone = multivariant(&[lossless], 4, &Additions::default());
         assert!(alone.ends_with(",CODECS=\"fLaC\"\na0/playlist.m3u8\n"), "{alone}");
     }
 
     #[test]
     fn media_playlists_list_segments_and_mark_the_end() {
-        let whole = media(&picture("v720", 720), 8, Presentation::Static);
+        let whole = media(&picture("v720", 720), 8, Presentation::Static, "");
         let wanted = "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:8\n#EXT-X-PLAYLIST-TYPE:VOD\n\
             #EXT-X-INDEPENDENT-SEGMENTS\n#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:4.000000,\n1.m4s\n#EXTINF:1.000000,\n2.m4s\n#EXT-X-ENDLIST\n";
         assert_eq!(whole, wanted);
+        let with_pass = media(&picture("v720", 720), 8, Presentation::Static, "?tag=x");
+        assert_eq!(with_pass, wanted.replace(".mp4", ".mp4?tag=x").replace(".m4s", ".m4s?tag=x"));
         let began = Timestamp::default();
-        let growing = media(&picture("v720", 720), 8, Presentation::Growing { began, now: began });
+        let growing = media(&picture("v720", 720), 8, Presentation::Growing { began, now: began }, "");
         assert!(growing.contains("TYPE:EVENT") && growing.ends_with("2.m4s\n"), "{growing}");
         assert!(growing.contains("\n#EXT-X-START:TIME-OFFSET=0\n"), "{growing}");
     }

@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_media::{
-    hls,
+    hls::{self, Additions},
     mpd::{Presentation, mpd as describe},
     tracks::rates::{planned_target, target},
 };
@@ -37,7 +37,11 @@ pub(crate) async fn live_mpd(State(state): Shared, Path(capture): Path<String>) 
 /// `GET /media/{manifest}/playlist.m3u8`
 pub(crate) async fn playlist(State(state): Shared, Path(manifest): Path<String>) -> MediaResult {
     let manifest = state.media.manifest(&manifest).await?;
-    Ok(for_ever(m3u8(hls::multivariant(&manifest.renditions, target(&manifest.renditions)))))
+    Ok(for_ever(m3u8(hls::multivariant(
+        &manifest.renditions,
+        target(&manifest.renditions),
+        &Additions::default(),
+    ))))
 }
 
 /// `GET /media/{manifest}/open.m3u`: a playlist with one entry, for players that open such files.
@@ -61,10 +65,10 @@ pub(crate) async fn live_playlist(State(state): Shared, Path(capture): Path<Stri
     if !is_playable(&renditions) {
         return Err(ApiError::not_found("not-playable-yet", "Nothing of this capture can be played yet."));
     }
-    Ok(m3u8(hls::multivariant(&renditions, planned_target(&renditions))))
+    Ok(m3u8(hls::multivariant(&renditions, planned_target(&renditions), &Additions::default())))
 }
 
-pub(super) fn m3u8(text: String) -> Response {
+pub fn m3u8(text: String) -> Response {
     ([(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")], text).into_response()
 }
 

@@ -12,22 +12,32 @@ use horahora_media::{
 
 use crate::{
     media::{MediaResult, PLAYLIST, PlayableCapture, find, for_ever, playlists::m3u8},
-    state::Shared,
+    state::{AppState, Shared},
 };
 
 /// `GET /media/{manifest}/{rendition}/{file}`
-pub async fn segment(
+pub(crate) async fn segment(
     State(state): Shared,
-    Path((manifest, rendition, file)): Path<(String, String, String)>,
+    Path(path): Path<(String, String, String)>,
     asked: HeaderMap,
+) -> MediaResult {
+    send(&state, path, &asked, "").await
+}
+
+/// Sends a segment or the playlist of a rendition. `query` ends each URL in the playlist.
+pub async fn send(
+    state: &AppState,
+    (manifest, rendition, file): (String, String, String),
+    asked: &HeaderMap,
+    query: &str,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
     if file == PLAYLIST {
         let (rendition, target) = (find(&manifest.renditions, &rendition)?, target(&manifest.renditions));
-        return Ok(for_ever(m3u8(hls::media(rendition, target, Presentation::Static))));
+        return Ok(for_ever(m3u8(hls::media(rendition, target, Presentation::Static, query))));
     }
-    state.media.segment(&manifest.renditions, source, (&rendition, &file), &asked).await
+    state.media.segment(&manifest.renditions, source, (&rendition, &file), asked).await
 }
 
 /// `GET /media/live/{capture}/{rendition}/{file}`
@@ -39,7 +49,7 @@ pub(crate) async fn live_segment(
     let PlayableCapture { renditions, presentation, source } = state.media.playable(&capture).await?;
     if file == PLAYLIST {
         let target = planned_target(&renditions);
-        return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation)));
+        return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation, "")));
     }
     let mut response = state.media.segment(&renditions, source, (&rendition, &file), &asked).await?;
     // A capture that restarts after a crash can write other bytes here.

@@ -1,26 +1,23 @@
 //! HLS playlists for apps. They list the stored renditions that fit the device; nothing is encoded for it.
 
-use std::fmt::Write as _;
-
 use axum::{
-    body::{Body, to_bytes},
     extract::{Path, State},
-    http::{HeaderMap, header},
-    response::{IntoResponse, Response},
+    http::HeaderMap,
+    response::Response,
 };
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
     error::ApiError,
-    media::segments,
+    media::{playlists::m3u8, segments},
     state::{AppState, Shared, passes::Purpose},
 };
 use horahora_media::{
-    hls::multivariant,
+    hls::{Additions, Subtitles, multivariant},
     tracks::rates::{average, target},
 };
 use horahora_protocol::{
     Cid,
-    manifest::{Manifest, Rendition, is_language},
+    manifest::{Manifest, Rendition},
 };
 use horahora_storage::tables::VideoRow;
 use url::form_urlencoded;
@@ -33,10 +30,6 @@ use crate::{
     },
 };
 
-/// Name of a rendition's playlist, next to its segments.
-const PLAYLIST: &str = "playlist.m3u8";
-/// Maximum size of a playlist. One for 24 hours has about 1 MB.
-const PLAYLIST_BYTES: usize = 16 << 20;
 const STEREO: u32 = 2;
 
 /// The stream that an app requests. Missing values set no limit.
@@ -138,50 +131,19 @@ impl StreamOptions {
 
 /// The main playlist. `pass` is the part of a query that lets a player load the files, because players send no headers.
 fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, wish: &StreamOptions, pass: &str) -> String {
-    let list = multivariant(&wish.choose(manifest), target(&manifest.renditions));
-    let list = addressed(&list, &format!("hls1/{cid}/"), pass);
-    let Some(shown) = wish.subtitles else { return list };
-    let mut tracks = String::new();
-    for (index, text) in texts(manifest, false) {
-        let Text::Subtitles(number) = text else { continue };
-        let lang = &manifest.subtitles[number].lang;
-        let name: String = lang.chars().filter(|c| !c.is_control() && *c != '"').collect();
-        let language = if is_language(lang) { format!(",LANGUAGE=\"{lang}\"") } else { String::new() };
-        let chosen = if i64::from(index) == shown { "YES" } else { "NO" };
-        // Names must be unique, so each begins with a number.
-        let _ = writeln!(
-            tracks,
-            "#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID=\"texts\",NAME=\"{} {name}\"{language},DEFAULT={chosen},AUTOSELECT={chosen},\
-            FORCED=NO,URI=\"{id}/subtitles/{index}/subtitles.m3u8?{pass}\"",
-            number + 1
-        );
-    }
-    if tracks.is_empty() {
-        return list;
-    }
-    let line = |line: &str| {
-        let group = if line.starts_with("#EXT-X-STREAM-INF:") { ",SUBTITLES=\"texts\"" } else { "" };
-        format!("{line}{group}\n")
+    let track = |(index, text): (u32, Text)| {
+        let Text::Subtitles(number) = text else { return None };
+        Some(Subtitles {
+            number,
+            lang: &manifest.subtitles[number].lang,
+            is_default: i64::from(index) == wish.subtitles?,
+            url: format!("{id}/subtitles/{index}/subtitles.m3u8?{pass}"),
+        })
     };
-    list.lines().map(line).collect::<String>() + &tracks
-}
-
-/// Adds a folder and a query to every address in a playlist.
-pub(super) fn addressed(playlist: &str, folder: &str, query: &str) -> String {
-    let line = |line: &str| {
-        if line.is_empty() || line.starts_with("#EXTINF") {
-            return format!("{line}\n");
-        }
-        if !line.starts_with('#') {
-            return format!("{folder}{line}?{query}\n");
-        }
-        let uri = line.split_once("URI=\"").and_then(|(before, rest)| Some((before, rest.split_once('"')?)));
-        match uri {
-            Some((before, (uri, after))) => format!("{before}URI=\"{folder}{uri}?{query}\"{after}\n"),
-            None => format!("{line}\n"),
-        }
-    };
-    playlist.lines().map(line).collect()
+    let subtitles: Vec<_> = texts(manifest, false).into_iter().filter_map(track).collect();
+    let additions =
+        Additions { folder: &format!("hls1/{cid}/"), query: &format!("?{pass}"), subtitles: &subtitles };
+    multivariant(&wish.choose(manifest), target(&manifest.renditions), &additions)
 }
 
 /// The playlist of subtitles. They are one file, which players load once.
@@ -214,12 +176,7 @@ pub(super) async fn file(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let access = segment_access(&state, &headers, &params, &id, &manifest)?;
-    let pass = (file == PLAYLIST).then(|| access.query());
-    let answer = segments::segment(State(state), Path((manifest, rendition, file)), headers).await?;
-    match pass {
-        Some(pass) => readdressed(answer, &pass).await,
-        None => Ok(answer),
-    }
+    segments::send(&state, (manifest, rendition, file), &headers, &format!("?{}", access.query())).await
 }
 
 /// Checks the access to a segment. Players request many segments, so the manifest leads to the video, which is faster than the
@@ -243,18 +200,6 @@ fn segment_access(
         return Err(unknown());
     }
     Ok(access)
-}
-
-/// Changes the addresses in an answer with a playlist.
-async fn readdressed(answer: Response, pass: &str) -> Result<Response, ApiError> {
-    let (parts, body) = answer.into_parts();
-    let bytes = to_bytes(body, PLAYLIST_BYTES).await.map_err(ApiError::ours)?;
-    let list = addressed(&String::from_utf8_lossy(&bytes), "", pass);
-    Ok(Response::from_parts(parts, Body::from(list)))
-}
-
-fn m3u8(text: String) -> Response {
-    ([(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")], text).into_response()
 }
 
 fn unknown() -> ApiError {
@@ -327,11 +272,5 @@ mod tests {
         assert!(list.contains("AUDIO=\"stereo\",SUBTITLES=\"texts\"\n"), "{list}");
         assert!(list.contains("NAME=\"1 ja\",LANGUAGE=\"ja\",DEFAULT=YES"), "{list}");
         assert!(list.contains("NAME=\"3 a b\",DEFAULT=NO"), "{list}");
-
-        let segments = "#EXTM3U\n#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:4.000000,\n1.m4s\n#EXT-X-ENDLIST\n";
-        assert_eq!(
-            addressed(segments, "", "tag=x"),
-            "#EXTM3U\n#EXT-X-MAP:URI=\"init.mp4?tag=x\"\n#EXTINF:4.000000,\n1.m4s?tag=x\n#EXT-X-ENDLIST\n"
-        );
     }
 }

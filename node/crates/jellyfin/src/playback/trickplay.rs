@@ -4,10 +4,15 @@ use std::{collections::BTreeMap, fmt::Write as _, sync::Arc};
 
 use axum::{
     extract::{Path, State},
-    http::{HeaderMap, header},
-    response::{IntoResponse, Response},
+    http::HeaderMap,
+    response::Response,
 };
-use horahora_http::{apps::query::Params, error::ApiError, media::storyboard, state::Shared};
+use horahora_http::{
+    apps::query::Params,
+    error::ApiError,
+    media::{playlists::m3u8, storyboard},
+    state::Shared,
+};
 use horahora_protocol::manifest::Storyboard;
 
 use crate::{
@@ -49,8 +54,7 @@ pub(super) async fn file(
     let Film { cid, manifest, .. } = film(&state, viewer, row).await?.ok_or_else(none)?;
     let board = manifest.storyboard.as_ref().filter(|board| board.width == width).ok_or_else(none)?;
     if file == "tiles.m3u8" {
-        let kind = [(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")];
-        return Ok((kind, playlist(board, &pass)).into_response());
+        return Ok(m3u8(playlist(board, &pass)));
     }
     storyboard::sheet(State(Arc::clone(&state)), Path((cid.to_string(), file)), headers).await
 }
