@@ -214,18 +214,7 @@ impl fmt::Display for Html {
 impl askama::filters::HtmlSafe for Html {}
 
 fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => out.push_str("&#38;"),
-            '<' => out.push_str("&#60;"),
-            '>' => out.push_str("&#62;"),
-            '"' => out.push_str("&#34;"),
-            '\'' => out.push_str("&#39;"),
-            letter => out.push(letter),
-        }
-    }
-    out
+    askama::filters::escape(text, askama::filters::Html).map(|text| text.0.to_string()).unwrap_or_default()
 }
 
 /// A value that can be an argument of a text.

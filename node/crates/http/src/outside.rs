@@ -40,6 +40,7 @@ impl ProxyPaths {
     /// text.
     pub fn enter<B>(&self, from: IpAddr, request: &mut Request<B>) -> Result<String, ApiError> {
         self.take_cookie(request.headers_mut());
+        // Clients on the internet cannot choose the path.
         let sent = request.headers_mut().remove(PREFIX).filter(|_| is_near(from));
         let Some(sent) = sent else { return Ok(String::new()) };
         let base = sent.to_str().ok().and_then(read_base).ok_or_else(|| {
@@ -122,8 +123,8 @@ fn set(headers: &mut HeaderMap, name: header::HeaderName, value: &str) {
     }
 }
 
-/// Whether a proxy can have this address. Clients on the internet cannot choose the path.
-fn is_near(from: IpAddr) -> bool {
+/// Whether an address belongs to the local network.
+pub fn is_near(from: IpAddr) -> bool {
     match from.to_canonical() {
         IpAddr::V4(ip) => ip.is_loopback() || ip.is_private() || ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
@@ -246,6 +247,15 @@ mod tests {
             asked(&outside, "/language", &page).headers()[header::REFERER],
             "https://example.org/search?q=a"
         );
+    }
+
+    #[test]
+    fn only_addresses_of_the_local_network_are_near() {
+        for (ip, near) in
+            [("192.168.1.7", true), ("::ffff:10.0.0.1", true), ("fd00::1", true), ("203.0.113.5", false)]
+        {
+            assert_eq!(is_near(ip.parse().unwrap()), near, "{ip}");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! IDs and page cursors in paths and queries.
 
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use horahora_protocol::NodeId;
 use serde::Deserialize;
 
@@ -27,16 +28,13 @@ impl Paging {
 
 /// Decodes a cursor: the key of the last entry as hex. Clients should not interpret it.
 pub fn cursor(text: &str) -> Result<Vec<u8>, ApiError> {
-    let bad = || ApiError::bad("bad-cursor", "`after` must be a `next` value from this node.");
-    let pairs = text.as_bytes().chunks(2).map(|pair| {
-        let pair = std::str::from_utf8(pair).ok().filter(|pair| pair.len() == 2)?;
-        u8::from_str_radix(pair, 16).ok()
-    });
-    pairs.collect::<Option<Vec<u8>>>().ok_or_else(bad)
+    HEXLOWER_PERMISSIVE
+        .decode(text.as_bytes())
+        .map_err(|_| ApiError::bad("bad-cursor", "`after` must be a `next` value from this node."))
 }
 
 pub fn cursor_text(key: &[u8]) -> String {
-    key.iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(key)
 }
 
 pub fn node_id(text: &str) -> Result<NodeId, ApiError> {

@@ -1,11 +1,11 @@
 //! Lets apps find this node on the local network. They send a question to all addresses, on the port that Jellyfin uses.
 
 use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
 
-use horahora_http::state::AppState;
+use horahora_http::{outside::is_near, state::AppState};
 use serde_json::json;
 use tokio::net::{TcpListener, UdpSocket};
 
@@ -64,14 +64,6 @@ async fn reached_at(page: SocketAddr, app: SocketAddr) -> Option<SocketAddr> {
     Some(SocketAddr::new(towards.local_addr().ok()?.ip(), page.port()))
 }
 
-/// Whether an address belongs to the local network.
-pub(super) fn is_near(from: IpAddr) -> bool {
-    match from.to_canonical() {
-        IpAddr::V4(ip) => ip.is_loopback() || ip.is_private() || ip.is_link_local(),
-        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -86,14 +78,5 @@ mod tests {
         assert_eq!(at("127.0.0.1:8080", "192.168.1.7:9").await, "", "only this computer can open the page");
         assert_eq!(at("192.168.1.2:8080", "192.168.1.7:9").await, "192.168.1.2:8080");
         assert_eq!(at("0.0.0.0:8080", "127.0.0.1:9").await, "127.0.0.1:8080");
-    }
-
-    #[test]
-    fn only_addresses_of_the_local_network_are_near() {
-        for (ip, near) in
-            [("192.168.1.7", true), ("::ffff:10.0.0.1", true), ("fd00::1", true), ("203.0.113.5", false)]
-        {
-            assert_eq!(is_near(ip.parse().unwrap()), near, "{ip}");
-        }
     }
 }

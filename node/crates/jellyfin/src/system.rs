@@ -13,6 +13,7 @@ use axum::{
 use horahora_http::{
     auth::client::{base, client},
     error::ApiError,
+    outside::is_near,
     state::{AppState, Shared},
 };
 use horahora_system::clock;
@@ -20,7 +21,6 @@ use serde_json::{Value, json};
 
 use crate::{
     asker::AppUser,
-    discovery::is_near,
     item::server_id,
     items::view_items,
     types::{Item, Page as Answer, date},

@@ -21,8 +21,7 @@ pub(crate) fn ticks(ms: u64) -> u64 {
 
 /// A date as .NET writes it, with seven decimal places. Some apps read exactly this form.
 pub(crate) fn date(at: Timestamp) -> String {
-    let at = i64::try_from(at.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    at.unwrap_or_default().strftime("%Y-%m-%dT%H:%M:%S%.7fZ").to_string()
+    horahora_system::clock::utc(at).unwrap_or_default().strftime("%Y-%m-%dT%H:%M:%S%.7fZ").to_string()
 }
 
 /// A page of a list.

@@ -8,6 +8,7 @@ use horahora_protocol::{
     Timestamp,
     manifest::{MediaKind, Rendition},
 };
+use horahora_system::clock;
 
 use super::tracks::{
     Track,
@@ -44,8 +45,8 @@ fn write_mpd(xml: &mut String, renditions: &[Rendition], presentation: Presentat
         // Without `timeShiftBufferDepth`, segments stay available forever.
         Presentation::Growing { began, now } => format!(
             r#"type="dynamic" availabilityStartTime="{}" publishTime="{}" minimumUpdatePeriod="PT2S""#,
-            time(began.min(now)),
-            time(now)
+            clock::utc(began.min(now)).unwrap_or_default(),
+            clock::utc(now).unwrap_or_default()
         ),
     };
     writeln!(
@@ -59,12 +60,6 @@ fn write_mpd(xml: &mut String, renditions: &[Rendition], presentation: Presentat
         sounds += usize::from(track.kind == MediaKind::Audio);
     }
     write!(xml, "</Period>\n</MPD>\n")
-}
-
-/// Formats a time as `xs:dateTime`.
-fn time(at: Timestamp) -> String {
-    let at = i64::try_from(at.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    at.unwrap_or_default().to_string()
 }
 
 fn write_track(
@@ -89,7 +84,8 @@ fn write_track(
             layout(sound.channels)
         )?;
         if let Some(name) = &sound.name {
-            writeln!(xml, "<Label>{}</Label>", escaped(name))?;
+            let name = name.replace(|letter: char| letter.is_control() && letter != '\t', "");
+            writeln!(xml, "<Label>{}</Label>", html_escape::encode_text(&name))?;
         }
         let role = if first { "main" } else { "alternate" };
         writeln!(xml, r#"<Role schemeIdUri="urn:mpeg:dash:role:2011" value="{role}"/>"#)?;
@@ -102,19 +98,6 @@ fn write_track(
 /// `ChannelConfiguration`.
 fn layout(channels: u32) -> u32 {
     if channels == 8 { 12 } else { channels }
-}
-
-fn escaped(text: &str) -> String {
-    let allowed = |c: &char| !c.is_control() || *c == '\t';
-    text.chars().filter(allowed).fold(String::new(), |mut out, c| {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            c => out.push(c),
-        }
-        out
-    })
 }
 
 fn write_representation(xml: &mut String, r: &Rendition, presentation: Presentation) -> std::fmt::Result {

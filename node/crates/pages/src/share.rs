@@ -16,8 +16,11 @@ use horahora_http::{
     queries::search::SearchQuery,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
+use horahora_protocol::Timestamp;
 use horahora_search::{Page, Sort};
 use horahora_storage::tables::VideoRow;
+use horahora_subtitles::markup::is_text;
+use horahora_system::clock;
 use horahora_web::Share;
 use serde::Deserialize;
 
@@ -154,25 +157,13 @@ fn feed(base: &str, ids: Ids, asked: &SearchQuery, title: &str, rows: &[VideoRow
 
 /// RFC 3339.
 fn time(ms: u64) -> String {
-    let at =
-        i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()).unwrap_or_default();
-    at.to_string()
+    clock::utc(Timestamp(ms)).unwrap_or_default().to_string()
 }
 
 /// Escapes text for XML elements and attributes. Characters that XML does not allow become spaces.
 fn escape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            letter if letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}') => out.push(' '),
-            letter => out.push(letter),
-        }
-    }
-    out
+    let text = text.replace(|letter: char| letter.is_control() || !is_text(letter), " ");
+    html_escape::encode_double_quoted_attribute(&text).into_owned()
 }
 
 fn embed_path(row: &VideoRow) -> String {

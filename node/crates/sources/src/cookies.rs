@@ -93,7 +93,7 @@ impl CookieFile {
             let why = format!("The cookies in {file} cannot be used: {}. Export them again.", reasons(&jar));
             return Err(Failure::new(Code::Login, why));
         }
-        let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
+        let name = data_encoding::HEXLOWER.encode(&clock::random::<8>());
         let path = dir.join(format!(".cookies-{name}"));
         let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
         let cookies = Cookies { path, rotation: self.rotation(&jar) };

@@ -154,7 +154,7 @@ pub(super) fn plain(text: &str) -> String {
 }
 
 /// Whether a character is text, a space or a line break, and not another control character.
-pub(super) fn is_text(letter: char) -> bool {
+pub fn is_text(letter: char) -> bool {
     matches!(letter, '\t' | '\n' | '\r')
         || !(letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}'))
 }

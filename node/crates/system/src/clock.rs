@@ -61,6 +61,11 @@ pub fn local(at: Timestamp) -> Local {
     Local { day: here.div_euclid(day_ms), ms: here.rem_euclid(day_ms).cast_unsigned() }
 }
 
+/// A time in jiff's form, which displays as RFC 3339. None after the year 9999.
+pub fn utc(at: Timestamp) -> Option<jiff::Timestamp> {
+    jiff::Timestamp::from_millisecond(at.0.try_into().ok()?).ok()
+}
+
 /// The start of a day in UTC, parsed with a [format of jiff](jiff::fmt::strtime). None for a day that does not exist or is
 /// before 1970.
 #[must_use]

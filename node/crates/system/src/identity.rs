@@ -90,7 +90,7 @@ pub fn api_token(path: &Path) -> Result<String> {
 /// Creates a token from 256 random bits.
 #[must_use]
 pub fn token() -> String {
-    clock::random::<32>().iter().map(|byte| format!("{byte:02x}")).collect()
+    data_encoding::HEXLOWER.encode(&clock::random::<32>())
 }
 
 /// Writes a file that only its owner can read. After a crash the file is either complete or unchanged.

@@ -1,21 +1,26 @@
 //! Writes `.nfo` files, from which Kodi and Jellyfin read the details of a video. Source: Kodi's wiki, "NFO files/Movies".
 
-use horahora_protocol::{Timestamp, manifest::Manifest};
+use horahora_protocol::manifest::Manifest;
+use horahora_subtitles::markup::is_text;
+use horahora_system::clock;
 
 /// The `.nfo` file of a video.
 pub(super) fn nfo(manifest: &Manifest) -> String {
     let meta = &manifest.meta;
     let mut nfo = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n<movie>\n");
     let mut add = |tag: &str, text: &str| {
-        let text = escaped(text);
+        let text = text.replace(|letter: char| letter == '\r' || !is_text(letter), "");
         if !text.trim().is_empty() {
             let name = tag.split(' ').next().unwrap_or(tag);
-            nfo += &format!("  <{tag}>{text}</{name}>\n");
+            nfo += &format!("  <{tag}>{}</{name}>\n", html_escape::encode_text(&text));
         }
     };
     add("title", &meta.title);
     add("plot", &meta.description);
-    add("premiered", &meta.published_at.and_then(date).unwrap_or_default());
+    // yt-dlp also gives dates in UTC.
+    if let Some(at) = meta.published_at.and_then(clock::utc) {
+        add("premiered", &at.strftime("%Y-%m-%d").to_string());
+    }
     if let Some(creator) = &meta.creator {
         // Some media centres group videos by studio, others by director.
         add("studio", &creator.name);
@@ -27,31 +32,12 @@ pub(super) fn nfo(manifest: &Manifest) -> String {
     nfo + "</movie>\n"
 }
 
-/// Formats a date such as `2009-03-14` in UTC, the time zone that yt-dlp uses.
-fn date(at: Timestamp) -> Option<String> {
-    let at = jiff::Timestamp::from_millisecond(at.0.try_into().ok()?).ok()?;
-    Some(at.strftime("%Y-%m-%d").to_string())
-}
-
-/// Escapes a text for XML, and removes characters that XML does not allow.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '\n' | '\t' => out.push(letter),
-            letter if letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}') => {}
-            letter => out.push(letter),
-        }
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::manifest::{Creator, Meta};
+    use horahora_protocol::{
+        Timestamp,
+        manifest::{Creator, Meta},
+    };
 
     use super::*;
     use crate::cli::folder::plan::tests::manifest;

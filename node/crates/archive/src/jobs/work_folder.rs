@@ -73,7 +73,7 @@ impl WorkFolders {
 
     /// Returns the folder of a capture.
     pub(super) fn path(&self, capture: &Cid) -> PathBuf {
-        let name: String = capture.hash()[..12].iter().map(|byte| format!("{byte:02x}")).collect();
+        let name = data_encoding::HEXLOWER.encode(&capture.hash()[..12]);
         self.dir.join(name)
     }
 

@@ -112,7 +112,7 @@ async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset) -> Result<
 
 /// Tests a version of yt-dlp.
 pub(super) async fn check(tools: &Toolset) -> Result<(), ProcessError> {
-    let name: String = clock::random::<8>().iter().map(|byte| format!("{byte:02x}")).collect();
+    let name = data_encoding::HEXLOWER.encode(&clock::random::<8>());
     let folder = std::env::temp_dir().join(format!("horahora-check-{name}"));
     fs::create_dir_all(&folder)?;
     let plugins = ytdlp::write_plugins(&folder);
