@@ -307,6 +307,31 @@ pub enum ManifestError {
 }
 
 impl Manifest {
+    /// The first revision of a capture, without details and files.
+    pub fn new(capture: Cid, video: VideoId) -> Self {
+        Self {
+            v: 1,
+            capture,
+            previous: None,
+            video,
+            source_url: String::new(),
+            fetched_at: Timestamp(0),
+            tools: BTreeMap::new(),
+            meta: Meta::default(),
+            original: Vec::new(),
+            info: None,
+            thumbnail: None,
+            poster: None,
+            subtitles: Vec::new(),
+            danmaku: Vec::new(),
+            renditions: Vec::new(),
+            adopted: None,
+            chapters: Vec::new(),
+            storyboard: None,
+            looks: Vec::new(),
+        }
+    }
+
     /// Decodes and checks the block of a manifest.
     ///
     /// # Errors

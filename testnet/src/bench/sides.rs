@@ -1,7 +1,6 @@
 //! The two sides of a copy. Each is a process that uses plain TCP or the node's own protocol.
 
 use std::{
-    collections::BTreeMap,
     fs,
     io::{Read as _, Write as _},
     path::{Path, PathBuf},
@@ -21,8 +20,8 @@ use horahora_net::{
     fetch::{Fetch, Source},
 };
 use horahora_protocol::{
-    Cid, Codec, NodeKey, Timestamp, VideoId,
-    manifest::{Blob, File, Manifest, Meta},
+    Cid, Codec, NodeKey, VideoId,
+    manifest::{Blob, File, Manifest},
 };
 use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{
@@ -211,27 +210,7 @@ pub(super) fn everything(blobs: &Blobs) -> Manifest {
         bytes: chunks.iter().map(|chunk| chunk.bytes).sum(),
         chunks,
     };
-    Manifest {
-        v: 1,
-        capture: capture(),
-        previous: None,
-        video: VideoId::generic("bench"),
-        source_url: String::new(),
-        fetched_at: Timestamp(0),
-        tools: BTreeMap::new(),
-        meta: Meta::default(),
-        original: vec![file],
-        info: None,
-        thumbnail: None,
-        poster: None,
-        subtitles: Vec::new(),
-        danmaku: Vec::new(),
-        renditions: Vec::new(),
-        adopted: None,
-        chapters: Vec::new(),
-        storyboard: None,
-        looks: Vec::new(),
-    }
+    Manifest { original: vec![file], ..Manifest::new(capture(), VideoId::generic("bench")) }
 }
 
 struct Rooms {

@@ -122,7 +122,7 @@ fn has_danmaku(state: &AppState, row: &VideoRow, manifest: &Manifest) -> bool {
 #[cfg(test)]
 mod tests {
     use horahora_protocol::{
-        Codec, Timestamp,
+        Codec,
         manifest::{Blob, File, MediaKind, Meta, Recipe, Rendition, Segment, TextTrack},
     };
 
@@ -130,25 +130,10 @@ mod tests {
 
     pub(super) fn film(renditions: Vec<Rendition>) -> Manifest {
         Manifest {
-            v: 1,
-            capture: Cid::of(Codec::DagCbor, b"film"),
-            previous: None,
-            video: "niconico:sm9".parse().unwrap(),
-            source_url: String::new(),
-            fetched_at: Timestamp(0),
-            tools: BTreeMap::new(),
             meta: Meta { duration_ms: 10_000, ..Meta::default() },
             original: vec![file("a.mp4", 6_000_000)],
-            info: None,
-            thumbnail: None,
-            poster: None,
-            subtitles: Vec::new(),
-            danmaku: Vec::new(),
             renditions,
-            adopted: None,
-            chapters: Vec::new(),
-            storyboard: None,
-            looks: Vec::new(),
+            ..Manifest::new(Cid::of(Codec::DagCbor, b"film"), "niconico:sm9".parse().unwrap())
         }
     }
 

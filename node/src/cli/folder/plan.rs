@@ -272,32 +272,16 @@ fn is_derived(track: &TextTrack, all: &[TextTrack]) -> bool {
 pub(super) mod tests {
     use horahora_protocol::{
         Codec, Timestamp,
-        manifest::{Blob, Look, Meta},
+        manifest::{Blob, Look},
     };
 
     use super::*;
 
     pub(in crate::cli::folder) fn manifest(video: &str) -> Manifest {
         Manifest {
-            v: 1,
-            capture: Cid::of(Codec::DagCbor, b"capture"),
-            previous: None,
-            video: video.parse().unwrap(),
             source_url: "https://site.example/watch/1".to_owned(),
             fetched_at: Timestamp(1),
-            tools: BTreeMap::new(),
-            meta: Meta::default(),
-            original: Vec::new(),
-            info: None,
-            thumbnail: None,
-            poster: None,
-            subtitles: Vec::new(),
-            danmaku: Vec::new(),
-            renditions: Vec::new(),
-            adopted: None,
-            chapters: Vec::new(),
-            storyboard: None,
-            looks: Vec::new(),
+            ..Manifest::new(Cid::of(Codec::DagCbor, b"capture"), video.parse().unwrap())
         }
     }
 

@@ -268,24 +268,10 @@ fn new_draft(video: &VideoRow, capture: Cid, info: &[u8]) -> Manifest {
         meta.published_at = video.published_at.or(meta.published_at);
     }
     Manifest {
-        v: 1,
-        capture,
-        previous: None,
-        video: video.id.clone(),
         source_url: video.url.clone(),
         fetched_at: clock::now(),
-        tools: std::collections::BTreeMap::new(),
         meta,
-        original: Vec::new(),
-        info: None,
-        thumbnail: None,
-        poster: None,
-        subtitles: Vec::new(),
-        danmaku: Vec::new(),
-        renditions: Vec::new(),
-        adopted: None,
         chapters,
-        storyboard: None,
-        looks: Vec::new(),
+        ..Manifest::new(capture, video.id.clone())
     }
 }

@@ -78,33 +78,14 @@ impl Kept {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
-    use horahora_protocol::{Codec, Timestamp, VideoId, codec::encode, manifest::Meta};
+    use horahora_protocol::{Codec, VideoId, codec::encode, manifest::Meta};
 
     use super::*;
 
     fn manifest(title: &str) -> Manifest {
         Manifest {
-            v: 1,
-            capture: Cid::of(Codec::DagCbor, title.as_bytes()),
-            previous: None,
-            video: VideoId::generic(title),
-            source_url: String::new(),
-            fetched_at: Timestamp(0),
-            tools: BTreeMap::new(),
             meta: Meta { title: title.to_owned(), ..Meta::default() },
-            original: Vec::new(),
-            info: None,
-            thumbnail: None,
-            poster: None,
-            subtitles: Vec::new(),
-            danmaku: Vec::new(),
-            renditions: Vec::new(),
-            adopted: None,
-            chapters: Vec::new(),
-            storyboard: None,
-            looks: Vec::new(),
+            ..Manifest::new(Cid::of(Codec::DagCbor, title.as_bytes()), VideoId::generic(title))
         }
     }
 

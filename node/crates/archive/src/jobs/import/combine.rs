@@ -150,8 +150,6 @@ fn has_details(meta: &Meta) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use horahora_protocol::{
         Codec, Timestamp,
         manifest::{Blob, Creator, File},
@@ -174,25 +172,9 @@ mod tests {
 
     fn manifest(title: &str) -> Manifest {
         Manifest {
-            v: 1,
-            capture: Cid::of(Codec::Raw, title.as_bytes()),
-            previous: None,
-            video: "niconico:sm9".parse().unwrap(),
-            source_url: String::new(),
             fetched_at: Timestamp(1),
-            tools: BTreeMap::new(),
             meta: Meta { title: title.to_owned(), duration_ms: 5_000, ..Meta::default() },
-            original: Vec::new(),
-            info: None,
-            thumbnail: None,
-            poster: None,
-            subtitles: Vec::new(),
-            danmaku: Vec::new(),
-            renditions: Vec::new(),
-            adopted: None,
-            chapters: Vec::new(),
-            storyboard: None,
-            looks: Vec::new(),
+            ..Manifest::new(Cid::of(Codec::Raw, title.as_bytes()), "niconico:sm9".parse().unwrap())
         }
     }
 
