@@ -2343,8 +2343,8 @@ reason-rules-admin = only an admin can change the rules of the group
 reason-categories = a group can have at most { $n } categories with { $words } keywords each
 reason-exceptions = A group can have at most { $n } exceptions.
 reason-own-group = a node cannot leave its own first group
-reason-ticket-days = A ticket can be valid for 1 to 366 days.
-reason-ticket-nodes = A ticket can admit 1 to 1,000 nodes.
+reason-ticket-days = A ticket must be valid for one second to one year.
+reason-ticket-nodes = A ticket must admit at least one node.
 reason-backup-nobody = no other member of this node's groups is connected
 
 # Answers to actions

@@ -2128,8 +2128,8 @@ reason-rules-admin = グループのルールを変更できるのは管理者�
 reason-categories = カテゴリーは { $n } 個まで、キーワードはそれぞれ { $words } 個までです
 reason-exceptions = 例外は { $n } 件までです。
 reason-own-group = ノードの最初のグループからは退出できません
-reason-ticket-days = チケットの有効期間は 1～366 日です。
-reason-ticket-nodes = チケットで参加できるのは 1～1,000 ノードです。
+reason-ticket-days = チケットの有効期間は 1 秒から 1 年までです。
+reason-ticket-nodes = チケットで参加できるノード数は 1 以上にしてください。
 reason-backup-nobody = グループのほかのメンバーと接続していません
 
 # Answers to actions

@@ -2128,8 +2128,8 @@ reason-rules-admin = 只有管理员才能更改群组规则
 reason-categories = 群组最多有 { $n } 个分类，每个最多 { $words } 个关键词
 reason-exceptions = 群组最多有 { $n } 条例外。
 reason-own-group = 节点不能退出自己的初始群组
-reason-ticket-days = 入群邀请码的有效期须为 1–366 天。
-reason-ticket-nodes = 一个入群邀请码可供 1–1,000 个节点加入。
+reason-ticket-days = 入群邀请码的有效期须为 1 秒至 1 年。
+reason-ticket-nodes = 一个入群邀请码至少须供 1 个节点加入。
 reason-backup-nobody = 没有连接群组的其他成员
 
 # Answers to actions

@@ -29,8 +29,6 @@ use crate::{
 
 /// Default validity of a ticket: one week.
 const EXPIRES_S: u64 = 7 * 24 * 3600;
-/// Maximum validity of a ticket: one year.
-const LONGEST_S: u64 = 366 * 24 * 3600;
 
 /// `GET /api/v1/groups`
 pub(crate) async fn list(
@@ -132,9 +130,6 @@ pub(crate) async fn invite(
     })?;
     let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
-    if expires_s == 0 || expires_s > LONGEST_S {
-        return Err(ApiError::bad("bad-invitation", "A ticket must be valid for one second to one year."));
-    }
     let (ticket, expires) = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses)?;
     Ok((StatusCode::CREATED, Json(MadeTicket { ticket, expires_at: expires.0 })))
 }

@@ -40,9 +40,6 @@ use crate::{
     nodes::{FormOutcome, nodes_page},
 };
 
-/// Maximum number of nodes that can join with one ticket.
-const USES: u32 = 1_000;
-
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
 pub(crate) async fn to_page() -> Redirect {
     Redirect::to("/nodes")
@@ -308,13 +305,13 @@ pub(super) async fn respond(
 }
 
 fn ticket_view(state: &AppState, asked: &InviteForm) -> Result<TicketView, ApiError> {
-    let bad = |message: &str| ApiError::bad("bad-invitation", message);
     let view = state.memberships.group(&asked.group)?;
-    let days = asked.days.parse::<u64>().ok().filter(|days| (1..=366).contains(days));
-    let days = days.ok_or_else(|| bad("A ticket can be valid for 1 to 366 days."))?;
-    let uses = asked.uses.trim().parse::<u32>().ok().filter(|uses| (1..=USES).contains(uses));
-    let uses = uses.ok_or_else(|| bad("A ticket can admit 1 to 1,000 nodes."))?;
-    let (text, expires) = state.memberships.ticket(&view.id, asked.role, days * 24 * 3600, uses)?;
+    let days: u32 = asked.days.parse().unwrap_or(0);
+    let uses = asked.uses.trim().parse().ok().filter(|uses: &u32| *uses > 0);
+    let uses =
+        uses.ok_or_else(|| ApiError::bad("bad-invitation", "A ticket must admit at least one node."))?;
+    let (text, expires) =
+        state.memberships.ticket(&view.id, asked.role, u64::from(days) * 24 * 3600, uses)?;
     let who = match asked.role.name() {
         "admin" => tr("ticket-admins"),
         "follower" => tr("ticket-followers"),

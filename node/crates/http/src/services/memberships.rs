@@ -34,6 +34,7 @@ use crate::{error::ApiError, params::node_id, state::NodeParts};
 
 /// Number of other members whose addresses a ticket has. If this node is offline, new nodes can join through them.
 const MORE_NODES: usize = 3;
+const MAX_TICKET_S: u64 = 366 * 24 * 3600;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TicketPreview {
@@ -136,6 +137,7 @@ impl Memberships {
         }
     }
 
+    /// Creates a ticket for `uses` nodes, and returns it with the time at which it expires.
     pub fn ticket(
         &self,
         group: &GroupId,
@@ -143,6 +145,12 @@ impl Memberships {
         expires_s: u64,
         uses: u32,
     ) -> Result<(String, horahora_protocol::Timestamp), ApiError> {
+        if !(1..=MAX_TICKET_S).contains(&expires_s) {
+            return Err(ApiError::bad(
+                "bad-invitation",
+                "A ticket must be valid for one second to one year.",
+            ));
+        }
         let expires = clock::now().plus_ms(expires_s * 1000);
         let mut addresses = for_others(self.net.addresses());
         let view = self.groups.get(group).ok_or(MembershipError::UnknownGroup)?;
