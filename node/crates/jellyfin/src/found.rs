@@ -14,6 +14,7 @@ use horahora_search::{Page, Query};
 use horahora_storage::tables::{ListRow, VIDEOS, VideoRow};
 use horahora_system::text::fold;
 use horahora_web::tr;
+use serde::Deserialize;
 
 use crate::asker::AppUser;
 
@@ -119,6 +120,18 @@ pub(super) enum Found {
     Creator(Creator, VideoId),
     /// A tag, with one of its videos.
     Tag(String, VideoId),
+}
+
+/// The item in a path. The paths of older apps also name the user, whom the token already identifies.
+#[derive(Debug, Deserialize)]
+pub(super) struct ItemPath {
+    pub(super) item: String,
+}
+
+impl ItemPath {
+    pub(super) async fn find(&self, state: &AppState, asker: &AppUser) -> Result<Found, ApiError> {
+        found(state, asker, ItemId::parse(&self.item).ok_or_else(unknown_item)?).await
+    }
 }
 
 /// Finds an item that the user may see.

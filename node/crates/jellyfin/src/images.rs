@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 use crate::{
     access::Access,
     asker::AppUser,
-    found::{Found, found},
+    found::{Found, ItemPath, found},
 };
 
 /// The kinds of images for which the thumbnail stands. Apps would show a logo instead of the title.
@@ -52,9 +52,9 @@ async fn list(
     State(state): Shared,
     user: AppUser,
     headers: HeaderMap,
-    Path(item): Path<String>,
+    Path(path): Path<ItemPath>,
 ) -> Result<Json<Vec<Value>>, ApiError> {
-    let found = found(&state, &user, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+    let found = path.find(&state, &user).await?;
     // Roku's app builds addresses without a tag from this list, and then prefers them to those that work.
     let is_roku = Device::of(&headers, &Params::default()).app.contains("Roku");
     let Some(video) = pictured(&state, &user, found)?.filter(|_| !is_roku) else {

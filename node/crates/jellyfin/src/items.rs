@@ -9,7 +9,7 @@ use axum::{
     routing::get,
 };
 use horahora_http::{
-    apps::{ids::ItemId, query::Params, videos::unknown_item},
+    apps::{ids::ItemId, query::Params},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::{
     asker::AppUser,
-    found::{Creator, Found, View, found},
+    found::{Creator, Found, ItemPath, View},
     item::{counted_view, creator_item, details, seen_of, server_id, view_item},
     listing::{Form, ListRequest},
     login::SETTINGS,
@@ -51,7 +51,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .route("/jellyfin/items/root", get(root))
         .route("/jellyfin/users/{user}/items/root", get(root))
         .route("/jellyfin/items/{item}", get(one).delete(remove))
-        .route("/jellyfin/users/{user}/items/{item}", get(one_of_user))
+        .route("/jellyfin/users/{user}/items/{item}", get(one))
         .route("/jellyfin/items/{item}/ancestors", get(ancestors))
         .route("/jellyfin/items/{item}/collections", get(collections))
         .route("/jellyfin/items/{item}/similar", get(similar))
@@ -129,18 +129,13 @@ async fn suggestions(mut request: ListRequest, params: Params) -> Result<Respons
 }
 
 /// `GET /Items/{item}`
-async fn one(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Result<Json<Item>, ApiError> {
-    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
-    Ok(Json(details(&state, &asker, found).await?))
-}
-
-/// `GET /Users/{user}/Items/{item}`
-async fn one_of_user(
-    state: Shared,
+async fn one(
+    State(state): Shared,
     asker: AppUser,
-    Path((_, item)): Path<(String, String)>,
+    Path(path): Path<ItemPath>,
 ) -> Result<Json<Item>, ApiError> {
-    one(state, asker, Path(item)).await
+    let found = path.find(&state, &asker).await?;
+    Ok(Json(details(&state, &asker, found).await?))
 }
 
 /// `GET /Items/Root`: the folder with the views.
@@ -168,9 +163,9 @@ async fn counts(State(state): Shared, asker: AppUser) -> Result<Json<Value>, Api
 async fn ancestors(
     State(state): Shared,
     asker: AppUser,
-    Path(item): Path<String>,
+    Path(path): Path<ItemPath>,
 ) -> Result<Json<Vec<Item>>, ApiError> {
-    let view = match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    let view = match path.find(&state, &asker).await? {
         Found::View(_) => return Ok(Json(Vec::new())),
         Found::Video(_) | Found::Tag(..) => View::Videos,
         Found::Creator(..) => View::Creators,
@@ -180,8 +175,8 @@ async fn ancestors(
 }
 
 /// `GET /Items/{item}/Collections`: the creator of a video, because apps show creators as collections.
-async fn collections(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Items {
-    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+async fn collections(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Items {
+    let found = path.find(&state, &asker).await?;
     let Found::Video(video) = found else { return Ok(Json(Answer::all(Vec::new()))) };
     let creator = Creator::of(&video)
         .map(|creator| creator_item(&state, &asker, &creator, "BoxSet", (None, &video.id)));
@@ -192,10 +187,10 @@ async fn collections(State(state): Shared, asker: AppUser, Path(item): Path<Stri
 async fn similar(
     request: ListRequest,
     params: Params,
-    Path(item): Path<String>,
+    Path(path): Path<ItemPath>,
 ) -> Result<Response, ApiError> {
     let (state, user, page) = (&request.state, &request.user, row(&params));
-    let videos = match found(state, user, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    let videos = match path.find(state, user).await? {
         Found::Video(video) => state.search.related(&video, user.viewer.sees(), page.limit).await?,
         _ => Vec::new(),
     };

@@ -9,10 +9,7 @@ use axum::{
 };
 use horahora_accounts::{Playback, Shelf};
 use horahora_http::{
-    apps::{
-        ids::ItemId,
-        videos::{app_video, unknown_item},
-    },
+    apps::videos::app_video,
     error::ApiError,
     queries::search::SearchQuery,
     state::{AppState, Shared},
@@ -23,7 +20,7 @@ use horahora_system::clock;
 use crate::{
     asker::AppUser,
     body::Body,
-    found::{Found, found},
+    found::{Found, ItemPath},
     item::{details, user_data},
     types::{TICKS_PER_MS, UserData},
 };
@@ -33,31 +30,31 @@ type Marks = Result<Json<UserData>, ApiError>;
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/jellyfin/userfavoriteitems/{item}", post(favour).delete(drop_favourite))
-        .route("/jellyfin/users/{user}/favoriteitems/{item}", post(favour_old).delete(drop_favourite_old))
+        .route("/jellyfin/users/{user}/favoriteitems/{item}", post(favour).delete(drop_favourite))
         .route("/jellyfin/userplayeditems/{item}", post(watched).delete(unwatched))
-        .route("/jellyfin/users/{user}/playeditems/{item}", post(watched_old).delete(unwatched_old))
+        .route("/jellyfin/users/{user}/playeditems/{item}", post(watched).delete(unwatched))
         .route("/jellyfin/useritems/{item}/userdata", get(marks).post(set))
-        .route("/jellyfin/users/{user}/items/{item}/userdata", get(marks_old).post(set_old))
+        .route("/jellyfin/users/{user}/items/{item}/userdata", get(marks).post(set))
 }
 
-async fn favour(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    set_favourite(&state, &asker, &item, true).await
+async fn favour(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
+    set_favourite(&state, &asker, &path, true).await
 }
 
-async fn drop_favourite(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    set_favourite(&state, &asker, &item, false).await
+async fn drop_favourite(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
+    set_favourite(&state, &asker, &path, false).await
 }
 
-async fn watched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    set_watched(&state, &asker, &item, true).await
+async fn watched(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
+    set_watched(&state, &asker, &path, true).await
 }
 
-async fn unwatched(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    set_watched(&state, &asker, &item, false).await
+async fn unwatched(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
+    set_watched(&state, &asker, &path, false).await
 }
 
-async fn marks(State(state): Shared, asker: AppUser, Path(item): Path<String>) -> Marks {
-    let found = found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await?;
+async fn marks(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
+    let found = path.find(&state, &asker).await?;
     let data = match found {
         Found::Video(video) => Some(user_data(&state, &asker, &video)?),
         other => details(&state, &asker, other).await?.user_data,
@@ -66,8 +63,8 @@ async fn marks(State(state): Shared, asker: AppUser, Path(item): Path<String>) -
 }
 
 /// `POST /UserItems/{item}/UserData`: changes the given marks.
-async fn set(State(state): Shared, asker: AppUser, Path(item): Path<String>, body: Body) -> Marks {
-    let video = app_video(&state, asker.viewer, &item).await?;
+async fn set(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>, body: Body) -> Marks {
+    let video = app_video(&state, asker.viewer, &path.item).await?;
     if let Some(watched) = body.flag("Played") {
         state.people.set_watched(asker.me(), &video.id, watched)?;
     }
@@ -82,50 +79,21 @@ async fn set(State(state): Shared, asker: AppUser, Path(item): Path<String>, bod
     Ok(told(&asker, user_data(&state, &asker, &video)?))
 }
 
-async fn favour_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
-    favour(state, asker, Path(item)).await
-}
-
-async fn drop_favourite_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
-    drop_favourite(state, asker, Path(item)).await
-}
-
-async fn watched_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
-    watched(state, asker, Path(item)).await
-}
-
-async fn unwatched_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
-    unwatched(state, asker, Path(item)).await
-}
-
-async fn marks_old(state: Shared, asker: AppUser, Path((_, item)): Path<(String, String)>) -> Marks {
-    marks(state, asker, Path(item)).await
-}
-
-async fn set_old(
-    state: Shared,
-    asker: AppUser,
-    Path((_, item)): Path<(String, String)>,
-    body: Body,
-) -> Marks {
-    set(state, asker, Path(item), body).await
-}
-
 /// Answers with the new marks, and sends them to the other apps of the user.
 fn told(asker: &AppUser, marks: UserData) -> Json<UserData> {
     asker.tell(&marks);
     Json(marks)
 }
 
-async fn set_watched(state: &AppState, asker: &AppUser, item: &str, watched: bool) -> Marks {
-    let video = app_video(state, asker.viewer, item).await?;
+async fn set_watched(state: &AppState, asker: &AppUser, path: &ItemPath, watched: bool) -> Marks {
+    let video = app_video(state, asker.viewer, &path.item).await?;
     state.people.set_watched(asker.me(), &video.id, watched)?;
     Ok(told(asker, user_data(state, asker, &video)?))
 }
 
 /// Adds or removes a favourite. For a creator, this follows or unfollows their videos.
-async fn set_favourite(state: &AppState, asker: &AppUser, item: &str, favourite: bool) -> Marks {
-    let found = found(state, asker, ItemId::parse(item).ok_or_else(unknown_item)?).await?;
+async fn set_favourite(state: &AppState, asker: &AppUser, path: &ItemPath, favourite: bool) -> Marks {
+    let found = path.find(state, asker).await?;
     match &found {
         Found::Video(video) => {
             favour_video(state, asker, video, favourite)?;

@@ -22,7 +22,6 @@ use crate::{
 };
 
 mod codecs;
-
 mod danmaku;
 mod files;
 mod fonts;
@@ -54,13 +53,13 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .route("/jellyfin/sessions/playing/progress", post(reports::progress))
         .route("/jellyfin/sessions/playing/stopped", post(reports::stopped))
         .route("/jellyfin/sessions/playing/ping", post(reports::nothing))
-        .route("/jellyfin/playingitems/{id}", post(reports::nothing).delete(reports::old_stopped))
-        .route("/jellyfin/playingitems/{id}/progress", post(reports::old_progress))
+        .route("/jellyfin/playingitems/{item}", post(reports::nothing).delete(reports::old_stopped))
+        .route("/jellyfin/playingitems/{item}/progress", post(reports::old_progress))
         .route(
-            "/jellyfin/users/{user}/playingitems/{id}",
+            "/jellyfin/users/{user}/playingitems/{item}",
             post(reports::nothing).delete(reports::old_stopped),
         )
-        .route("/jellyfin/users/{user}/playingitems/{id}/progress", post(reports::old_progress))
+        .route("/jellyfin/users/{user}/playingitems/{item}/progress", post(reports::old_progress))
 }
 
 /// Routes that return file data.

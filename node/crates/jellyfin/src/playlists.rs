@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use crate::{
     asker::AppUser,
     body::Body,
-    found::{Found, Playlist, found, list_id, playlists},
+    found::{Found, ItemPath, Playlist, found, list_id, playlists},
     listing::{Form, ListRequest},
     wish::ItemQuery,
 };
@@ -163,9 +163,9 @@ async fn user(
 pub(super) async fn remove(
     State(state): Shared,
     asker: AppUser,
-    Path(item): Path<String>,
+    Path(path): Path<ItemPath>,
 ) -> Result<StatusCode, ApiError> {
-    match found(&state, &asker, ItemId::parse(&item).ok_or_else(unknown_item)?).await? {
+    match path.find(&state, &asker).await? {
         Found::Playlist(Playlist { list: Some(id), .. }) => {
             state.people.remove_list(asker.me(), &id)?;
             Ok(StatusCode::NO_CONTENT)

@@ -1,6 +1,6 @@
 //! Positions that apps report during playback. They are saved like those of the web player.
 
-use std::{collections::BTreeMap, net::SocketAddr};
+use std::net::SocketAddr;
 
 use axum::{
     extract::{ConnectInfo, Path, State},
@@ -15,7 +15,7 @@ use horahora_http::{
 };
 use horahora_system::clock;
 
-use crate::{asker::AppUser, body::Body, item::user_data, types::TICKS_PER_MS};
+use crate::{asker::AppUser, body::Body, found::ItemPath, item::user_data, types::TICKS_PER_MS};
 
 /// Time without a report after which playback counts as a new view.
 const PAUSE_MS: u64 = 30 * 60_000;
@@ -68,33 +68,28 @@ pub(super) async fn stopped(
     Ok(saved)
 }
 
-/// `POST /PlayingItems/{id}/Progress` of older apps
+/// `POST /PlayingItems/{item}/Progress` of older apps
 pub(super) async fn old_progress(
     State(state): Shared,
     asker: AppUser,
     from: ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Path(path): Path<BTreeMap<String, String>>,
+    Path(path): Path<ItemPath>,
     params: Params,
 ) -> Done {
-    reached(&state, &asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
+    reached(&state, &asker, (from, headers), &path.item, in_ms(params.number("positionTicks"))).await
 }
 
-/// `DELETE /PlayingItems/{id}` of older apps
+/// `DELETE /PlayingItems/{item}` of older apps
 pub(super) async fn old_stopped(
     State(state): Shared,
     asker: AppUser,
     from: ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Path(path): Path<BTreeMap<String, String>>,
+    Path(path): Path<ItemPath>,
     params: Params,
 ) -> Done {
-    played(&state, &asker, (from, headers), id(&path), in_ms(params.number("positionTicks"))).await
-}
-
-/// The video in a path. Some of the paths also have the user.
-fn id(path: &BTreeMap<String, String>) -> &str {
-    path.get("id").map(String::as_str).unwrap_or_default()
+    played(&state, &asker, (from, headers), &path.item, in_ms(params.number("positionTicks"))).await
 }
 
 fn in_ms(ticks: Option<u64>) -> Option<u64> {
