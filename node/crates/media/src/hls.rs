@@ -74,6 +74,7 @@ impl Additions<'_> {
 
 /// The main playlist, which lists all renditions. The playlist of each rendition is at `<rendition>/playlist.m3u8`
 /// beside it. `target` is their common target duration in seconds.
+#[must_use]
 pub fn multivariant(renditions: &[Rendition], target: u64, additions: &Additions<'_>) -> String {
     let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-INDEPENDENT-SEGMENTS\n");
     write_variants(&mut text, renditions, target, additions)

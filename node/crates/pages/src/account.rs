@@ -23,10 +23,7 @@ use crate::{browsers, reports::report_view, tokens::token_views};
 
 /// `GET /account`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let person = match me_or_sign_up(&state, &headers) {
-        Ok(person) => person,
-        Err(away) => return Ok(away.into_response()),
-    };
+    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     Ok(Html(horahora_web::account(&account_view(&state, &person, &headers)?)).into_response())
 }
 
@@ -106,9 +103,9 @@ pub(crate) async fn change(
     })
 }
 
-/// The account of the viewer, or a redirect to the sign-up page. An admin with a login link may have no account yet.
-pub(super) fn me_or_sign_up(state: &AppState, headers: &HeaderMap) -> Result<PersonRow, Redirect> {
-    state.auth.who(headers).person.ok_or_else(|| Redirect::to("/sign-up"))
+/// The response to a visitor without an account. An admin with a login link may have none yet.
+pub(super) fn to_sign_up() -> Response {
+    Redirect::to("/sign-up").into_response()
 }
 
 pub(super) fn account_view(

@@ -22,7 +22,7 @@ use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
-use crate::{account::me_or_sign_up, card, creators, search::words, watch_path};
+use crate::{account::to_sign_up, card, creators, search::words, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
@@ -35,10 +35,7 @@ pub(crate) async fn page(
     CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let person = match me_or_sign_up(&state, &headers) {
-        Ok(person) => person,
-        Err(away) => return Ok(away.into_response()),
-    };
+    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let mut searches = Vec::new();
     for (search, since) in state.people.followed(&person.id)? {
         let asked = SearchQuery::read(Some(&search))?;

@@ -25,7 +25,7 @@ use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
 use serde::Deserialize;
 
 use crate::{
-    account::me_or_sign_up,
+    account::to_sign_up,
     card,
     lists::{LATER, in_list},
     watch_path,
@@ -81,10 +81,7 @@ pub(crate) async fn page(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let person = match me_or_sign_up(&state, &headers) {
-        Ok(person) => person,
-        Err(away) => return Ok(away.into_response()),
-    };
+    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let page = library_page(&state, &person, viewer, &view, &headers)?;
     Ok(Html(horahora_web::library(&page)).into_response())
 }

@@ -18,7 +18,7 @@ use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
 use serde::Deserialize;
 
-use crate::{account::me_or_sign_up, card, watch_path};
+use crate::{account::to_sign_up, card, watch_path};
 
 /// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
 pub(super) const LATER: &str = "later";
@@ -39,10 +39,7 @@ pub(crate) struct ListForm {
 
 /// `GET /lists`
 pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let person = match me_or_sign_up(&state, &headers) {
-        Ok(person) => person,
-        Err(away) => return Ok(away.into_response()),
-    };
+    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let rows = state.people.lists(&person.id)?;
     let page = ListsPage {
         frame: page_frame(&state, &headers),

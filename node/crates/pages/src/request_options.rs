@@ -11,24 +11,16 @@ const MEGABYTE: u64 = 1_000_000;
 
 /// The fields of the form. Browsers do not send checkboxes that are off, so these fields are then empty.
 #[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 pub(super) struct WishForm {
-    #[serde(default)]
     follow: String,
-    #[serde(default)]
     comments: String,
-    #[serde(default)]
     words: String,
-    #[serde(default)]
     newest: String,
-    #[serde(default)]
     since: String,
-    #[serde(default)]
     title: String,
-    #[serde(default)]
     max_height: String,
-    #[serde(default)]
     max_size: String,
-    #[serde(default)]
     priority: String,
 }
 

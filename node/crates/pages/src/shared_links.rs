@@ -12,12 +12,10 @@ const USUAL_PORT: u16 = 8080;
 
 /// The parameters of the `share_target` in the web app manifest.
 #[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 pub(crate) struct SharedLink {
-    #[serde(default)]
     url: String,
-    #[serde(default)]
     text: String,
-    #[serde(default)]
     title: String,
 }
 
