@@ -66,7 +66,6 @@ struct Behaviour {
 enum Order {
     Dial(Multiaddr),
     Gossip(String, Vec<u8>, oneshot::Sender<Result<()>>),
-    Provide(Vec<u8>),
     Providers(Vec<u8>, oneshot::Sender<usize>),
     Topics(oneshot::Sender<BTreeSet<String>>),
 }
@@ -203,14 +202,6 @@ impl Hostile {
         let (reply, done) = oneshot::channel();
         self.orders.send(Order::Gossip(message::topic(group), bytes, reply)).await?;
         done.await?
-    }
-
-    /// Registers itself as a provider of a key in the hash table.
-    ///
-    /// # Errors
-    /// When the peer has ended.
-    pub async fn provide(&self, key: Vec<u8>) -> Result<()> {
-        Ok(self.orders.send(Order::Provide(key)).await?)
     }
 
     /// Number of providers of a key in the hash table.
@@ -362,9 +353,6 @@ async fn run(
                     let heard = swarm.behaviour().gossip.all_peers();
                     let topics = heard.flat_map(|(_, topics)| topics).map(ToString::to_string).collect();
                     let _ = reply.send(topics);
-                }
-                Order::Provide(key) => {
-                    _ = swarm.behaviour_mut().kad.start_providing(kad::RecordKey::new(&key));
                 }
             },
             else => return,

@@ -14,7 +14,7 @@
 //! - `compare` checks renditions made by other nodes against the source.
 //! - `remember` keeps the latest answers of ffprobe, and `embedded_subtitles` extracts subtitles.
 
-use std::{path::Path, sync::Arc};
+use std::path::Path;
 
 use horahora_system::{
     process::Confinement,
@@ -69,6 +69,3 @@ fn confinement(tools: &Toolset, source: &Path) -> Confinement {
 fn confinement_of(tools: &Toolset, sources: &[&Path]) -> Confinement {
     Confinement::reading(&[sources, &[&tools.bin]].concat(), FFMPEG_MEMORY)
 }
-
-/// The tools, shared so that they stay installed while a rendition is made.
-pub type SharedTools = Arc<Toolset>;

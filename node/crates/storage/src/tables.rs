@@ -1,7 +1,5 @@
 //! Tables and rows of the database. The byte layouts of keys are defined only here.
 
-use std::collections::BTreeMap;
-
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, feed::Head, group::GroupId, message::EntryBlocks};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -219,6 +217,3 @@ pub struct PeerRow {
     #[serde(default)]
     pub ignored: bool,
 }
-
-/// Versions of tools by their names.
-pub type Versions = BTreeMap<String, String>;
