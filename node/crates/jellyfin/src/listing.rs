@@ -207,11 +207,7 @@ impl Writer {
         let mut rows = Vec::with_capacity(ids.len());
         for id in ids {
             // The search index can be slightly outdated, and a video can be hidden while a long list is sent.
-            if let Some(row) = state.catalogue.video(id)?
-                && state.visibility.shows(user.viewer, &row)?
-            {
-                rows.push(row);
-            }
+            rows.extend(state.visibility.video(user.viewer, id)?);
         }
         let mut items = Vec::with_capacity(rows.len());
         let mut loaded = stream::iter(rows).map(|row| self.with_manifest(row)).buffered(PARALLEL_MANIFESTS);

@@ -252,8 +252,7 @@ impl Selector<'_> {
     }
 
     fn is_playable(self, video: &VideoId) -> Result<bool, ApiError> {
-        let row = self.state.catalogue.video(video)?.filter(|row| row.manifest.is_some());
-        Ok(row.map(|row| self.state.visibility.shows(self.user.viewer, &row)).transpose()?.unwrap_or(false))
+        Ok(self.state.visibility.video(self.user.viewer, video)?.is_some_and(|row| row.manifest.is_some()))
     }
 }
 

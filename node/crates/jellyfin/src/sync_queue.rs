@@ -90,9 +90,7 @@ fn changed_marks(state: &AppState, user: &AppUser, since: Timestamp) -> Result<V
     let videos: BTreeSet<_> = marked.filter(|(_, at)| *at >= since).map(|(video, _)| video).collect();
     let mut marks = Vec::new();
     for video in videos {
-        if let Some(row) = state.catalogue.video(&video)?
-            && state.visibility.shows(user.viewer, &row)?
-        {
+        if let Some(row) = state.visibility.video(user.viewer, &video)? {
             marks.push(user_data(state, user, &row)?);
         }
     }

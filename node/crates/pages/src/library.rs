@@ -185,9 +185,7 @@ pub(super) fn unfinished(
         if cards.len() == CONTINUED {
             break;
         }
-        if let Some(row) = state.catalogue.video(&video)?
-            && state.visibility.shows(viewer, &row)?
-        {
+        if let Some(row) = state.visibility.video(viewer, &video)? {
             cards.push(card(state, &row));
         }
     }

@@ -90,7 +90,7 @@ pub(crate) async fn page(
     let row = state.people.list(&id, me.as_ref().map(|me| &me.id))?;
     let mut videos = Vec::new();
     for video in &row.videos {
-        let known = listed(&state, viewer, video)?;
+        let known = state.visibility.video(viewer, video)?;
         videos.push(InList {
             id: video.to_string(),
             card: known.as_ref().map(|video| in_list(card(&state, video), &id)),
@@ -145,12 +145,6 @@ pub(crate) async fn change(
     Ok(Redirect::to(&back(&change.at, &id, at.as_ref())).into_response())
 }
 
-/// A video of a list. None if it was deleted or the viewer may not see it.
-fn listed(state: &AppState, viewer: Viewer, video: &VideoId) -> Result<Option<VideoRow>, ApiError> {
-    let Some(row) = state.catalogue.video(video)? else { return Ok(None) };
-    Ok(state.visibility.shows(viewer, &row)?.then_some(row))
-}
-
 /// The videos that a user wants to watch later, as a list.
 fn later(state: &AppState, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
     let Some(owner) = person.map(|id| state.people.get(id)).transpose()?.flatten() else {
@@ -200,7 +194,7 @@ pub(super) fn playing(
     let mut cards = Vec::new();
     let mut at = None;
     for known in &row.videos {
-        let Some(known) = listed(state, viewer, known)? else { continue };
+        let Some(known) = state.visibility.video(viewer, known)? else { continue };
         if known.id == video.id {
             at = Some(cards.len());
         }

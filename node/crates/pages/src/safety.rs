@@ -191,9 +191,9 @@ async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPa
     let meanings = meanings.map(String::from);
     for (safety, meaning) in SafetyState::ALL.into_iter().zip(meanings) {
         let remedy = Remedy::for_state(state, &summary, safety).await?;
-        let videos = summary.examples(safety).iter().filter_map(|id| state.catalogue.video(id).ok()?);
-        let videos: Vec<_> =
-            videos.filter(|video| state.visibility.shows(viewer, video).unwrap_or(false)).collect();
+        let videos =
+            summary.examples(safety).iter().filter_map(|id| state.visibility.video(viewer, id).ok()?);
+        let videos: Vec<_> = videos.collect();
         let action = remedy.as_ref().and_then(|remedy| action(remedy, ("state", safety.name().to_owned())));
         page.sections.push(SafetySection {
             name: safety.name(),

@@ -12,7 +12,7 @@ use horahora_ledger::{
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasure,
 };
-use horahora_protocol::{Cid, group::GroupId};
+use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{ApprovalHold, CaptureRow, Code, JobKey, JobRow, RequestRow, VideoRow},
@@ -80,6 +80,12 @@ impl VisibilityRules {
             return Ok(false);
         }
         Ok(viewer.is_insider() || self.catalogue.visibility(video)? <= viewer.sees())
+    }
+
+    /// A video, unless it is unknown or the viewer may not see it.
+    pub fn video(&self, viewer: Viewer, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {
+        let Some(row) = self.catalogue.video(id)? else { return Ok(None) };
+        Ok(self.shows(viewer, &row)?.then_some(row))
     }
 
     /// Whether a viewer may see the content of a group.

@@ -135,9 +135,7 @@ impl Videos {
         let mut there = Vec::new();
         for (video, value) in all {
             // Unknown videos stay in the list, and are shown again once the node knows them.
-            if let Some(row) = self.catalogue.video(&video)?
-                && self.visibility.shows(viewer, &row)?
-            {
+            if let Some(row) = self.visibility.video(viewer, &video)? {
                 there.push((row, value));
             }
         }
@@ -149,13 +147,8 @@ impl Videos {
     pub fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VideoRow>, ApiError> {
         let mut rows = Vec::new();
         for id in &found.ids {
-            let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
             // The search index can be slightly outdated.
-            if let Some(row) = row
-                && self.visibility.shows(viewer, &row)?
-            {
-                rows.push(row);
-            }
+            rows.extend(self.visibility.video(viewer, id)?);
         }
         Ok(rows)
     }
