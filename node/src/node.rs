@@ -3,7 +3,7 @@
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use horahora_accounts::People;
+use horahora_accounts::Accounts;
 use horahora_app::{
     comments::Community,
     config::Config,
@@ -134,9 +134,10 @@ pub async fn run(
     let community =
         Community::new(store.clone(), feeds.clone(), groups.clone(), catalogue.clone(), events.clone());
     let measures = Measures::new(store.clone(), feeds.clone(), catalogue.clone(), events.clone());
-    let people = People::new(store.clone());
-    let uploads = open_uploads(&config, &store, &jobs, &people, &events, &tasks)?;
-    let auth = Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), people.clone());
+    let accounts = Accounts::new(store.clone());
+    let uploads = open_uploads(&config, &store, &jobs, &accounts, &events, &tasks)?;
+    let auth =
+        Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
     start_work(&jobs, &requests, config.looks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
     let (mirror, audits, history, deposits) = start_replication(&sync_deps, &store, &jobs, &fetch);
@@ -174,7 +175,7 @@ pub async fn run(
         rest,
         notify: Notify::default(),
         uploads,
-        people,
+        accounts,
         auth: Arc::new(auth),
         name: config.name.clone(),
         history,
@@ -291,7 +292,7 @@ fn open_jobs(
         safety: safety.clone(),
         fetch: fetch.clone(),
         ingest: ingest.clone(),
-        users: interest::of_users(store.clone(), People::new(store.clone())),
+        users: interest::of_users(store.clone(), Accounts::new(store.clone())),
     };
     let state = jobs::Deps {
         audience: Audience::new(
@@ -329,14 +330,14 @@ fn open_uploads(
     config: &Config,
     store: &Store,
     jobs: &Jobs,
-    people: &People,
+    accounts: &Accounts,
     events: &Events,
     tasks: &Tasks,
 ) -> Result<Uploads> {
     Ok(Uploads::open(uploads::Deps {
         store: store.clone(),
         jobs: jobs.clone(),
-        people: people.clone(),
+        accounts: accounts.clone(),
         space: config.space.clone(),
         events: events.clone(),
         tasks: tasks.clone(),

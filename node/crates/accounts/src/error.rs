@@ -5,7 +5,7 @@ use thiserror::Error;
 
 /// An error of a request about user accounts.
 #[derive(Debug, Error)]
-pub enum PeopleError {
+pub enum AccountError {
     /// The name is invalid.
     #[error(
         "A name must have 2 to 32 letters or digits. Single spaces, dots, hyphens and underscores are allowed between them."

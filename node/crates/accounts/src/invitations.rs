@@ -2,13 +2,13 @@
 
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::{Batch, Store, StoreError},
     tables::session_key,
 };
 use horahora_system::{clock, identity};
 use serde::{Deserialize, Serialize};
 
-use super::{INVITATIONS, People, PeopleError, Rank, SignUp};
+use super::{AccountError, INVITATIONS, Rank, SignUp};
 
 /// Length of a code in characters, which is 80 bits.
 const CODE: usize = 20;
@@ -26,9 +26,15 @@ pub struct InvitationRow {
     pub by: Option<NodeId>,
 }
 
-impl People {
+/// The invitations of this node.
+#[derive(Debug, Clone)]
+pub struct Invitations {
+    pub(super) store: Store,
+}
+
+impl Invitations {
     /// Creates an invitation and returns its code.
-    pub fn invite(&self, rank: Rank, uses: u32, days: u64, by: Option<NodeId>) -> Result<String, StoreError> {
+    pub fn create(&self, rank: Rank, uses: u32, days: u64, by: Option<NodeId>) -> Result<String, StoreError> {
         let code = identity::token()[..CODE].to_owned();
         let until = clock::now().plus_ms(days.saturating_mul(clock::DAY_MS));
         let mut batch = Batch::default();
@@ -38,29 +44,30 @@ impl People {
     }
 
     /// All valid invitations.
-    pub fn invitations(&self) -> Result<Vec<InvitationRow>, StoreError> {
+    pub fn valid(&self) -> Result<Vec<InvitationRow>, StoreError> {
         let all = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?;
         let now = clock::now();
         Ok(all.into_iter().map(|(_, row)| row).filter(|row| row.until > now).collect())
     }
 
-    /// Checks an invitation code and returns the role it gives. The code can be empty if sign-up is open.
-    pub(super) fn admits(&self, code: &str) -> Result<Rank, PeopleError> {
-        self.redeem(code, &mut Batch::default())
-    }
-
-    /// Like [`Self::admits`], and uses the code once as part of the batch.
-    pub(super) fn redeem(&self, code: &str, batch: &mut Batch) -> Result<Rank, PeopleError> {
-        let (code, sign_up) = (code.trim().to_ascii_lowercase(), self.house()?.sign_up);
+    /// Checks an invitation code, uses it once as part of the batch, and returns the role that it gives. The code can be
+    /// empty if sign-up is open.
+    pub(super) fn redeem(
+        &self,
+        code: &str,
+        sign_up: SignUp,
+        batch: &mut Batch,
+    ) -> Result<Rank, AccountError> {
+        let code = code.trim().to_ascii_lowercase();
         match sign_up {
             SignUp::Closed => {
-                return Err(PeopleError::SignUpRefused(
+                return Err(AccountError::SignUpRefused(
                     "Sign-up is closed on this node. Ask its admin for an account.",
                 ));
             }
             SignUp::Open if code.is_empty() => return Ok(Rank::Viewer),
             SignUp::Invited if code.is_empty() => {
-                return Err(PeopleError::SignUpRefused(
+                return Err(AccountError::SignUpRefused(
                     "You need an invitation to sign up on this node. Ask its admin for one.",
                 ));
             }
@@ -68,7 +75,7 @@ impl People {
         }
         let key = session_key(&code);
         let row = self.store.get(&INVITATIONS, &key)?.filter(|row| row.until > clock::now() && row.uses > 0);
-        let row = row.ok_or(PeopleError::SignUpRefused(
+        let row = row.ok_or(AccountError::SignUpRefused(
             "This invitation is invalid or has expired. Ask for a new one.",
         ))?;
         match row.uses {

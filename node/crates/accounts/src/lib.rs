@@ -3,7 +3,7 @@
 //! Each user has an ed25519 key, which the node stores. It signs the user's posts, so they stay valid on other nodes and after
 //! a move to another node. Anyone with the node's token or a login link is its operator, with or without an account.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::{NodeId, NodeKey, Timestamp, VideoId};
 use horahora_storage::{
@@ -13,47 +13,43 @@ use horahora_storage::{
 use horahora_system::{clock, text::fold};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use tokio::sync::broadcast;
 
+mod about_pages;
 mod app_settings;
 mod error;
-
-mod house;
+mod import;
 mod invitations;
-mod lists;
 mod login_id;
-mod marks;
-mod moving;
 mod names;
 mod password;
+mod personal_lists;
+mod playlists;
 mod progress;
 mod rank;
 mod sessions;
-mod shelves;
 mod throttle;
 mod tokens;
 mod unfinished;
 
-pub use app_settings::{LONGEST_SETTINGS, SETTINGS_EACH};
-pub use error::PeopleError;
-
-pub use invitations::InvitationRow;
-pub use lists::ListChange;
+pub use about_pages::{ABOUT_PAGES, AboutPages};
+pub use app_settings::{AppSettings, LONGEST_SETTINGS, SETTINGS_EACH};
+pub use error::AccountError;
+pub use import::AccountExport;
+pub use invitations::{InvitationRow, Invitations};
 pub use login_id::{Login, LoginId};
-pub use moving::AccountExport;
-pub use progress::{MAX_POSITIONS, PROGRESS, Playback, Progress};
+pub use personal_lists::{PersonalList, PersonalLists};
+pub use playlists::{ListChange, Playlists};
+pub use progress::{MAX_POSITIONS, PROGRESS, Playback, Positions, Progress};
 pub use rank::{Rank, RegistrationPolicy, SignUp, Uploaders};
-pub use sessions::{SESSION_MS, SessionRow, SessionView};
-pub use shelves::Shelf;
-pub use tokens::{Scope, TOKEN_DAYS, TokenRow};
+pub use sessions::{SESSION_MS, SessionRow, SessionView, Sessions};
+pub use throttle::Throttle;
+pub use tokens::{Scope, TOKEN_DAYS, TokenRow, Tokens};
 
 use names::{NAME, check_name};
 use password::Passwords;
-pub use throttle::Throttle;
-use unfinished::Unfinished;
 
 /// User accounts by public key.
-pub const PEOPLE: Table<PersonRow> = Table::named("people");
+const USERS: Table<UserRow> = Table::named("people");
 
 /// Sessions by the hash of their cookie.
 pub const SESSIONS: Table<SessionRow> = Table::named("sessions");
@@ -67,24 +63,19 @@ pub const TOKENS: Table<TokenRow> = Table::named("tokens");
 /// Time of the last change of a user's role, by public key. Apps that keep a copy of the library load it again then.
 const ROLE_CHANGES: Table<Timestamp> = Table::named("role_changes");
 
-/// The registration settings of the node, under [`HOUSE_KEY`].
-pub const HOUSE: Table<RegistrationPolicy> = Table::named("meta");
-
-/// Key of the only row in [`HOUSE`].
-pub const HOUSE_KEY: &[u8] = b"house";
-
-/// Pages that admins can write, with their titles.
-pub const HOUSE_PAGES: [(&str, &str); 3] = [("about", "About"), ("terms", "Terms"), ("privacy", "Privacy")];
+/// The rules for sign-up and access, in one row.
+const ACCESS_POLICY: Table<RegistrationPolicy> = Table::named("meta");
+const ACCESS_POLICY_KEY: &[u8] = b"house";
 
 /// Length of a password in characters. NIST SP 800-63B requires at least 8.
 const PASSWORD: std::ops::RangeInclusive<usize> = 8..=256;
 /// Maximum number of sign-ups without an invitation per hour, for the whole node.
-const NEW_AN_HOUR: u32 = 60;
+const MAX_SIGN_UPS_PER_HOUR: u32 = 60;
 const HOUR_MS: u64 = 3_600_000;
 
-/// A row of [`PEOPLE`]: a user account.
+/// A user account.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct PersonRow {
+pub struct UserRow {
     /// The user's ID.
     pub id: NodeId,
     /// The user's name as entered.
@@ -101,13 +92,13 @@ pub struct PersonRow {
     pub banned: Option<String>,
 }
 
-impl std::fmt::Debug for PersonRow {
+impl std::fmt::Debug for UserRow {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "PersonRow({}, {:?})", self.name, self.rank)
+        write!(f, "UserRow({}, {:?})", self.name, self.rank)
     }
 }
 
-impl PersonRow {
+impl UserRow {
     /// The key that signs this user's posts. None if the row is damaged.
     #[must_use]
     pub fn key(&self) -> Option<NodeKey> {
@@ -119,6 +110,17 @@ impl PersonRow {
     pub fn allowed(&self) -> Option<Rank> {
         self.banned.is_none().then_some(self.rank)
     }
+
+    /// Fails if the account was deleted, locked or got a new password since this row was read.
+    fn check_unchanged(&self, store: &Store) -> Result<(), AccountError> {
+        let now = store.get(&USERS, self.id.public_key())?;
+        let is_same = now.is_some_and(|now| now.password == self.password && now.allowed().is_some());
+        if is_same { Ok(()) } else { Err(AccountError::Wrong) }
+    }
+}
+
+fn exists(store: &Store, user: &NodeId) -> Result<bool, StoreError> {
+    Ok(store.get(&USERS, user.public_key())?.is_some())
 }
 
 /// The way in which an account is created.
@@ -130,32 +132,58 @@ pub enum AccountSource<'a> {
     SignUp(&'a str),
 }
 
-/// Handle to the user accounts. Cheap to clone.
+/// Handle to the user accounts and everything that belongs to them. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct People {
+pub struct Accounts {
     store: Store,
     passwords: Passwords,
     tries: Arc<Throttle>,
-    unfinished: Unfinished,
-    marked: broadcast::Sender<(NodeId, VideoId)>,
+    pub sessions: Sessions,
+    pub tokens: Tokens,
+    pub invitations: Invitations,
+    pub lists: PersonalLists,
+    pub playlists: Playlists,
+    pub positions: Positions,
+    pub app_settings: AppSettings,
+    pub about_pages: AboutPages,
 }
 
-impl People {
+impl Accounts {
     /// Opens the accounts in this database.
     #[must_use]
     pub fn new(store: Store) -> Self {
+        let positions = Positions::new(store.clone());
         Self {
-            store,
             passwords: Passwords::default(),
             tries: Arc::default(),
-            unfinished: Unfinished::default(),
-            marked: marks::channel(),
+            sessions: Sessions { store: store.clone() },
+            tokens: Tokens { store: store.clone() },
+            invitations: Invitations { store: store.clone() },
+            lists: PersonalLists { store: store.clone(), positions: positions.clone() },
+            playlists: Playlists { store: store.clone() },
+            app_settings: AppSettings { store: store.clone() },
+            about_pages: AboutPages { store: store.clone() },
+            positions,
+            store,
         }
     }
 
+    /// The rules for sign-up and access.
+    pub fn access_policy(&self) -> Result<RegistrationPolicy, StoreError> {
+        Ok(self.store.get(&ACCESS_POLICY, ACCESS_POLICY_KEY)?.unwrap_or_default())
+    }
+
+    /// Changes the rules for sign-up and access.
+    pub async fn set_access_policy(&self, policy: RegistrationPolicy) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        batch.put(&ACCESS_POLICY, ACCESS_POLICY_KEY, &policy);
+        self.store.write(batch)?;
+        self.store.durable().await
+    }
+
     /// One account.
-    pub fn get(&self, id: &NodeId) -> Result<Option<PersonRow>, StoreError> {
-        self.store.get(&PEOPLE, id.public_key())
+    pub fn get(&self, id: &NodeId) -> Result<Option<UserRow>, StoreError> {
+        self.store.get(&USERS, id.public_key())
     }
 
     /// The session or token with an ID, unless it has ended.
@@ -169,17 +197,38 @@ impl People {
     }
 
     /// All accounts, sorted by name.
-    pub fn all(&self) -> Result<Vec<PersonRow>, StoreError> {
+    pub fn all(&self) -> Result<Vec<UserRow>, StoreError> {
         let names = self.store.scan(&NAMES, b"", None, usize::MAX)?;
-        let people = names.into_iter().map(|(_, id)| self.get(&id));
-        Ok(people.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+        let users = names.into_iter().map(|(_, id)| self.get(&id));
+        Ok(users.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+    }
+
+    /// The last time at which any user watched each video. With `to_the_end`, only videos that a user finished.
+    pub fn last_watched(&self, to_the_end: bool) -> Result<BTreeMap<VideoId, Timestamp>, StoreError> {
+        let mut last = BTreeMap::new();
+        let mut note = |video: VideoId, at: Timestamp| {
+            let known = last.entry(video).or_insert(at);
+            *known = at.max(*known);
+        };
+        for user in self.all()? {
+            let rows =
+                self.positions.all(&user.id)?.into_iter().filter(|(_, row)| row.watched || !to_the_end);
+            rows.for_each(|(video, row)| note(video, row.at));
+            if !to_the_end {
+                self.lists
+                    .videos(&user.id, PersonalList::History)?
+                    .into_iter()
+                    .for_each(|(video, at)| note(video, at));
+            }
+        }
+        Ok(last)
     }
 
     /// Creates an account for the operator.
     ///
     /// # Errors
     /// If the name or password is invalid, or the name is taken.
-    pub async fn make(&self, name: &str, password: &str, rank: Rank) -> Result<PersonRow, PeopleError> {
+    pub async fn make(&self, name: &str, password: &str, rank: Rank) -> Result<UserRow, AccountError> {
         self.create(name, password, AccountSource::Operator(rank), clock::random()).await
     }
 
@@ -187,7 +236,7 @@ impl People {
     ///
     /// # Errors
     /// If the name or password is invalid, the name is taken, or the node does not allow this sign-up.
-    pub async fn sign_up(&self, name: &str, password: &str, code: &str) -> Result<PersonRow, PeopleError> {
+    pub async fn sign_up(&self, name: &str, password: &str, code: &str) -> Result<UserRow, AccountError> {
         self.create(name, password, AccountSource::SignUp(code), clock::random()).await
     }
 
@@ -195,31 +244,33 @@ impl People {
         &self,
         name: &str,
         password: &str,
-        door: AccountSource<'_>,
+        source: AccountSource<'_>,
         secret: [u8; 32],
-    ) -> Result<PersonRow, PeopleError> {
+    ) -> Result<UserRow, AccountError> {
         let name = check_name(name)?;
-        if let AccountSource::SignUp(code) = door {
+        if let AccountSource::SignUp(code) = source {
             // Hashing a password is slow, so check first whether the user may sign up.
-            self.admits(code)?;
-            if code.trim().is_empty() && !self.tries.allow("new", NEW_AN_HOUR, HOUR_MS) {
-                return Err(PeopleError::SignUpRefused("Too many new accounts. Try again in an hour."));
+            self.invitations.redeem(code, self.access_policy()?.sign_up, &mut Batch::default())?;
+            if code.trim().is_empty() && !self.tries.allow("new", MAX_SIGN_UPS_PER_HOUR, HOUR_MS) {
+                return Err(AccountError::SignUpRefused("Too many new accounts. Try again in an hour."));
             }
         }
         let password = self.hash(name, password).await?;
-        let person = {
+        let user = {
             let _changing = self.store.changing();
             let mut batch = Batch::default();
-            let rank = match door {
+            let rank = match source {
                 AccountSource::Operator(rank) => rank,
-                AccountSource::SignUp(code) => self.redeem(code, &mut batch)?,
+                AccountSource::SignUp(code) => {
+                    self.invitations.redeem(code, self.access_policy()?.sign_up, &mut batch)?
+                }
             };
-            let person = self.insert(name, password, rank, secret, &mut batch)?;
+            let user = self.insert(name, password, rank, secret, &mut batch)?;
             self.store.write(batch)?;
-            person
+            user
         };
         self.store.durable().await?;
-        Ok(person)
+        Ok(user)
     }
 
     fn insert(
@@ -229,51 +280,51 @@ impl People {
         rank: Rank,
         secret: [u8; 32],
         batch: &mut Batch,
-    ) -> Result<PersonRow, PeopleError> {
+    ) -> Result<UserRow, AccountError> {
         let folded = fold(name);
         if self.store.get(&NAMES, folded.as_bytes())?.is_some() {
-            return Err(PeopleError::Taken);
+            return Err(AccountError::Taken);
         }
         let id = NodeKey::from_secret(&secret).node_id();
         if self.get(&id)?.is_some() {
-            return Err(PeopleError::Here);
+            return Err(AccountError::Here);
         }
         let (name, secret) = (name.to_owned(), ByteBuf::from(secret));
-        let person = PersonRow { id, name, password, rank, secret, since: clock::now(), banned: None };
-        batch.put(&PEOPLE, id.public_key(), &person);
+        let user = UserRow { id, name, password, rank, secret, since: clock::now(), banned: None };
+        batch.put(&USERS, id.public_key(), &user);
         batch.put(&NAMES, folded.as_bytes(), &id);
-        Ok(person)
+        Ok(user)
     }
 
     /// Returns the account with this name and password. `from` is the address of the client.
     ///
     /// # Errors
     /// If they are wrong, after too many failed attempts, or if the account is locked.
-    pub async fn log_in(&self, name: &str, password: &str, from: &str) -> Result<PersonRow, PeopleError> {
+    pub async fn log_in(&self, name: &str, password: &str, from: &str) -> Result<UserRow, AccountError> {
         let name = name.trim();
         // No account has such a long name or password, and it should not take space in the list of attempts.
         if name.chars().count() > *NAME.end() || password.chars().count() > *PASSWORD.end() {
-            return Err(PeopleError::Wrong);
+            return Err(AccountError::Wrong);
         }
         let folded = fold(name);
         let keys = [format!("from {from}"), format!("as {folded}")];
         if let Some(wait) = keys.iter().find_map(|key| self.tries.blocked(key)) {
-            return Err(PeopleError::TooMany(wait));
+            return Err(AccountError::TooMany(wait));
         }
         // Count the attempt before checking it. Otherwise many parallel attempts could exceed the limit.
         keys.iter().for_each(|key| self.tries.failed(key));
         let id = self.store.get(&NAMES, folded.as_bytes())?;
-        let person = id.map(|id| self.get(&id)).transpose()?.flatten();
-        let hash = person.as_ref().map(|person| person.password.clone());
+        let user = id.map(|id| self.get(&id)).transpose()?.flatten();
+        let hash = user.as_ref().map(|user| user.password.clone());
         if !self.passwords.fits(password, hash).await? {
-            return Err(PeopleError::Wrong);
+            return Err(AccountError::Wrong);
         }
         self.tries.undo(&keys[0]);
         self.tries.forget(&keys[1]);
-        let person = person.ok_or(PeopleError::Wrong)?;
-        match &person.banned {
-            Some(reason) => Err(PeopleError::Banned(reason.clone())),
-            None => Ok(person),
+        let user = user.ok_or(AccountError::Wrong)?;
+        match &user.banned {
+            Some(reason) => Err(AccountError::Banned(reason.clone())),
+            None => Ok(user),
         }
     }
 
@@ -287,9 +338,9 @@ impl People {
         old: &str,
         new: &str,
         from: &str,
-    ) -> Result<(), PeopleError> {
-        let person = self.get(id)?.ok_or(PeopleError::Unknown)?;
-        self.log_in(&person.name, old, from).await?;
+    ) -> Result<(), AccountError> {
+        let user = self.get(id)?.ok_or(AccountError::Unknown)?;
+        self.log_in(&user.name, old, from).await?;
         self.set_password(id, new).await
     }
 
@@ -297,15 +348,17 @@ impl People {
     ///
     /// # Errors
     /// If the password is invalid.
-    pub async fn set_password(&self, id: &NodeId, new: &str) -> Result<(), PeopleError> {
-        let name = self.get(id)?.ok_or(PeopleError::Unknown)?.name;
+    pub async fn set_password(&self, id: &NodeId, new: &str) -> Result<(), AccountError> {
+        let name = self.get(id)?.ok_or(AccountError::Unknown)?.name;
         let password = self.hash(&name, new).await?;
-        self.change(id, |person, _| {
-            person.password = password;
+        self.change(id, |user, _| {
+            user.password = password;
             Ok(())
         })?;
-        self.end_sessions(id)?;
-        self.end_apps(id)?;
+        let mut batch = Batch::default();
+        self.sessions.clear(id, &mut batch)?;
+        self.tokens.log_out_apps(id, &mut batch)?;
+        self.store.write(batch)?;
         Ok(self.store.durable().await?)
     }
 
@@ -313,12 +366,12 @@ impl People {
     ///
     /// # Errors
     /// If no admin would be left.
-    pub fn set_rank(&self, id: &NodeId, rank: Rank) -> Result<(), PeopleError> {
-        self.change(id, |person, last| {
+    pub fn set_rank(&self, id: &NodeId, rank: Rank) -> Result<(), AccountError> {
+        self.change(id, |user, last| {
             if last && rank < Rank::Admin {
-                return Err(PeopleError::LastAdmin);
+                return Err(AccountError::LastAdmin);
             }
-            person.rank = rank;
+            user.rank = rank;
             Ok(())
         })
     }
@@ -327,12 +380,12 @@ impl People {
     ///
     /// # Errors
     /// If no admin would be left.
-    pub fn set_banned(&self, id: &NodeId, reason: Option<String>) -> Result<(), PeopleError> {
-        self.change(id, |person, last| {
+    pub fn set_banned(&self, id: &NodeId, reason: Option<String>) -> Result<(), AccountError> {
+        self.change(id, |user, last| {
             if last && reason.is_some() {
-                return Err(PeopleError::LastAdmin);
+                return Err(AccountError::LastAdmin);
             }
-            person.banned = reason;
+            user.banned = reason;
             Ok(())
         })
     }
@@ -341,32 +394,29 @@ impl People {
     ///
     /// # Errors
     /// If no admin would be left.
-    pub async fn remove(&self, id: &NodeId) -> Result<(), PeopleError> {
+    pub async fn remove(&self, id: &NodeId) -> Result<(), AccountError> {
         {
             let _changing = self.store.changing();
             if self.is_last_admin(id)? {
-                return Err(PeopleError::LastAdmin);
+                return Err(AccountError::LastAdmin);
             }
-            let person = self.get(id)?.ok_or(PeopleError::Unknown)?;
+            let user = self.get(id)?.ok_or(AccountError::Unknown)?;
             let mut batch = Batch::default();
-            batch.remove(&PEOPLE, id.public_key());
+            batch.remove(&USERS, id.public_key());
             batch.remove(&ROLE_CHANGES, id.public_key());
-            batch.remove(&NAMES, fold(&person.name).as_bytes());
-            for (key, _) in self.sessions(id)? {
-                batch.remove(&SESSIONS, &key);
-            }
-            self.clear_shelves(id, &mut batch)?;
-            self.clear_lists(id, &mut batch)?;
-            self.clear_tokens(id, &mut batch)?;
-            self.clear_progress(id, &mut batch)?;
-            self.clear_app_settings(id, &mut batch)?;
+            batch.remove(&NAMES, fold(&user.name).as_bytes());
+            self.sessions.clear(id, &mut batch)?;
+            self.lists.clear(id, &mut batch)?;
+            self.playlists.clear(id, &mut batch)?;
+            self.tokens.clear(id, &mut batch)?;
+            self.positions.clear(id, None, &mut batch)?;
+            self.app_settings.clear(id, &mut batch)?;
             for (key, _) in
                 self.store.scan(&REPORTS, b"", None, usize::MAX)?.iter().filter(|(_, row)| row.by == *id)
             {
                 batch.remove(&REPORTS, key);
             }
-            self.store.write(batch)?;
-            self.unfinished.changed(id);
+            self.positions.write(id, batch)?;
         }
         Ok(self.store.durable().await?)
     }
@@ -374,31 +424,31 @@ impl People {
     /// Whether the user is the only admin while there are other users. The only account of a node can be deleted.
     fn is_last_admin(&self, id: &NodeId) -> Result<bool, StoreError> {
         let all = self.all()?;
-        let admins: Vec<_> = all.iter().filter(|person| person.allowed() == Some(Rank::Admin)).collect();
+        let admins: Vec<_> = all.iter().filter(|user| user.allowed() == Some(Rank::Admin)).collect();
         Ok(all.len() > 1 && admins.len() == 1 && admins[0].id == *id)
     }
 
     fn change(
         &self,
         id: &NodeId,
-        change: impl FnOnce(&mut PersonRow, bool) -> Result<(), PeopleError>,
-    ) -> Result<(), PeopleError> {
+        change: impl FnOnce(&mut UserRow, bool) -> Result<(), AccountError>,
+    ) -> Result<(), AccountError> {
         let _changing = self.store.changing();
-        let mut person = self.get(id)?.ok_or(PeopleError::Unknown)?;
-        let old_role = person.rank;
-        change(&mut person, self.is_last_admin(id)?)?;
+        let mut user = self.get(id)?.ok_or(AccountError::Unknown)?;
+        let old_role = user.rank;
+        change(&mut user, self.is_last_admin(id)?)?;
         let mut batch = Batch::default();
-        if person.rank != old_role {
+        if user.rank != old_role {
             batch.put(&ROLE_CHANGES, id.public_key(), &clock::now());
         }
-        batch.put(&PEOPLE, id.public_key(), &person);
+        batch.put(&USERS, id.public_key(), &user);
         Ok(self.store.write(batch)?)
     }
 
-    async fn hash(&self, name: &str, password: &str) -> Result<String, PeopleError> {
+    async fn hash(&self, name: &str, password: &str) -> Result<String, AccountError> {
         let fits = PASSWORD.contains(&password.chars().count()) && fold(password) != fold(name);
         if !fits {
-            return Err(PeopleError::Password);
+            return Err(AccountError::Password);
         }
         self.passwords.hash(password).await
     }
@@ -408,101 +458,104 @@ impl People {
 mod tests {
     use super::*;
 
-    fn people() -> (People, tempfile::TempDir) {
+    fn accounts() -> (Accounts, tempfile::TempDir) {
         let dir = tempfile::tempdir().unwrap();
-        (People::new(Store::open(dir.path()).unwrap()), dir)
+        (Accounts::new(Store::open(dir.path()).unwrap()), dir)
     }
 
     #[tokio::test]
     async fn logins_are_blocked_after_too_many_failed_attempts() {
-        let (people, _dir) = people();
-        let made = people.make("Tanuki", "correct horse", Rank::Admin).await.unwrap();
+        let (accounts, _dir) = accounts();
+        let made = accounts.make("Tanuki", "correct horse", Rank::Admin).await.unwrap();
         assert!(matches!(
-            people.make("ＴＡＮＵＫＩ", "another one", Rank::Viewer).await,
-            Err(PeopleError::Taken)
+            accounts.make("ＴＡＮＵＫＩ", "another one", Rank::Viewer).await,
+            Err(AccountError::Taken)
         ));
-        assert!(matches!(people.make("short", "1234567", Rank::Viewer).await, Err(PeopleError::Password)));
+        assert!(matches!(accounts.make("short", "1234567", Rank::Viewer).await, Err(AccountError::Password)));
         assert!(matches!(
-            people.make("longname", "LongName", Rank::Viewer).await,
-            Err(PeopleError::Password)
+            accounts.make("longname", "LongName", Rank::Viewer).await,
+            Err(AccountError::Password)
         ));
-        assert_eq!(people.log_in("tanuki", "correct horse", "here").await.unwrap().id, made.id);
+        assert_eq!(accounts.log_in("tanuki", "correct horse", "here").await.unwrap().id, made.id);
         assert_eq!(made.key().unwrap().node_id(), made.id);
         for _ in 0..throttle::TRIES {
-            assert!(matches!(people.log_in("tanuki", "wrong", "there").await, Err(PeopleError::Wrong)));
+            assert!(matches!(accounts.log_in("tanuki", "wrong", "there").await, Err(AccountError::Wrong)));
         }
         for (name, from) in [("tanuki", "elsewhere"), ("nobody", "there")] {
-            let said = people.log_in(name, "correct horse", from).await;
-            assert!(matches!(said, Err(PeopleError::TooMany(_))), "{name} from {from}");
+            let result = accounts.log_in(name, "correct horse", from).await;
+            assert!(matches!(result, Err(AccountError::TooMany(_))), "{name} from {from}");
         }
-        assert!(matches!(people.log_in("nobody", "x", "elsewhere").await, Err(PeopleError::Wrong)));
+        assert!(matches!(accounts.log_in("nobody", "x", "elsewhere").await, Err(AccountError::Wrong)));
     }
 
     #[tokio::test]
     async fn the_last_admin_stays_and_locked_users_cannot_log_in() {
-        let (people, _dir) = people();
-        let ada = people.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
-        let bob = people.make("bob", "correct horse", Rank::Viewer).await.unwrap().id;
-        let eve = people.make("eve", "correct horse", Rank::Viewer).await.unwrap().id;
-        people.remove(&eve).await.unwrap();
-        assert!(matches!(people.set_rank(&ada, Rank::Viewer), Err(PeopleError::LastAdmin)));
-        assert!(matches!(people.remove(&ada).await, Err(PeopleError::LastAdmin)));
-        people.set_banned(&bob, Some("spam".to_owned())).unwrap();
-        assert!(matches!(people.log_in("bob", "correct horse", "x").await, Err(PeopleError::Banned(_))));
-        people.set_banned(&bob, None).unwrap();
-        people.set_rank(&bob, Rank::Admin).unwrap();
-        people.remove(&ada).await.unwrap();
-        let names: Vec<_> = people.all().unwrap().into_iter().map(|person| person.name).collect();
+        let (accounts, _dir) = accounts();
+        let ada = accounts.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
+        let bob = accounts.make("bob", "correct horse", Rank::Viewer).await.unwrap().id;
+        let eve = accounts.make("eve", "correct horse", Rank::Viewer).await.unwrap().id;
+        accounts.remove(&eve).await.unwrap();
+        assert!(matches!(accounts.set_rank(&ada, Rank::Viewer), Err(AccountError::LastAdmin)));
+        assert!(matches!(accounts.remove(&ada).await, Err(AccountError::LastAdmin)));
+        accounts.set_banned(&bob, Some("spam".to_owned())).unwrap();
+        assert!(matches!(accounts.log_in("bob", "correct horse", "x").await, Err(AccountError::Banned(_))));
+        accounts.set_banned(&bob, None).unwrap();
+        accounts.set_rank(&bob, Rank::Admin).unwrap();
+        accounts.remove(&ada).await.unwrap();
+        let names: Vec<_> = accounts.all().unwrap().into_iter().map(|user| user.name).collect();
         assert_eq!(names, ["bob"]);
-        assert!(matches!(people.log_in("ada", "correct horse", "x").await, Err(PeopleError::Wrong)));
+        assert!(matches!(accounts.log_in("ada", "correct horse", "x").await, Err(AccountError::Wrong)));
     }
 
     #[tokio::test]
     async fn a_new_password_ends_all_sessions() {
-        let (people, _dir) = people();
-        let ada = people.make("ada", "correct horse", Rank::Viewer).await.unwrap().id;
-        let person = people.get(&ada).unwrap().unwrap();
-        let secret = people.open_session(Some(&person), "Firefox").await.unwrap();
-        assert_eq!(people.session(&secret).unwrap().unwrap().person, Some(ada));
+        let (accounts, _dir) = accounts();
+        let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap().id;
+        let user = accounts.get(&ada).unwrap().unwrap();
+        let secret = accounts.sessions.open(Some(&user), "Firefox").await.unwrap();
+        assert_eq!(accounts.sessions.find(&secret).unwrap().unwrap().person, Some(ada));
         assert!(matches!(
-            people.change_password(&ada, "wrong", "battery staple", "x").await,
-            Err(PeopleError::Wrong)
+            accounts.change_password(&ada, "wrong", "battery staple", "x").await,
+            Err(AccountError::Wrong)
         ));
-        people.change_password(&ada, "correct horse", "battery staple", "x").await.unwrap();
-        assert!(people.session(&secret).unwrap().is_none());
-        let late = people.open_session(Some(&person), "Firefox").await;
-        assert!(matches!(late, Err(PeopleError::Wrong)), "the old password opens no session");
-        assert!(people.log_in("ada", "battery staple", "x").await.is_ok());
+        accounts.change_password(&ada, "correct horse", "battery staple", "x").await.unwrap();
+        assert!(accounts.sessions.find(&secret).unwrap().is_none());
+        let late = accounts.sessions.open(Some(&user), "Firefox").await;
+        assert!(matches!(late, Err(AccountError::Wrong)), "the old password opens no session");
+        assert!(accounts.log_in("ada", "battery staple", "x").await.is_ok());
     }
 
     #[tokio::test]
     async fn sign_up_follows_the_registration_settings() {
-        let (people, _dir) = people();
-        let come = async |name: &str, code: &str| {
-            people.sign_up(name, "correct horse", code).await.map(|person| person.rank)
+        let (accounts, _dir) = accounts();
+        let sign_up = async |name: &str, code: &str| {
+            accounts.sign_up(name, "correct horse", code).await.map(|user| user.rank)
         };
         assert!(
-            matches!(come("one", "").await, Err(PeopleError::SignUpRefused(_))),
+            matches!(sign_up("one", "").await, Err(AccountError::SignUpRefused(_))),
             "an invitation is required by default"
         );
-        let code = people.invite(Rank::Trusted, 2, 7, None).unwrap();
-        assert_eq!(come("one", &code).await.unwrap(), Rank::Trusted);
+        let code = accounts.invitations.create(Rank::Trusted, 2, 7, None).unwrap();
+        assert_eq!(sign_up("one", &code).await.unwrap(), Rank::Trusted);
         assert!(
-            matches!(come("ONE", &code).await, Err(PeopleError::Taken)),
+            matches!(sign_up("ONE", &code).await, Err(AccountError::Taken)),
             "a failed attempt does not use the invitation"
         );
-        assert_eq!(come("two", &code).await.unwrap(), Rank::Trusted);
-        assert!(matches!(come("three", &code).await, Err(PeopleError::SignUpRefused(_))));
-        people
-            .set_house(RegistrationPolicy { sign_up: SignUp::Open, ..RegistrationPolicy::default() })
+        assert_eq!(sign_up("two", &code).await.unwrap(), Rank::Trusted);
+        assert!(matches!(sign_up("three", &code).await, Err(AccountError::SignUpRefused(_))));
+        accounts
+            .set_access_policy(RegistrationPolicy { sign_up: SignUp::Open, ..RegistrationPolicy::default() })
             .await
             .unwrap();
-        assert_eq!(come("three", "").await.unwrap(), Rank::Viewer);
-        people
-            .set_house(RegistrationPolicy { sign_up: SignUp::Closed, ..RegistrationPolicy::default() })
+        assert_eq!(sign_up("three", "").await.unwrap(), Rank::Viewer);
+        accounts
+            .set_access_policy(RegistrationPolicy {
+                sign_up: SignUp::Closed,
+                ..RegistrationPolicy::default()
+            })
             .await
             .unwrap();
-        let code = people.invite(Rank::Viewer, 1, 7, None).unwrap();
-        assert!(matches!(come("four", &code).await, Err(PeopleError::SignUpRefused(_))));
+        let code = accounts.invitations.create(Rank::Viewer, 1, 7, None).unwrap();
+        assert!(matches!(sign_up("four", &code).await, Err(AccountError::SignUpRefused(_))));
     }
 }

@@ -1,12 +1,12 @@
 //! Rules for the names of accounts.
 
-use super::PeopleError;
+use super::AccountError;
 
 /// Length of a name in characters.
 pub(super) const NAME: std::ops::RangeInclusive<usize> = 2..=32;
 
 /// Allows letters and digits of any script. A single separator is allowed between two of them.
-pub(super) fn check_name(name: &str) -> Result<&str, PeopleError> {
+pub(super) fn check_name(name: &str) -> Result<&str, AccountError> {
     let name = name.trim();
     let letters: Vec<char> = name.chars().collect();
     let joins = |letter: char| matches!(letter, ' ' | '.' | '-' | '_');
@@ -15,7 +15,7 @@ pub(super) fn check_name(name: &str) -> Result<&str, PeopleError> {
         && letters.windows(2).all(|pair| !(joins(pair[0]) && joins(pair[1])))
         && letters.first().is_some_and(|first| !joins(*first))
         && letters.last().is_some_and(|last| !joins(*last));
-    if fits { Ok(name) } else { Err(PeopleError::Name) }
+    if fits { Ok(name) } else { Err(AccountError::Name) }
 }
 
 #[cfg(test)]

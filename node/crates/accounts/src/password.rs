@@ -9,7 +9,7 @@ use argon2::{
 use horahora_system::clock;
 use tokio::sync::Semaphore;
 
-use super::PeopleError;
+use super::AccountError;
 
 /// Maximum number of parallel hashes. Each takes 19 MiB and one core.
 const PARALLEL: usize = 2;
@@ -31,13 +31,13 @@ impl Default for Passwords {
 
 impl Passwords {
     /// Hashes a password and returns a PHC string.
-    pub(super) async fn hash(&self, password: &str) -> Result<String, PeopleError> {
+    pub(super) async fn hash(&self, password: &str) -> Result<String, AccountError> {
         let password = password.to_owned();
         self.run_limited(move || hash(&password)).await?
     }
 
     /// Checks a password against a hash. Without a hash, it takes the same time and returns false.
-    pub(super) async fn fits(&self, password: &str, hash: Option<String>) -> Result<bool, PeopleError> {
+    pub(super) async fn fits(&self, password: &str, hash: Option<String>) -> Result<bool, AccountError> {
         let password = password.to_owned();
         self.run_limited(move || match hash {
             Some(hash) => PasswordHash::new(&hash)
@@ -53,16 +53,16 @@ impl Passwords {
     async fn run_limited<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, PeopleError> {
-        let _waiting = self.1.try_acquire().map_err(|_| PeopleError::TooMany(BUSY_MS))?;
-        let _room = self.0.acquire().await.map_err(|_| PeopleError::Hash)?;
-        tokio::task::spawn_blocking(work).await.map_err(|_| PeopleError::Hash)
+    ) -> Result<T, AccountError> {
+        let _waiting = self.1.try_acquire().map_err(|_| AccountError::TooMany(BUSY_MS))?;
+        let _room = self.0.acquire().await.map_err(|_| AccountError::Hash)?;
+        tokio::task::spawn_blocking(work).await.map_err(|_| AccountError::Hash)
     }
 }
 
-fn hash(password: &str) -> Result<String, PeopleError> {
+fn hash(password: &str) -> Result<String, AccountError> {
     let salt = clock::random::<16>();
     let hash = Argon2::default().hash_password_with_salt(password.as_bytes(), &salt);
-    let hash: PasswordHash = hash.map_err(|_| PeopleError::Hash)?;
+    let hash: PasswordHash = hash.map_err(|_| AccountError::Hash)?;
     Ok(hash.to_string())
 }

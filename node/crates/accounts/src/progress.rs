@@ -1,13 +1,14 @@
 //! Playback state of a user's videos: positions and watched marks. The newest change wins, from whichever device it comes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use horahora_protocol::{NodeId, Timestamp, VideoId};
-use horahora_storage::db::{Batch, StoreError, Table};
+use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::clock;
 use serde::{Deserialize, Serialize};
+use tokio::sync::broadcast;
 
-use super::{People, Shelf};
+use super::{exists, personal_lists::is_history_paused, unfinished::Unfinished};
 
 /// Positions and watched marks by account and video.
 pub const PROGRESS: Table<Progress> = Table::named("progress");
@@ -16,6 +17,8 @@ pub const PROGRESS: Table<Progress> = Table::named("progress");
 pub const MAX_POSITIONS: usize = 10_000;
 /// Positions before this one count as the beginning. In short videos it is a twentieth of the duration.
 const BEGUN_MS: u64 = 15_000;
+/// Maximum number of changes that wait for a connection to an app.
+const MAX_WAITING: usize = 64;
 
 /// A position that playback reached.
 #[derive(Debug, Clone)]
@@ -70,19 +73,43 @@ impl Progress {
     }
 }
 
-pub(super) fn progress_key(person: &NodeId, video: &str) -> Vec<u8> {
-    [person.public_key().as_slice(), video.as_bytes()].concat()
+fn progress_key(user: &NodeId, video: &str) -> Vec<u8> {
+    [user.public_key().as_slice(), video.as_bytes()].concat()
 }
 
-impl People {
+/// The positions and watched marks of all users.
+#[derive(Debug, Clone)]
+pub struct Positions {
+    store: Store,
+    unfinished: Unfinished,
+    changes: broadcast::Sender<(NodeId, VideoId)>,
+}
+
+impl Positions {
+    pub(super) fn new(store: Store) -> Self {
+        Self { store, unfinished: Unfinished::default(), changes: broadcast::Sender::new(MAX_WAITING) }
+    }
+
+    /// Notifies the user's apps that the web interface changed the position or a mark of a video.
+    pub fn notify_apps(&self, user: &NodeId, video: &VideoId) {
+        // Without a connected app, nobody receives it.
+        let _ = self.changes.send((*user, video.clone()));
+    }
+
+    /// Receives the user and the video of each change in the web interface.
+    #[must_use]
+    pub fn changes(&self) -> broadcast::Receiver<(NodeId, VideoId)> {
+        self.changes.subscribe()
+    }
+
     /// The playback state of a video. None if the user never played it.
-    pub fn progress(&self, person: &NodeId, video: &VideoId) -> Result<Option<Progress>, StoreError> {
-        self.store.get(&PROGRESS, &progress_key(person, video.as_str()))
+    pub fn get(&self, user: &NodeId, video: &VideoId) -> Result<Option<Progress>, StoreError> {
+        self.store.get(&PROGRESS, &progress_key(user, video.as_str()))
     }
 
     /// The playback states of all videos, last changed first.
-    pub fn all_progress(&self, person: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
-        let prefix = progress_key(person, "");
+    pub fn all(&self, user: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
+        let prefix = progress_key(user, "");
         let rows = self.store.scan(&PROGRESS, &prefix, None, usize::MAX)?;
         let video = |key: &[u8]| std::str::from_utf8(&key[prefix.len()..]).ok()?.parse::<VideoId>().ok();
         let mut rows: Vec<_> = rows.into_iter().filter_map(|(key, row)| Some((video(&key)?, row))).collect();
@@ -91,102 +118,82 @@ impl People {
     }
 
     /// The videos that the user began and did not finish, last watched first.
-    pub fn unfinished(&self, person: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
-        self.unfinished.of(person, || {
-            let mut rows = self.all_progress(person)?;
+    pub fn unfinished(&self, user: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
+        self.unfinished.of(user, || {
+            let mut rows = self.all(user)?;
             rows.retain(|(_, row)| row.resume_ms() > 0);
             Ok(rows)
         })
     }
 
     /// Saves the positions that playback reached. Returns false while the watch history is paused, and saves nothing then.
-    pub fn play(&self, person: &NodeId, played: &[Playback]) -> Result<bool, StoreError> {
+    pub fn play(&self, user: &NodeId, played: &[Playback]) -> Result<bool, StoreError> {
         let _changing = self.store.changing();
-        if self.is_paused(person)? {
+        if is_history_paused(&self.store, user)? {
             return Ok(false);
         }
         let row = |played: &Playback| {
-            let before = self.progress(person, &played.video)?;
+            let before = self.get(user, &played.video)?;
             Ok((played.video.clone(), Progress::reached(before, played)))
         };
-        self.put_progress(person, &played.iter().map(row).collect::<Result<Vec<_>, StoreError>>()?)?;
+        self.put(user, &played.iter().map(row).collect::<Result<Vec<_>, StoreError>>()?)?;
         Ok(true)
     }
 
     /// Marks a video as watched or not watched, and resets its position.
-    pub fn set_watched(&self, person: &NodeId, video: &VideoId, watched: bool) -> Result<(), StoreError> {
+    pub fn set_watched(&self, user: &NodeId, video: &VideoId, watched: bool) -> Result<(), StoreError> {
         let _changing = self.store.changing();
-        let duration_ms = self.progress(person, video)?.map_or(0, |row| row.duration_ms);
+        let duration_ms = self.get(user, video)?.map_or(0, |row| row.duration_ms);
         let row = Progress { position_ms: 0, duration_ms, watched, at: clock::now() };
-        self.put_progress(person, &[(video.clone(), row)])
+        self.put(user, &[(video.clone(), row)])
     }
 
     /// Resets the position of a video, so that it is no longer unfinished. The watched mark stays.
-    pub fn rewind(&self, person: &NodeId, video: &VideoId) -> Result<(), StoreError> {
-        let watched = self.progress(person, video)?.is_some_and(|row| row.watched);
-        if watched {
-            self.set_watched(person, video, true)
-        } else {
-            self.forget_progress(person, Some(video))
-        }
+    pub fn rewind(&self, user: &NodeId, video: &VideoId) -> Result<(), StoreError> {
+        let watched = self.get(user, video)?.is_some_and(|row| row.watched);
+        if watched { self.set_watched(user, video, true) } else { self.forget(user, Some(video)) }
     }
 
     /// Forgets the position and the watched mark of one video or of all videos.
-    pub fn forget_progress(&self, person: &NodeId, video: Option<&VideoId>) -> Result<(), StoreError> {
+    pub fn forget(&self, user: &NodeId, video: Option<&VideoId>) -> Result<(), StoreError> {
         let _changing = self.store.changing();
         let mut batch = Batch::default();
-        match video {
-            Some(video) => batch.remove(&PROGRESS, &progress_key(person, video.as_str())),
-            None => self.clear_progress(person, &mut batch)?,
-        }
-        self.write_progress(person, batch)
+        self.clear(user, video, &mut batch)?;
+        self.write(user, batch)
     }
 
     /// Writes a change of a user's positions.
-    pub(super) fn write_progress(&self, person: &NodeId, batch: Batch) -> Result<(), StoreError> {
+    pub(super) fn write(&self, user: &NodeId, batch: Batch) -> Result<(), StoreError> {
         self.store.write(batch)?;
-        self.unfinished.changed(person);
+        self.unfinished.changed(user);
         Ok(())
     }
 
-    /// The last time at which any user watched each video. With `to_the_end`, only videos that a user finished.
-    pub fn last_watched(&self, to_the_end: bool) -> Result<BTreeMap<VideoId, Timestamp>, StoreError> {
-        let mut last = BTreeMap::new();
-        let mut note = |video: VideoId, at: Timestamp| {
-            let known = last.entry(video).or_insert(at);
-            *known = at.max(*known);
-        };
-        for person in self.all()? {
-            let rows =
-                self.all_progress(&person.id)?.into_iter().filter(|(_, row)| row.watched || !to_the_end);
-            rows.for_each(|(video, row)| note(video, row.at));
-            if !to_the_end {
-                self.shelf(&person.id, Shelf::History)?.into_iter().for_each(|(video, at)| note(video, at));
-            }
+    pub(super) fn clear(
+        &self,
+        user: &NodeId,
+        video: Option<&VideoId>,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        if let Some(video) = video {
+            batch.remove(&PROGRESS, &progress_key(user, video.as_str()));
+            return Ok(());
         }
-        Ok(last)
-    }
-
-    pub(super) fn clear_progress(&self, person: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
-        for (video, _) in self.all_progress(person)? {
-            batch.remove(&PROGRESS, &progress_key(person, video.as_str()));
+        for (video, _) in self.all(user)? {
+            batch.remove(&PROGRESS, &progress_key(user, video.as_str()));
         }
         Ok(())
     }
 
     /// Writes the states that are newer than the stored ones. The caller holds the lock of the store.
-    pub(super) fn put_progress(
-        &self,
-        person: &NodeId,
-        rows: &[(VideoId, Progress)],
-    ) -> Result<(), StoreError> {
+    pub(super) fn put(&self, user: &NodeId, rows: &[(VideoId, Progress)]) -> Result<(), StoreError> {
         // The account may have been deleted meanwhile.
-        if self.get(person)?.is_none() {
+        if !exists(&self.store, user)? {
             return Ok(());
         }
         let (now, mut batch, mut new) = (clock::now(), Batch::default(), BTreeSet::new());
         for (video, row) in rows.iter().take(MAX_POSITIONS) {
-            let key = progress_key(person, video.as_str());
+            let key = progress_key(user, video.as_str());
             // Clocks of devices and other nodes may be wrong. A time in the future would block all later changes.
             let row = Progress { at: row.at.min(now), ..*row };
             match self.store.get_after(&batch, &PROGRESS, &key)? {
@@ -197,20 +204,20 @@ impl People {
             batch.put(&PROGRESS, &key, &row);
         }
         if !new.is_empty() {
-            for (video, _) in self.all_progress(person)?.iter().skip(MAX_POSITIONS - new.len()) {
-                batch.remove(&PROGRESS, &progress_key(person, video.as_str()));
+            for (video, _) in self.all(user)?.iter().skip(MAX_POSITIONS - new.len()) {
+                batch.remove(&PROGRESS, &progress_key(user, video.as_str()));
             }
         }
-        self.write_progress(person, batch)
+        self.write(user, batch)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use horahora_storage::db::Store;
+    use std::collections::BTreeMap;
 
     use super::*;
-    use crate::Rank;
+    use crate::{Accounts, Rank};
 
     fn video(number: usize) -> VideoId {
         format!("niconico:sm{number}").parse().unwrap()
@@ -239,51 +246,54 @@ mod tests {
     #[tokio::test]
     async fn the_newest_change_wins_and_all_go_with_the_account() {
         let dir = tempfile::tempdir().unwrap();
-        let people = People::new(Store::open(dir.path()).unwrap());
-        let ada = people.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
-        let bob = people.make("bob", "correct horse", Rank::Viewer).await.unwrap().id;
+        let accounts = Accounts::new(Store::open(dir.path()).unwrap());
+        let ada = accounts.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
+        let bob = accounts.make("bob", "correct horse", Rank::Viewer).await.unwrap().id;
         let played = |number, position_ms, at| Playback {
             video: video(number),
             position_ms,
             duration_ms: 100_000,
             at: Timestamp(at),
         };
-        let play = |who: &NodeId, number, position_ms, at| {
-            people.play(who, &[played(number, position_ms, at)]).unwrap()
+        let play = |user: &NodeId, number, position_ms, at| {
+            accounts.positions.play(user, &[played(number, position_ms, at)]).unwrap()
         };
-        let at = |who: &NodeId, number| people.progress(who, &video(number)).unwrap().unwrap().position_ms;
+        let at = |user: &NodeId, number| {
+            accounts.positions.get(user, &video(number)).unwrap().unwrap().position_ms
+        };
         play(&bob, 1, 30_000, 20);
         play(&bob, 1, 50_000, 10);
         assert_eq!(at(&bob, 1), 30_000, "an older change from another device");
         play(&bob, 2, 40_000, 30);
         play(&bob, 3, 95_000, 40);
-        let left: Vec<_> = people.unfinished(&bob).unwrap().into_iter().map(|(video, _)| video).collect();
+        let left: Vec<_> =
+            accounts.positions.unfinished(&bob).unwrap().into_iter().map(|(video, _)| video).collect();
         assert_eq!(left, [video(2), video(1)]);
-        assert!(people.unfinished(&ada).unwrap().is_empty());
-        assert_eq!(people.last_watched(false).unwrap().len(), 3);
-        assert_eq!(people.last_watched(true).unwrap(), BTreeMap::from([(video(3), Timestamp(40))]));
+        assert!(accounts.positions.unfinished(&ada).unwrap().is_empty());
+        assert_eq!(accounts.last_watched(false).unwrap().len(), 3);
+        assert_eq!(accounts.last_watched(true).unwrap(), BTreeMap::from([(video(3), Timestamp(40))]));
 
         play(&bob, 1, 60_000, u64::MAX);
         play(&bob, 1, 70_000, u64::MAX);
         assert_eq!(at(&bob, 1), 70_000, "a wrong clock blocks nothing");
-        people.rewind(&bob, &video(1)).unwrap();
-        assert!(people.progress(&bob, &video(1)).unwrap().is_none());
-        people.rewind(&bob, &video(3)).unwrap();
-        assert!(people.progress(&bob, &video(3)).unwrap().unwrap().watched);
-        people.set_paused(&bob, true).unwrap();
+        accounts.positions.rewind(&bob, &video(1)).unwrap();
+        assert!(accounts.positions.get(&bob, &video(1)).unwrap().is_none());
+        accounts.positions.rewind(&bob, &video(3)).unwrap();
+        assert!(accounts.positions.get(&bob, &video(3)).unwrap().unwrap().watched);
+        accounts.lists.set_paused(&bob, true).unwrap();
         play(&bob, 4, 50_000, 50);
-        assert!(people.progress(&bob, &video(4)).unwrap().is_none(), "the history is paused");
-        people.set_paused(&bob, false).unwrap();
+        assert!(accounts.positions.get(&bob, &video(4)).unwrap().is_none(), "the history is paused");
+        accounts.lists.set_paused(&bob, false).unwrap();
 
         let many: Vec<_> = (0..MAX_POSITIONS).map(|number| played(number + 10, 50_000, 100)).collect();
-        people.play(&bob, &many).unwrap();
+        accounts.positions.play(&bob, &many).unwrap();
         play(&bob, 5, 50_000, 200);
-        assert_eq!(people.all_progress(&bob).unwrap().len(), MAX_POSITIONS);
+        assert_eq!(accounts.positions.all(&bob).unwrap().len(), MAX_POSITIONS);
         assert_eq!(at(&bob, 5), 50_000);
-        assert!(people.progress(&bob, &video(2)).unwrap().is_none(), "the oldest ones are forgotten");
+        assert!(accounts.positions.get(&bob, &video(2)).unwrap().is_none(), "the oldest ones are forgotten");
 
-        people.remove(&bob).await.unwrap();
+        accounts.remove(&bob).await.unwrap();
         play(&bob, 5, 50_000, 300);
-        assert!(people.all_progress(&bob).unwrap().is_empty());
+        assert!(accounts.positions.all(&bob).unwrap().is_empty());
     }
 }

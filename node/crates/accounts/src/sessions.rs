@@ -2,13 +2,13 @@
 
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::{Batch, Store, StoreError},
     tables::session_key,
 };
 use horahora_system::{clock, identity};
 use serde::{Deserialize, Serialize};
 
-use super::{People, PeopleError, PersonRow, SESSIONS};
+use super::{AccountError, SESSIONS, UserRow};
 
 /// A session ends after a year: people should not have to log in to their own node every week.
 pub const SESSION_MS: u64 = 365 * clock::DAY_MS;
@@ -46,26 +46,35 @@ pub struct SessionView {
     pub row: SessionRow,
 }
 
-impl People {
+/// The sessions of all users.
+#[derive(Debug, Clone)]
+pub struct Sessions {
+    pub(super) store: Store,
+}
+
+impl Sessions {
     /// Starts a session and returns the secret for the cookie.
     ///
     /// # Errors
     /// If the database fails, or if the account was deleted, locked or got a new password meanwhile.
-    pub async fn open_session(&self, person: Option<&PersonRow>, agent: &str) -> Result<String, PeopleError> {
+    pub async fn open(&self, user: Option<&UserRow>, agent: &str) -> Result<String, AccountError> {
         let (secret, now) = (identity::token(), clock::now());
         let agent = agent[..agent.floor_char_boundary(AGENT_BYTES)].to_owned();
         {
             let _changing = self.store.changing();
             let mut batch = Batch::default();
-            if let Some(person) = person {
-                let same = |now: &PersonRow| now.password == person.password && now.allowed().is_some();
-                self.get(&person.id)?.filter(same).ok_or(PeopleError::Wrong)?;
-                let mut old = self.sessions(&person.id)?;
+            if let Some(user) = user {
+                user.check_unchanged(&self.store)?;
+                let mut old = self.rows(&user.id)?;
                 old.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
                 old.iter().skip(SESSIONS_EACH - 1).for_each(|(key, _)| batch.remove(&SESSIONS, key));
             }
-            let person = person.map(|person| person.id);
-            batch.put(&SESSIONS, &session_key(&secret), &SessionRow { person, made: now, seen: now, agent });
+            let user = user.map(|user| user.id);
+            batch.put(
+                &SESSIONS,
+                &session_key(&secret),
+                &SessionRow { person: user, made: now, seen: now, agent },
+            );
             self.store.write(batch)?;
         }
         self.store.durable().await?;
@@ -73,7 +82,7 @@ impl People {
     }
 
     /// Returns the session for the secret of a cookie, unless it has expired.
-    pub fn session(&self, secret: &str) -> Result<Option<SessionRow>, StoreError> {
+    pub fn find(&self, secret: &str) -> Result<Option<SessionRow>, StoreError> {
         let (key, now) = (session_key(secret), clock::now());
         let row = self.store.get(&SESSIONS, &key)?;
         let Some(row) = row.filter(|row| row.is_valid_at(now)) else { return Ok(None) };
@@ -90,7 +99,7 @@ impl People {
     }
 
     /// Ends the session for the secret of a cookie.
-    pub async fn end_session(&self, secret: &str) -> Result<(), StoreError> {
+    pub async fn end(&self, secret: &str) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.remove(&SESSIONS, &session_key(secret));
         self.store.write(batch)?;
@@ -98,15 +107,15 @@ impl People {
     }
 
     /// The sessions of a user, last used first.
-    pub fn sessions_of(&self, person: &NodeId) -> Result<Vec<SessionView>, StoreError> {
-        let mut all = self.sessions(person)?;
+    pub fn list(&self, user: &NodeId) -> Result<Vec<SessionView>, StoreError> {
+        let mut all = self.rows(user)?;
         all.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
         Ok(all.into_iter().map(|(key, row)| SessionView { id: name_of(&key), row }).collect())
     }
 
     /// The ID of the session for the secret of a cookie.
     #[must_use]
-    pub fn session_id(secret: &str) -> String {
+    pub fn id_of(secret: &str) -> String {
         name_of(&session_key(secret))
     }
 
@@ -114,25 +123,24 @@ impl People {
     ///
     /// # Errors
     /// If the user has no session with this ID.
-    pub async fn end_session_of(&self, person: &NodeId, id: &str) -> Result<(), PeopleError> {
+    pub async fn end_by_id(&self, user: &NodeId, id: &str) -> Result<(), AccountError> {
         let mut batch = Batch::default();
-        let all = self.sessions(person)?;
-        let (key, _) = all.iter().find(|(key, _)| name_of(key) == id).ok_or(PeopleError::Unknown)?;
+        let all = self.rows(user)?;
+        let (key, _) = all.iter().find(|(key, _)| name_of(key) == id).ok_or(AccountError::Unknown)?;
         batch.remove(&SESSIONS, key);
         self.store.write(batch)?;
         Ok(self.store.durable().await?)
     }
 
-    /// Ends all sessions of a user.
-    pub(super) fn end_sessions(&self, person: &NodeId) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        self.sessions(person)?.iter().for_each(|(key, _)| batch.remove(&SESSIONS, key));
-        self.store.write(batch)
+    /// Adds the end of all sessions of a user to the batch.
+    pub(super) fn clear(&self, user: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
+        self.rows(user)?.iter().for_each(|(key, _)| batch.remove(&SESSIONS, key));
+        Ok(())
     }
 
-    pub(super) fn sessions(&self, person: &NodeId) -> Result<Vec<(Vec<u8>, SessionRow)>, StoreError> {
+    fn rows(&self, user: &NodeId) -> Result<Vec<(Vec<u8>, SessionRow)>, StoreError> {
         let mut all = self.store.scan(&SESSIONS, b"", None, usize::MAX)?;
-        all.retain(|(_, row)| row.person == Some(*person));
+        all.retain(|(_, row)| row.person == Some(*user));
         Ok(all)
     }
 }

@@ -3,19 +3,19 @@
 
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::{Batch, Store, StoreError},
     tables::session_key,
 };
 use horahora_system::{clock, identity};
 use serde::{Deserialize, Serialize};
 
-use super::{People, PeopleError, PersonRow, Rank, TOKENS};
+use super::{AccountError, Rank, TOKENS, UserRow, sessions::name_of};
 
 /// Prefix of all secrets, so that scanners recognise leaked tokens.
 const MARK: &str = "hh_";
 /// Maximum number of tokens per user.
 const TOKENS_EACH: usize = 50;
-const NAME: usize = 60;
+const MAX_NAME_CHARS: usize = 60;
 /// Maximum lifetime of a token in days.
 pub const TOKEN_DAYS: u64 = 3_650;
 /// Text before the mark of a device at the end of a token's name, and the number of hex digits after it.
@@ -50,31 +50,38 @@ pub struct TokenRow {
     pub seen: Option<Timestamp>,
 }
 
-impl People {
+/// The API tokens of all users.
+#[derive(Debug, Clone)]
+pub struct Tokens {
+    pub(super) store: Store,
+}
+
+impl Tokens {
     /// Creates a token and returns its secret, which is not stored.
     ///
     /// # Errors
     /// If the name is missing, the lifetime is invalid, or the user has too many tokens.
-    pub async fn make_token(
+    pub async fn create(
         &self,
-        person: &PersonRow,
+        user: &UserRow,
         name: &str,
         scope: Scope,
         days: u64,
-    ) -> Result<String, PeopleError> {
-        let name: String = name.trim().chars().filter(|letter| !letter.is_control()).take(NAME).collect();
+    ) -> Result<String, AccountError> {
+        let name: String =
+            name.trim().chars().filter(|letter| !letter.is_control()).take(MAX_NAME_CHARS).collect();
         if name.is_empty() || !(1..=TOKEN_DAYS).contains(&days) {
-            return Err(PeopleError::Token);
+            return Err(AccountError::Token);
         }
         let secret = format!("{MARK}{}", identity::token());
         {
             let _changing = self.store.changing();
-            if self.tokens(&person.id)?.len() >= TOKENS_EACH {
-                return Err(PeopleError::ManyTokens(TOKENS_EACH));
+            if self.rows(&user.id)?.len() >= TOKENS_EACH {
+                return Err(AccountError::ManyTokens(TOKENS_EACH));
             }
             let made = clock::now();
             let until = made.plus_ms(days * clock::DAY_MS);
-            let row = TokenRow { person: person.id, name, scope, made, until, seen: None };
+            let row = TokenRow { person: user.id, name, scope, made, until, seen: None };
             let mut batch = Batch::default();
             batch.put(&TOKENS, &session_key(&secret), &row);
             self.store.write(batch)?;
@@ -88,22 +95,21 @@ impl People {
     ///
     /// # Errors
     /// If the account was deleted, locked or got a new password meanwhile.
-    pub async fn make_app_token(
+    pub async fn create_for_app(
         &self,
-        person: &PersonRow,
+        user: &UserRow,
         name: &str,
         device: &str,
-    ) -> Result<String, PeopleError> {
+    ) -> Result<String, AccountError> {
         let mark = format!("{APP}{}", &blake3::hash(device.as_bytes()).to_hex()[..APP_DIGITS]);
         let name = name.chars().filter(|letter| !letter.is_control());
-        let name: String = name.take(NAME - mark.len()).chain(mark.chars()).collect();
+        let name: String = name.take(MAX_NAME_CHARS - mark.len()).chain(mark.chars()).collect();
         let (secret, made) = (format!("{MARK}{}", identity::token()), clock::now());
         {
             let _changing = self.store.changing();
-            let same = |now: &PersonRow| now.password == person.password && now.allowed().is_some();
-            self.get(&person.id)?.filter(same).ok_or(PeopleError::Wrong)?;
+            user.check_unchanged(&self.store)?;
             let mut batch = Batch::default();
-            let mut apps = self.tokens(&person.id)?;
+            let mut apps = self.rows(&user.id)?;
             let others = apps.iter().filter(|(_, row)| !is_app(row)).count();
             apps.retain(|(key, row)| {
                 let replaced = row.name.ends_with(&mark);
@@ -114,11 +120,11 @@ impl People {
             });
             apps.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen.unwrap_or(row.made)));
             // Replace the app that was not used for the longest time.
-            let room = TOKENS_EACH.saturating_sub(others + 1);
-            apps.iter().skip(room).for_each(|(key, _)| batch.remove(&TOKENS, key));
+            let places = TOKENS_EACH.saturating_sub(others + 1);
+            apps.iter().skip(places).for_each(|(key, _)| batch.remove(&TOKENS, key));
             let scope = Scope { rank: Rank::Trusted, reads: false };
             let until = made.plus_ms(TOKEN_DAYS * clock::DAY_MS);
-            let row = TokenRow { person: person.id, name, scope, made, until, seen: None };
+            let row = TokenRow { person: user.id, name, scope, made, until, seen: None };
             batch.put(&TOKENS, &session_key(&secret), &row);
             self.store.write(batch)?;
         }
@@ -127,7 +133,7 @@ impl People {
     }
 
     /// Returns the token for a secret, if it is valid.
-    pub fn token(&self, secret: &str) -> Result<Option<TokenRow>, StoreError> {
+    pub fn find(&self, secret: &str) -> Result<Option<TokenRow>, StoreError> {
         if !secret.starts_with(MARK) {
             return Ok(None);
         }
@@ -147,12 +153,8 @@ impl People {
     }
 
     /// The tokens of a user with their public IDs, newest first.
-    pub fn tokens_of(&self, person: &NodeId) -> Result<Vec<(String, TokenRow)>, StoreError> {
-        let mut all: Vec<_> = self
-            .tokens(person)?
-            .into_iter()
-            .map(|(key, row)| (super::sessions::name_of(&key), row))
-            .collect();
+    pub fn list(&self, user: &NodeId) -> Result<Vec<(String, TokenRow)>, StoreError> {
+        let mut all: Vec<_> = self.rows(user)?.into_iter().map(|(key, row)| (name_of(&key), row)).collect();
         all.sort_by_key(|(_, row)| std::cmp::Reverse(row.made));
         Ok(all)
     }
@@ -161,32 +163,31 @@ impl People {
     ///
     /// # Errors
     /// If the user has no token with this ID.
-    pub async fn end_token(&self, person: &NodeId, id: &str) -> Result<(), PeopleError> {
-        let all = self.tokens(person)?;
-        let found = all.iter().find(|(key, _)| super::sessions::name_of(key) == id);
-        let (key, _) = found.ok_or(PeopleError::UnknownToken)?;
+    pub async fn revoke(&self, user: &NodeId, id: &str) -> Result<(), AccountError> {
+        let all = self.rows(user)?;
+        let found = all.iter().find(|(key, _)| name_of(key) == id);
+        let (key, _) = found.ok_or(AccountError::UnknownToken)?;
         let mut batch = Batch::default();
         batch.remove(&TOKENS, key);
         self.store.write(batch)?;
         Ok(self.store.durable().await?)
     }
 
-    /// Logs the user out of all apps.
-    pub(super) fn end_apps(&self, person: &NodeId) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        let apps = self.tokens(person)?.into_iter().filter(|(_, row)| is_app(row));
+    /// Adds the end of the tokens of all apps of a user to the batch.
+    pub(super) fn log_out_apps(&self, user: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
+        let apps = self.rows(user)?.into_iter().filter(|(_, row)| is_app(row));
         apps.for_each(|(key, _)| batch.remove(&TOKENS, &key));
-        self.store.write(batch)
-    }
-
-    pub(super) fn clear_tokens(&self, person: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
-        self.tokens(person)?.iter().for_each(|(key, _)| batch.remove(&TOKENS, key));
         Ok(())
     }
 
-    fn tokens(&self, person: &NodeId) -> Result<Vec<(Vec<u8>, TokenRow)>, StoreError> {
+    pub(super) fn clear(&self, user: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
+        self.rows(user)?.iter().for_each(|(key, _)| batch.remove(&TOKENS, key));
+        Ok(())
+    }
+
+    fn rows(&self, user: &NodeId) -> Result<Vec<(Vec<u8>, TokenRow)>, StoreError> {
         let mut all = self.store.scan(&TOKENS, b"", None, usize::MAX)?;
-        all.retain(|(_, row)| row.person == *person);
+        all.retain(|(_, row)| row.person == *user);
         Ok(all)
     }
 }
@@ -199,45 +200,47 @@ fn is_app(row: &TokenRow) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use horahora_storage::db::Store;
-
     use super::*;
+    use crate::Accounts;
 
     #[tokio::test]
     async fn a_token_works_until_it_is_revoked() {
         let dir = tempfile::tempdir().unwrap();
-        let people = People::new(Store::open(dir.path()).unwrap());
-        let ada = people.make("ada", "correct horse", Rank::Admin).await.unwrap();
-        let bob = people.make("bob", "correct horse", Rank::Viewer).await.unwrap();
+        let accounts = Accounts::new(Store::open(dir.path()).unwrap());
+        let ada = accounts.make("ada", "correct horse", Rank::Admin).await.unwrap();
+        let bob = accounts.make("bob", "correct horse", Rank::Viewer).await.unwrap();
         let scope = Scope { rank: Rank::Trusted, reads: false };
         for (name, days) in [(" ", 7), ("x", 0), ("x", u64::MAX)] {
-            assert!(matches!(people.make_token(&ada, name, scope, days).await, Err(PeopleError::Token)));
+            assert!(matches!(
+                accounts.tokens.create(&ada, name, scope, days).await,
+                Err(AccountError::Token)
+            ));
         }
-        let secret = people.make_token(&ada, "backup", scope, 7).await.unwrap();
-        let row = people.token(&secret).unwrap().unwrap();
+        let secret = accounts.tokens.create(&ada, "backup", scope, 7).await.unwrap();
+        let row = accounts.tokens.find(&secret).unwrap().unwrap();
         assert_eq!((row.person, row.scope), (ada.id, scope));
         for wrong in ["", "hh_", &secret[..secret.len() - 1], &secret[3..]] {
-            assert!(people.token(wrong).unwrap().is_none(), "{wrong}");
+            assert!(accounts.tokens.find(wrong).unwrap().is_none(), "{wrong}");
         }
-        let (id, row) = people.tokens_of(&ada.id).unwrap().remove(0);
+        let (id, row) = accounts.tokens.list(&ada.id).unwrap().remove(0);
         assert!(row.seen.is_some() && !secret.contains(&id));
-        assert!(matches!(people.end_token(&bob.id, &id).await, Err(PeopleError::UnknownToken)));
-        people.end_token(&ada.id, &id).await.unwrap();
-        assert!(people.token(&secret).unwrap().is_none());
-        let phone = people.make_app_token(&bob, "Findroid, phone", "1").await.unwrap();
-        let tablet = people.make_app_token(&bob, &"x".repeat(99), "2").await.unwrap();
-        let again = people.make_app_token(&bob, "Findroid, phone", "1").await.unwrap();
-        let works = |secret: &str| people.token(secret).unwrap().is_some();
+        assert!(matches!(accounts.tokens.revoke(&bob.id, &id).await, Err(AccountError::UnknownToken)));
+        accounts.tokens.revoke(&ada.id, &id).await.unwrap();
+        assert!(accounts.tokens.find(&secret).unwrap().is_none());
+        let phone = accounts.tokens.create_for_app(&bob, "Findroid, phone", "1").await.unwrap();
+        let tablet = accounts.tokens.create_for_app(&bob, &"x".repeat(99), "2").await.unwrap();
+        let again = accounts.tokens.create_for_app(&bob, "Findroid, phone", "1").await.unwrap();
+        let works = |secret: &str| accounts.tokens.find(secret).unwrap().is_some();
         assert_eq!([&phone, &tablet, &again].map(|secret| works(secret)), [false, true, true]);
-        let other = people.make_token(&bob, "script", scope, 7).await.unwrap();
-        people.set_password(&bob.id, "battery staple").await.unwrap();
+        let other = accounts.tokens.create(&bob, "script", scope, 7).await.unwrap();
+        accounts.set_password(&bob.id, "battery staple").await.unwrap();
         assert_eq!([&tablet, &again, &other].map(|secret| works(secret)), [false, false, true]);
         assert!(
-            matches!(people.make_app_token(&bob, "x", "1").await, Err(PeopleError::Wrong)),
+            matches!(accounts.tokens.create_for_app(&bob, "x", "1").await, Err(AccountError::Wrong)),
             "the old password"
         );
-        let secret = people.make_token(&bob, "phone", scope, 7).await.unwrap();
-        people.remove(&bob.id).await.unwrap();
-        assert!(people.token(&secret).unwrap().is_none(), "tokens are deleted with the account");
+        let secret = accounts.tokens.create(&bob, "phone", scope, 7).await.unwrap();
+        accounts.remove(&bob.id).await.unwrap();
+        assert!(accounts.tokens.find(&secret).unwrap().is_none(), "tokens are deleted with the account");
     }
 }

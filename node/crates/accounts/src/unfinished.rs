@@ -45,21 +45,17 @@ impl Default for Unfinished {
 
 impl Unfinished {
     /// The list of a user. `read` reads it from the database.
-    pub(super) fn of<E>(
-        &self,
-        person: &NodeId,
-        read: impl FnOnce() -> Result<Videos, E>,
-    ) -> Result<Videos, E> {
-        let known = self.all().users.get(person).cloned();
+    pub(super) fn of<E>(&self, user: &NodeId, read: impl FnOnce() -> Result<Videos, E>) -> Result<Videos, E> {
+        let known = self.all().users.get(user).cloned();
         let change = match known {
             Some(Kept { videos: Some(videos), .. }) => return Ok(videos),
             Some(Kept { change, .. }) => change,
-            None => self.changed(person),
+            None => self.changed(user),
         };
         let videos = read()?;
         // A list that changed while it was read may be outdated.
         if videos.len() <= LONGEST
-            && let Some(kept) = self.all().users.get_mut(person).filter(|kept| kept.change == change)
+            && let Some(kept) = self.all().users.get_mut(user).filter(|kept| kept.change == change)
         {
             kept.videos = Some(videos.clone());
         }
@@ -67,11 +63,11 @@ impl Unfinished {
     }
 
     /// Forgets the list of a user after a change in the database. Returns the number of the change.
-    pub(super) fn changed(&self, person: &NodeId) -> u64 {
+    pub(super) fn changed(&self, user: &NodeId) -> u64 {
         let mut all = self.all();
         all.changes += 1;
         let change = all.changes;
-        all.users.put(*person, Kept { change, videos: None });
+        all.users.put(*user, Kept { change, videos: None });
         change
     }
 
@@ -88,20 +84,20 @@ mod tests {
 
     #[test]
     fn a_list_that_changes_while_it_is_read_is_not_kept() {
-        let (lists, person) = (Unfinished::default(), NodeId::from_public_key([7; 32]));
+        let (lists, user) = (Unfinished::default(), NodeId::from_public_key([7; 32]));
         let videos = |count: usize| {
             let video = |number| (format!("niconico:sm{number}").parse().unwrap(), Progress::default());
             Ok::<Videos, Infallible>((0..count).map(video).collect())
         };
-        let changed_meanwhile = lists.of(&person, || {
-            lists.changed(&person);
+        let changed_meanwhile = lists.of(&user, || {
+            lists.changed(&user);
             videos(1)
         });
         assert_eq!(changed_meanwhile.unwrap().len(), 1);
-        assert_eq!(lists.of(&person, || videos(2)).unwrap().len(), 2);
-        assert_eq!(lists.of(&person, || videos(3)).unwrap().len(), 2, "the kept one");
-        lists.changed(&person);
-        assert_eq!(lists.of(&person, || videos(LONGEST + 1)).unwrap().len(), LONGEST + 1);
-        assert_eq!(lists.of(&person, || videos(4)).unwrap().len(), 4, "long lists are not kept");
+        assert_eq!(lists.of(&user, || videos(2)).unwrap().len(), 2);
+        assert_eq!(lists.of(&user, || videos(3)).unwrap().len(), 2, "the kept one");
+        lists.changed(&user);
+        assert_eq!(lists.of(&user, || videos(LONGEST + 1)).unwrap().len(), LONGEST + 1);
+        assert_eq!(lists.of(&user, || videos(4)).unwrap().len(), 4, "long lists are not kept");
     }
 }

@@ -17,7 +17,7 @@ use crate::types::people::HousePage;
 /// `GET /api/v1/pages/{page}`
 pub(crate) async fn one(State(state): Shared, Path(name): Path<String>) -> Result<Json<HousePage>, ApiError> {
     let (name, _) = known_page(&name)?;
-    let own = state.people.page(name)?;
+    let own = state.accounts.about_pages.get(name)?;
     Ok(Json(HousePage {
         page: name.to_owned(),
         usual: own.is_none(),

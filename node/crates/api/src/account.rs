@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use horahora_accounts::{PersonRow, SessionView};
+use horahora_accounts::{SessionView, UserRow};
 use horahora_http::{
     auth::{client, session::session_cookie, sign_up::Credentials},
     error::ApiError,
@@ -29,13 +29,13 @@ pub(crate) async fn api_log_in(
     headers: HeaderMap,
     Json(typed): Json<Credentials>,
 ) -> Result<Response, ApiError> {
-    let (person, cookie) = state.accounts.log_in(&typed, &from, &headers).await?;
+    let (person, cookie) = state.logins.log_in(&typed, &from, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
 /// `DELETE /api/v1/account/session`
 pub(crate) async fn api_log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let cookie = state.accounts.end_session(&headers).await?;
+    let cookie = state.logins.end_session(&headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
@@ -45,14 +45,14 @@ pub(crate) async fn api_sign_up(
     headers: HeaderMap,
     Json(typed): Json<Credentials>,
 ) -> Result<Response, ApiError> {
-    let (person, cookie) = state.accounts.create(&typed, &headers).await?;
+    let (person, cookie) = state.logins.create(&typed, &headers).await?;
     Ok((StatusCode::CREATED, [(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
 /// `GET /api/v1/account`
 pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Account>, ApiError> {
     let person = state.auth.me(&headers)?;
-    let sessions = state.people.sessions_of(&person.id)?;
+    let sessions = state.accounts.sessions.list(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
     let session = |view: SessionView| Session {
         id: view.id,
@@ -81,10 +81,10 @@ pub(crate) async fn api_password(
 ) -> Result<Response, ApiError> {
     let person = state.auth.me(&headers)?;
     state
-        .people
+        .accounts
         .change_password(&person.id, &typed.old, &typed.new, &client::client(from.ip(), &headers).to_string())
         .await?;
-    let cookie = state.accounts.restart_session(&person, &headers).await?;
+    let cookie = state.logins.restart_session(&person, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
@@ -94,7 +94,7 @@ pub(crate) async fn end_session(
     Path(session): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.people.end_session_of(&state.auth.me(&headers)?.id, &session).await?;
+    state.accounts.sessions.end_by_id(&state.auth.me(&headers)?.id, &session).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -104,7 +104,7 @@ pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<J
     let secret_key =
         person.key().map(|key| key.secret().iter().map(|byte| format!("{byte:02x}")).collect::<String>());
     let (shelves, lists) = (shelves(&state, &person)?, lists_of(&state, &person)?);
-    let app_settings = state.people.all_app_settings(&person.id)?;
+    let app_settings = state.accounts.app_settings.all(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
     Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings }))
 }
@@ -117,13 +117,13 @@ pub(crate) async fn remove(
     Json(typed): Json<Passwords>,
 ) -> Result<Response, ApiError> {
     let person = state.auth.me(&headers)?;
-    state.accounts.remove(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
+    state.logins.remove(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
     Ok(([(header::SET_COOKIE, session_cookie("", &headers))], StatusCode::NO_CONTENT).into_response())
 }
 
-impl From<&PersonRow> for Person {
+impl From<&UserRow> for Person {
     /// Converts an account to the form that its owner and admins see.
-    fn from(row: &PersonRow) -> Self {
+    fn from(row: &UserRow) -> Self {
         Self {
             id: row.id.to_string(),
             name: row.name.clone(),

@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
-use horahora_accounts::Shelf;
+use horahora_accounts::PersonalList;
 use horahora_http::{
     auth::client::client,
     error::ApiError,
@@ -143,7 +143,7 @@ pub(crate) async fn view(
     let video = state.videos.get(&id)?;
     state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
     if let Some(person) = state.auth.who(&headers).person {
-        state.people.put_on(&person.id, Shelf::History, &video.id)?;
+        state.accounts.lists.add(&person.id, PersonalList::History, &video.id)?;
     }
     Ok(StatusCode::NO_CONTENT)
 }

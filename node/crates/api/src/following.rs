@@ -21,7 +21,7 @@ pub(crate) async fn list(
     State(state): Shared,
     headers: HeaderMap,
 ) -> Result<Json<Items<Followed>>, ApiError> {
-    let searches = state.people.followed(&state.auth.me(&headers)?.id)?;
+    let searches = state.accounts.lists.followed(&state.auth.me(&headers)?.id)?;
     let items = searches.into_iter().map(|(search, since)| Followed { search, since: since.0 });
     Ok(Json(Items { items: items.collect() }))
 }

@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{PersonRow, Progress, Shelf};
+use horahora_accounts::{PersonalList, Progress, UserRow};
 use horahora_http::{
     error::ApiError,
     queries::library::ShelfQuery,
@@ -27,7 +27,7 @@ pub(crate) async fn favourites(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    shelf(&state, &headers, Shelf::Favourites, view.from)
+    shelf(&state, &headers, PersonalList::Favourites, view.from)
 }
 
 /// `PUT /api/v1/account/favourites/{video}`
@@ -37,8 +37,8 @@ pub(crate) async fn keep_favourite(
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
     let (me, video) = (state.auth.me(&headers)?.id, state.videos.visible(&headers, &id)?.id);
-    state.people.put_on(&me, Shelf::Favourites, &video)?;
-    state.people.tell_apps(&me, &video);
+    state.accounts.lists.add(&me, PersonalList::Favourites, &video)?;
+    state.accounts.positions.notify_apps(&me, &video);
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -48,7 +48,7 @@ pub(crate) async fn drop_favourite(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, Shelf::Favourites, &id)
+    off_shelf(&state, &headers, PersonalList::Favourites, &id)
 }
 
 /// `GET /api/v1/account/later?from`
@@ -57,7 +57,7 @@ pub(crate) async fn later(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    shelf(&state, &headers, Shelf::Later, view.from)
+    shelf(&state, &headers, PersonalList::Later, view.from)
 }
 
 /// `PUT /api/v1/account/later/{video}`
@@ -67,7 +67,7 @@ pub(crate) async fn keep_for_later(
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
     let me = state.auth.me(&headers)?.id;
-    state.people.put_on(&me, Shelf::Later, &state.videos.visible(&headers, &id)?.id)?;
+    state.accounts.lists.add(&me, PersonalList::Later, &state.videos.visible(&headers, &id)?.id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -77,7 +77,7 @@ pub(crate) async fn drop_later(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, Shelf::Later, &id)
+    off_shelf(&state, &headers, PersonalList::Later, &id)
 }
 
 /// `GET /api/v1/account/history?from`
@@ -86,7 +86,7 @@ pub(crate) async fn history(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Json<people::Shelf>, ApiError> {
-    shelf(&state, &headers, Shelf::History, view.from)
+    shelf(&state, &headers, PersonalList::History, view.from)
 }
 
 #[derive(Debug, Deserialize)]
@@ -100,13 +100,13 @@ pub(crate) async fn rest(
     headers: HeaderMap,
     Json(rest): Json<Rest>,
 ) -> Result<StatusCode, ApiError> {
-    state.people.set_paused(&state.auth.me(&headers)?.id, rest.paused)?;
+    state.accounts.lists.set_paused(&state.auth.me(&headers)?.id, rest.paused)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `DELETE /api/v1/account/history`
 pub(crate) async fn clear_history(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
-    state.people.take_off(&state.auth.me(&headers)?.id, Shelf::History, None)?;
+    state.accounts.lists.remove(&state.auth.me(&headers)?.id, PersonalList::History, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -116,25 +116,30 @@ pub(crate) async fn forget(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, Shelf::History, &id)
+    off_shelf(&state, &headers, PersonalList::History, &id)
 }
 
-fn off_shelf(state: &AppState, headers: &HeaderMap, shelf: Shelf, id: &str) -> Result<StatusCode, ApiError> {
+fn off_shelf(
+    state: &AppState,
+    headers: &HeaderMap,
+    shelf: PersonalList,
+    id: &str,
+) -> Result<StatusCode, ApiError> {
     let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
     let me = state.auth.me(headers)?.id;
-    state.people.take_off(&me, shelf, Some(&video))?;
-    state.people.tell_apps(&me, &video);
+    state.accounts.lists.remove(&me, shelf, Some(&video))?;
+    state.accounts.positions.notify_apps(&me, &video);
     Ok(StatusCode::NO_CONTENT)
 }
 
 fn shelf(
     state: &AppState,
     headers: &HeaderMap,
-    shelf: Shelf,
+    shelf: PersonalList,
     from: usize,
 ) -> Result<Json<people::Shelf>, ApiError> {
     let person = state.auth.me(headers)?;
-    let all = state.people.shelf(&person.id, shelf)?;
+    let all = state.accounts.lists.videos(&person.id, shelf)?;
     let (total, rows) = state.videos.page_of(state.auth.viewer(headers), all, from)?;
     let item = |(video, at): (VideoRow, Timestamp)| Kept {
         video: video.id.to_string(),
@@ -145,18 +150,20 @@ fn shelf(
         items: rows.into_iter().map(item).collect(),
         total: total as u64,
         next: next_page(from, total).map(|next| next as u64),
-        paused: (shelf == Shelf::History).then(|| state.people.is_paused(&person.id)).transpose()?,
+        paused: (shelf == PersonalList::History)
+            .then(|| state.accounts.lists.is_paused(&person.id))
+            .transpose()?,
     }))
 }
 
 /// Personal lists, playback positions and followed searches for an account export.
-pub(super) fn shelves(state: &AppState, person: &PersonRow) -> Result<Shelves, ApiError> {
+pub(super) fn shelves(state: &AppState, person: &UserRow) -> Result<Shelves, ApiError> {
     let all = |shelf| {
-        let rows = state.people.shelf(&person.id, shelf)?;
+        let rows = state.accounts.lists.videos(&person.id, shelf)?;
         let item = |(video, at): (VideoId, Timestamp)| OnShelf { video: video.to_string(), at: at.0 };
         Ok::<_, ApiError>(rows.into_iter().map(item).collect())
     };
-    let searches = state.people.followed(&person.id)?;
+    let searches = state.accounts.lists.followed(&person.id)?;
     let played = |(video, row): (VideoId, Progress)| Played {
         video: video.to_string(),
         position_ms: row.position_ms,
@@ -165,11 +172,11 @@ pub(super) fn shelves(state: &AppState, person: &PersonRow) -> Result<Shelves, A
         at: row.at.0,
     };
     Ok(Shelves {
-        favourites: all(Shelf::Favourites)?,
-        later: all(Shelf::Later)?,
-        history: all(Shelf::History)?,
-        history_paused: state.people.is_paused(&person.id)?,
-        progress: state.people.all_progress(&person.id)?.into_iter().map(played).collect(),
+        favourites: all(PersonalList::Favourites)?,
+        later: all(PersonalList::Later)?,
+        history: all(PersonalList::History)?,
+        history_paused: state.accounts.lists.is_paused(&person.id)?,
+        progress: state.accounts.positions.all(&person.id)?.into_iter().map(played).collect(),
         searches: searches.into_iter().map(|(search, _)| search).collect(),
     })
 }

@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{ListChange, PersonRow};
+use horahora_accounts::{ListChange, UserRow};
 use horahora_http::{
     error::ApiError,
     state::{AppState, Shared},
@@ -47,8 +47,8 @@ pub(crate) async fn api_make(
     Json(wanted): Json<Wanted>,
 ) -> Result<(StatusCode, Json<List>), ApiError> {
     let me = state.auth.me(&headers)?;
-    let id = state.people.make_list(&me, wanted.read()?).await?;
-    let row = state.people.list(&id, Some(&me.id))?;
+    let id = state.accounts.playlists.create(&me, wanted.read()?).await?;
+    let row = state.accounts.playlists.get(&id, Some(&me.id))?;
     Ok((StatusCode::CREATED, Json(list(id, row))))
 }
 
@@ -59,7 +59,7 @@ pub(crate) async fn one(
     headers: HeaderMap,
 ) -> Result<Json<List>, ApiError> {
     let me = state.auth.who(&headers).person.map(|me| me.id);
-    let row = state.people.list(&id, me.as_ref())?;
+    let row = state.accounts.playlists.get(&id, me.as_ref())?;
     Ok(Json(list(id, row)))
 }
 
@@ -70,7 +70,7 @@ pub(crate) async fn api_change(
     headers: HeaderMap,
     Json(wanted): Json<Wanted>,
 ) -> Result<Json<List>, ApiError> {
-    let row = state.people.change_list(&state.auth.me(&headers)?.id, &id, wanted.read()?).await?;
+    let row = state.accounts.playlists.change(&state.auth.me(&headers)?.id, &id, wanted.read()?).await?;
     Ok(Json(list(id, row)))
 }
 
@@ -80,13 +80,13 @@ pub(crate) async fn remove(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.people.remove_list(&state.auth.me(&headers)?.id, &id)?;
+    state.accounts.playlists.remove(&state.auth.me(&headers)?.id, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// All lists of a user.
-pub(super) fn lists_of(state: &AppState, person: &PersonRow) -> Result<Vec<List>, ApiError> {
-    Ok(state.people.lists(&person.id)?.into_iter().map(|(id, row)| list(id, row)).collect())
+pub(super) fn lists_of(state: &AppState, person: &UserRow) -> Result<Vec<List>, ApiError> {
+    Ok(state.accounts.playlists.owned_by(&person.id)?.into_iter().map(|(id, row)| list(id, row)).collect())
 }
 
 fn list(id: String, row: ListRow) -> List {

@@ -5,10 +5,10 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{InvitationRow, PeopleError, RegistrationPolicy, SignUp, Uploaders};
+use horahora_accounts::{AccountError, InvitationRow, RegistrationPolicy, SignUp, Uploaders};
 use horahora_http::{
     error::ApiError,
-    services::accounts::{LOCK_REASON, person_id, read_rank},
+    services::logins::{LOCK_REASON, person_id, read_rank},
     state::Shared,
 };
 use serde::Deserialize;
@@ -21,7 +21,7 @@ use crate::types::{
 
 /// `GET /api/v1/people`
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<Person>>, ApiError> {
-    let all = state.people.all()?;
+    let all = state.accounts.all()?;
     Ok(Json(Items { items: all.iter().map(Person::from).collect() }))
 }
 
@@ -41,29 +41,31 @@ pub(crate) async fn rule(
 ) -> Result<Json<Person>, ApiError> {
     let id = person_id(&id)?;
     if let Some(rank) = &ruling.rank {
-        state.people.set_rank(&id, read_rank(rank)?)?;
+        state.accounts.set_rank(&id, read_rank(rank)?)?;
     }
     match &ruling.locked {
-        Some(Value::String(reason)) => state.people.set_banned(&id, Some(reason.clone()))?,
-        Some(Value::Bool(locked)) => state.people.set_banned(&id, locked.then(|| LOCK_REASON.to_owned()))?,
+        Some(Value::String(reason)) => state.accounts.set_banned(&id, Some(reason.clone()))?,
+        Some(Value::Bool(locked)) => {
+            state.accounts.set_banned(&id, locked.then(|| LOCK_REASON.to_owned()))?
+        }
         _ => {}
     }
     if let Some(password) = &ruling.password {
-        state.people.set_password(&id, password).await?;
+        state.accounts.set_password(&id, password).await?;
     }
     state.store.durable().await?;
-    Ok(Json(Person::from(&state.people.get(&id)?.ok_or(PeopleError::Unknown)?)))
+    Ok(Json(Person::from(&state.accounts.get(&id)?.ok_or(AccountError::Unknown)?)))
 }
 
 /// `DELETE /api/v1/people/{person}`
 pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>) -> Result<StatusCode, ApiError> {
-    state.people.remove(&person_id(&id)?).await?;
+    state.accounts.remove(&person_id(&id)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// `GET /api/v1/house`
 pub(crate) async fn house(State(state): Shared) -> Result<Json<House>, ApiError> {
-    Ok(Json(state.people.house()?.into()))
+    Ok(Json(state.accounts.access_policy()?.into()))
 }
 
 #[derive(Debug, Deserialize)]
@@ -78,19 +80,19 @@ pub(crate) async fn set_house(
     State(state): Shared,
     Json(new): Json<NewHouse>,
 ) -> Result<Json<House>, ApiError> {
-    let now = state.people.house()?;
+    let now = state.accounts.access_policy()?;
     let house = RegistrationPolicy {
         sign_up: new.sign_up.unwrap_or(now.sign_up),
         visitors: new.visitors.unwrap_or(now.visitors),
         uploads: new.uploads.unwrap_or(now.uploads),
     };
-    state.people.set_house(house).await?;
+    state.accounts.set_access_policy(house).await?;
     Ok(Json(house.into()))
 }
 
 /// `GET /api/v1/invitations`
 pub(crate) async fn invitations(State(state): Shared) -> Result<Json<Items<Invitation>>, ApiError> {
-    let all = state.people.invitations()?;
+    let all = state.accounts.invitations.valid()?;
     let one = |row: &InvitationRow| Invitation { rank: row.rank.into(), uses: row.uses, until: row.until.0 };
     Ok(Json(Items { items: all.iter().map(one).collect() }))
 }
@@ -109,7 +111,7 @@ pub(crate) async fn invite(
     Json(new): Json<NewInvitation>,
 ) -> Result<(StatusCode, Json<MadeInvitation>), ApiError> {
     let rank = new.rank.as_deref().unwrap_or("viewer");
-    let code = state.accounts.invite(&headers, rank, new.uses.unwrap_or(1), new.days.unwrap_or(7)).await?;
+    let code = state.logins.invite(&headers, rank, new.uses.unwrap_or(1), new.days.unwrap_or(7)).await?;
     let path = format!("/sign-up?code={code}");
     Ok((StatusCode::CREATED, Json(MadeInvitation { code, path })))
 }

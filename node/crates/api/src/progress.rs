@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{PersonRow, Playback, Progress};
+use horahora_accounts::{Playback, Progress, UserRow};
 use horahora_http::{
     error::ApiError,
     queries::library::ShelfQuery,
@@ -25,7 +25,7 @@ pub(crate) async fn list(
     headers: HeaderMap,
 ) -> Result<Json<Positions>, ApiError> {
     let person = state.auth.me(&headers)?;
-    let all = state.people.unfinished(&person.id)?;
+    let all = state.accounts.positions.unfinished(&person.id)?;
     let (total, rows) = state.videos.page_of(state.auth.viewer(&headers), all, view.from)?;
     Ok(Json(Positions {
         items: rows.into_iter().map(|(video, row)| position(video, row)).collect(),
@@ -52,7 +52,7 @@ pub(crate) async fn take_over(
 
 /// `DELETE /api/v1/account/progress`: forgets all positions and watched marks.
 pub(crate) async fn forget_all(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
-    state.people.forget_progress(&state.auth.me(&headers)?.id, None)?;
+    state.accounts.positions.forget(&state.auth.me(&headers)?.id, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -80,8 +80,8 @@ pub(crate) async fn report(
             play(&state, &person, &[playback(&video, position_ms, report.duration_ms, report.at)])?;
         }
         (None, Some(watched)) => {
-            state.people.set_watched(&person.id, &video.id, watched)?;
-            state.people.tell_apps(&person.id, &video.id);
+            state.accounts.positions.set_watched(&person.id, &video.id, watched)?;
+            state.accounts.positions.notify_apps(&person.id, &video.id);
         }
         _ => return Err(ApiError::bad("bad-request", "Send either `position_ms` or `watched`.")),
     }
@@ -95,7 +95,7 @@ pub(crate) async fn forget(
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
     let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
-    state.people.forget_progress(&state.auth.me(&headers)?.id, Some(&video))?;
+    state.accounts.positions.forget(&state.auth.me(&headers)?.id, Some(&video))?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -108,9 +108,9 @@ fn playback(video: &VideoRow, position_ms: u64, duration_ms: Option<u64>, at: Op
     }
 }
 
-fn play(state: &AppState, person: &PersonRow, played: &[Playback]) -> Result<(), ApiError> {
-    if state.people.play(&person.id, played)? {
-        played.iter().for_each(|played| state.people.tell_apps(&person.id, &played.video));
+fn play(state: &AppState, person: &UserRow, played: &[Playback]) -> Result<(), ApiError> {
+    if state.accounts.positions.play(&person.id, played)? {
+        played.iter().for_each(|played| state.accounts.positions.notify_apps(&person.id, &played.video));
         return Ok(());
     }
     let message = "The position was not saved, because your watch history is paused. Resume it on the page /library?of=history.";
@@ -119,10 +119,10 @@ fn play(state: &AppState, person: &PersonRow, played: &[Playback]) -> Result<(),
 
 fn position_response(
     state: &AppState,
-    person: &PersonRow,
+    person: &UserRow,
     video: VideoRow,
 ) -> Result<Json<Position>, ApiError> {
-    let row = state.people.progress(&person.id, &video.id)?;
+    let row = state.accounts.positions.get(&person.id, &video.id)?;
     Ok(Json(position(video, row.unwrap_or_default())))
 }
 

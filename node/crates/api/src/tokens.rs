@@ -6,7 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::TokenRow;
-use horahora_http::{error::ApiError, services::accounts::NewToken, state::Shared};
+use horahora_http::{error::ApiError, services::logins::NewToken, state::Shared};
 
 use crate::types::{
     Items,
@@ -15,7 +15,7 @@ use crate::types::{
 
 /// `GET /api/v1/account/tokens`
 pub(crate) async fn list(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<Token>>, ApiError> {
-    let all = state.people.tokens_of(&state.auth.in_person(&headers)?.id)?;
+    let all = state.accounts.tokens.list(&state.auth.in_person(&headers)?.id)?;
     let item = |(id, row): (String, TokenRow)| Token {
         id,
         name: row.name,
@@ -33,7 +33,7 @@ pub(crate) async fn make(
     headers: HeaderMap,
     Json(wanted): Json<NewToken>,
 ) -> Result<(StatusCode, Json<MadeToken>), ApiError> {
-    let token = state.accounts.make_token(&headers, &wanted).await?;
+    let token = state.logins.make_token(&headers, &wanted).await?;
     Ok((StatusCode::CREATED, Json(MadeToken { token })))
 }
 
@@ -43,6 +43,6 @@ pub(crate) async fn end(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    state.people.end_token(&state.auth.in_person(&headers)?.id, &id).await?;
+    state.accounts.tokens.revoke(&state.auth.in_person(&headers)?.id, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

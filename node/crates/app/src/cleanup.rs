@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use horahora_accounts::People;
+use horahora_accounts::Accounts;
 use horahora_archive::{deletion::LastCopies, jobs::Jobs};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId, request::Stand};
@@ -110,7 +110,7 @@ pub struct Cleanup {
     /// The jobs that use videos.
     pub jobs: Jobs,
     /// The users, with their watched videos and lists.
-    pub people: People,
+    pub accounts: Accounts,
 }
 
 /// Facts about all videos, read once.
@@ -162,8 +162,8 @@ impl Cleanup {
         Ok(Facts {
             rules,
             now,
-            finished: self.people.last_watched(true)?,
-            watched: self.people.last_watched(false)?,
+            finished: self.accounts.last_watched(true)?,
+            watched: self.accounts.last_watched(false)?,
             older: rules.newest.map_or_else(|| Ok(BTreeMap::new()), |newest| self.older(newest))?,
             busy: self.jobs.worked_on()?,
         })

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_accounts::{PersonRow, Throttle};
+use horahora_accounts::{Throttle, UserRow};
 use horahora_ledger::{
     apply::comments::{Source, apply_said},
     catalogue::Catalogue,
@@ -120,7 +120,7 @@ impl Community {
     ///
     /// # Errors
     /// If the text is invalid or the post could not be published.
-    pub async fn say(&self, person: &PersonRow, video: &VideoRow, what: What) -> Result<Cid, CommunityError> {
+    pub async fn say(&self, person: &UserRow, video: &VideoRow, what: What) -> Result<Cid, CommunityError> {
         check(&what)?;
         if let Some(standing) = self.catalogue.standings().of_person(&person.id)
             && !matches!(what, What::Erase { .. })

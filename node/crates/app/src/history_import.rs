@@ -6,7 +6,7 @@ use std::{
     collections::{HashMap, HashSet},
 };
 
-use horahora_accounts::{MAX_POSITIONS, People, Playback, Shelf};
+use horahora_accounts::{Accounts, MAX_POSITIONS, PersonalList, Playback};
 use horahora_import::{FileError, HistoryEntry, Watched, fingerprint};
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::db::StoreError;
@@ -17,7 +17,7 @@ const MAX_VIDEOS: usize = 2_000_000;
 /// The import of a history into an account.
 #[derive(Debug)]
 pub struct HistoryImport {
-    people: People,
+    accounts: Accounts,
     person: NodeId,
     /// The videos in the history of the account.
     known: HashSet<VideoId>,
@@ -40,10 +40,15 @@ pub struct ImportedHistory {
 
 impl HistoryImport {
     /// Begins an import.
-    pub fn new(people: People, person: NodeId) -> Result<Self, StoreError> {
-        let known = people.shelf(&person, Shelf::History)?.into_iter().map(|(video, _)| video).collect();
+    pub fn new(accounts: Accounts, person: NodeId) -> Result<Self, StoreError> {
+        let known = accounts
+            .lists
+            .videos(&person, PersonalList::History)?
+            .into_iter()
+            .map(|(video, _)| video)
+            .collect();
         let (missing, deleted, new, played) = Default::default();
-        Ok(Self { people, person, known, missing, deleted, new, played })
+        Ok(Self { accounts, person, known, missing, deleted, new, played })
     }
 
     /// Adds an entry. Archived videos get a place first, then recently watched ones.
@@ -88,12 +93,13 @@ impl HistoryImport {
             duration_ms,
             at,
         };
-        self.people.play(&self.person, &played.map(playback).collect::<Vec<_>>())?;
+        self.accounts.positions.play(&self.person, &played.map(playback).collect::<Vec<_>>())?;
         let (deleted, new): (Vec<_>, Vec<_>) = self.new.take_best().partition(is_deleted);
-        let room =
-            Shelf::History.limit().saturating_sub(self.people.shelf(&self.person, Shelf::History)?.len());
+        let room = PersonalList::History
+            .limit()
+            .saturating_sub(self.accounts.lists.videos(&self.person, PersonalList::History)?.len());
         let added: Vec<_> = new.into_iter().take(room).map(|watched| (watched.video, watched.at)).collect();
-        self.people.fill(&self.person, Shelf::History, &added)?;
+        self.accounts.lists.fill(&self.person, PersonalList::History, &added)?;
         Ok(ImportedHistory { missing: self.missing.len().saturating_sub(deleted.len()), added: added.len() })
     }
 }
@@ -138,14 +144,15 @@ mod tests {
     #[tokio::test]
     async fn archived_and_recent_videos_of_a_long_history_are_added_but_deleted_ones_are_not() {
         let dir = tempfile::tempdir().unwrap();
-        let people = People::new(Store::open(dir.path()).unwrap());
-        let ada = people.make("ada", "correct horse", Rank::Viewer).await.unwrap().id;
+        let accounts = Accounts::new(Store::open(dir.path()).unwrap());
+        let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap().id;
         let video = |number: u64| format!("niconico:sm{number}").parse::<VideoId>().unwrap();
         let watched = |number: u64| {
             let (video, at) = (video(number), Timestamp(number));
             HistoryEntry::Watched(Watched { video, at, position_ms: 0, duration_ms: 0, record: Some(number) })
         };
-        let (mut import, last) = (HistoryImport::new(people.clone(), ada).unwrap(), 3 * MAX_POSITIONS as u64);
+        let (mut import, last) =
+            (HistoryImport::new(accounts.clone(), ada).unwrap(), 3 * MAX_POSITIONS as u64);
         for entry in (1..=last).chain([2]).map(watched).chain([HistoryEntry::Deleted(last)]) {
             import.add(entry, |id| *id == video(1)).unwrap();
         }
@@ -154,7 +161,8 @@ mod tests {
             import.finish().unwrap(),
             ImportedHistory { missing: 3 * MAX_POSITIONS - 1, added: 1_000 }
         );
-        let history = people.shelf(&ada, Shelf::History).unwrap().into_iter().map(|(_, at)| at.0);
+        let history =
+            accounts.lists.videos(&ada, PersonalList::History).unwrap().into_iter().map(|(_, at)| at.0);
         assert!(history.eq((last - 999..last).rev().chain([1])));
     }
 }

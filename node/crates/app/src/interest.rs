@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_accounts::{People, Shelf};
+use horahora_accounts::{Accounts, PersonalList};
 use horahora_archive::deletion::{Interest, UserInterest};
 use horahora_protocol::VideoId;
 use horahora_storage::{
@@ -12,19 +12,19 @@ use horahora_storage::{
 
 /// Returns the function with which the gate for deletions asks about users.
 #[must_use]
-pub fn of_users(store: Store, people: People) -> UserInterest {
-    UserInterest(Arc::new(move |video| find(&store, &people, video)))
+pub fn of_users(store: Store, accounts: Accounts) -> UserInterest {
+    UserInterest(Arc::new(move |video| find(&store, &accounts, video)))
 }
 
-fn find(store: &Store, people: &People, video: &VideoId) -> Result<Option<Interest>, StoreError> {
-    for user in people.all()? {
-        if people.is_on(&user.id, Shelf::Favourites, video)? {
+fn find(store: &Store, accounts: &Accounts, video: &VideoId) -> Result<Option<Interest>, StoreError> {
+    for user in accounts.all()? {
+        if accounts.lists.contains(&user.id, PersonalList::Favourites, video)? {
             return Ok(Some(Interest::Listed));
         }
-        if people.is_on(&user.id, Shelf::Later, video)? {
+        if accounts.lists.contains(&user.id, PersonalList::Later, video)? {
             return Ok(Some(Interest::WatchLater));
         }
-        if people.progress(&user.id, video)?.is_some_and(|progress| progress.resume_ms() > 0) {
+        if accounts.positions.get(&user.id, video)?.is_some_and(|progress| progress.resume_ms() > 0) {
             return Ok(Some(Interest::Unfinished));
         }
     }

@@ -6,7 +6,7 @@ use std::{fs, io, path::PathBuf, time::Duration};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use futures::{Stream, StreamExt};
-use horahora_accounts::{People, Rank, Uploaders};
+use horahora_accounts::{Accounts, Rank, Uploaders};
 use horahora_archive::jobs::Jobs;
 use horahora_import::{is_media, is_sidecar};
 use horahora_ledger::events::{Event, Events};
@@ -97,7 +97,7 @@ impl Upload {
 struct Inner {
     store: Store,
     jobs: Jobs,
-    people: People,
+    accounts: Accounts,
     space: Disk,
     events: Events,
     tasks: Tasks,
@@ -118,7 +118,7 @@ pub struct Deps {
     /// Jobs, which add the files to the archive.
     pub jobs: Jobs,
     /// User accounts.
-    pub people: People,
+    pub accounts: Accounts,
     /// Free disk space.
     pub space: Disk,
     pub events: Events,
@@ -134,10 +134,10 @@ impl Uploads {
     /// # Errors
     /// If the folder could not be created.
     pub fn open(deps: Deps) -> io::Result<Self> {
-        let Deps { store, jobs, people, space, events, tasks, dir } = deps;
+        let Deps { store, jobs, accounts, space, events, tasks, dir } = deps;
         fs::create_dir_all(&dir)?;
         let holds = Holds::default();
-        let uploads = Self(Opaque::new(Inner { store, jobs, people, space, events, tasks, dir, holds }));
+        let uploads = Self(Opaque::new(Inner { store, jobs, accounts, space, events, tasks, dir, holds }));
         let sweeper = uploads.clone();
         uploads.0.tasks.spawn("uploads", async move {
             loop {
@@ -155,7 +155,7 @@ impl Uploads {
     /// # Errors
     /// If the user may not upload files, or reached a limit.
     pub async fn begin(&self, by: &Sender, name: &str, bytes: u64) -> Result<String, UploadError> {
-        let taken = self.0.people.house()?.uploads;
+        let taken = self.0.accounts.access_policy()?.uploads;
         if !taken.takes(by.rank) {
             let only = if taken == Uploaders::Trusted { "trusted users" } else { "admins" };
             return Err(UploadError::Closed(only));

@@ -9,7 +9,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use horahora_accounts::PeopleError;
+use horahora_accounts::AccountError;
 use horahora_app::{
     comments::CommunityError,
     config::ConfigError,
@@ -187,31 +187,31 @@ impl From<FetchError> for ApiError {
     }
 }
 
-impl From<PeopleError> for ApiError {
-    fn from(error: PeopleError) -> Self {
+impl From<AccountError> for ApiError {
+    fn from(error: AccountError) -> Self {
         let message = error.to_string();
         let text = page_text(&error);
         let error = match error {
-            PeopleError::Name => Self::bad("bad-person-name", message),
-            PeopleError::Password => Self::bad("bad-password", message),
-            PeopleError::NotAnExport => Self::bad("bad-account", message),
-            PeopleError::Here => Self::new(StatusCode::CONFLICT, "account-here", message),
-            PeopleError::Taken => Self::new(StatusCode::CONFLICT, "name-taken", message),
-            PeopleError::Wrong => Self::new(StatusCode::UNAUTHORIZED, "wrong-password", message),
-            PeopleError::TooMany(_) => Self::new(StatusCode::TOO_MANY_REQUESTS, "too-many-tries", message),
-            PeopleError::Banned(_) => Self::new(StatusCode::FORBIDDEN, "locked", message),
-            PeopleError::SignUpRefused(_) => Self::new(StatusCode::FORBIDDEN, "not-taken-in", message),
-            PeopleError::Unknown => Self::not_found("unknown-person", message),
-            PeopleError::LastAdmin => Self::new(StatusCode::CONFLICT, "last-admin", message),
-            PeopleError::UnknownList => Self::not_found("unknown-list", message),
-            PeopleError::UnknownToken => Self::not_found("unknown-token", message),
-            PeopleError::ListName => Self::bad("bad-list-name", message),
-            PeopleError::Token => Self::bad("bad-token", message),
-            PeopleError::Full(_)
-            | PeopleError::FollowsMany(_)
-            | PeopleError::ManyLists(_)
-            | PeopleError::ManyTokens(_) => Self::new(StatusCode::CONFLICT, "shelf-full", message),
-            PeopleError::Store(_) | PeopleError::Hash => Self::ours(error),
+            AccountError::Name => Self::bad("bad-person-name", message),
+            AccountError::Password => Self::bad("bad-password", message),
+            AccountError::NotAnExport => Self::bad("bad-account", message),
+            AccountError::Here => Self::new(StatusCode::CONFLICT, "account-here", message),
+            AccountError::Taken => Self::new(StatusCode::CONFLICT, "name-taken", message),
+            AccountError::Wrong => Self::new(StatusCode::UNAUTHORIZED, "wrong-password", message),
+            AccountError::TooMany(_) => Self::new(StatusCode::TOO_MANY_REQUESTS, "too-many-tries", message),
+            AccountError::Banned(_) => Self::new(StatusCode::FORBIDDEN, "locked", message),
+            AccountError::SignUpRefused(_) => Self::new(StatusCode::FORBIDDEN, "not-taken-in", message),
+            AccountError::Unknown => Self::not_found("unknown-person", message),
+            AccountError::LastAdmin => Self::new(StatusCode::CONFLICT, "last-admin", message),
+            AccountError::UnknownList => Self::not_found("unknown-list", message),
+            AccountError::UnknownToken => Self::not_found("unknown-token", message),
+            AccountError::ListName => Self::bad("bad-list-name", message),
+            AccountError::Token => Self::bad("bad-token", message),
+            AccountError::Full(_)
+            | AccountError::FollowsMany(_)
+            | AccountError::ManyLists(_)
+            | AccountError::ManyTokens(_) => Self::new(StatusCode::CONFLICT, "shelf-full", message),
+            AccountError::Store(_) | AccountError::Hash => Self::ours(error),
         };
         match text {
             Some(text) => error.with_text(text),
@@ -221,10 +221,10 @@ impl From<PeopleError> for ApiError {
 }
 
 /// The text for pages of an error that has a number or a reason.
-fn page_text(error: &PeopleError) -> Option<Text> {
+fn page_text(error: &AccountError) -> Option<Text> {
     Some(match error {
-        PeopleError::TooMany(ms) => tr("error-too-many-tries").with("n", ms.div_ceil(60_000)),
-        PeopleError::Banned(reason) => tr("error-locked").with("reason", reason),
+        AccountError::TooMany(ms) => tr("error-too-many-tries").with("n", ms.div_ceil(60_000)),
+        AccountError::Banned(reason) => tr("error-locked").with("reason", reason),
         _ => return None,
     })
 }

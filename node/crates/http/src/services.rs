@@ -2,7 +2,6 @@
 //!
 //! These services return HTTP errors or translated text. Those that need neither are in the crate `app`.
 
-pub mod accounts;
 pub mod approvals;
 pub mod archiving;
 pub mod cleaner;
@@ -14,6 +13,7 @@ pub mod following;
 pub mod health;
 pub(crate) mod hidden_blobs;
 pub mod job_status;
+pub mod logins;
 pub mod media_files;
 pub mod memberships;
 pub mod missing_parts;

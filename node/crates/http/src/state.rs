@@ -2,7 +2,7 @@
 
 use std::{ops::Deref, sync::Arc};
 
-use horahora_accounts::People;
+use horahora_accounts::Accounts;
 use horahora_app::{
     comments::Community,
     config::Config,
@@ -29,11 +29,11 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     media::download::DownloadFolder,
     services::{
-        accounts::Accounts, approvals::Approvals, archiving::Archiving, cleaner::Cleaner, comments::Comments,
-        copies::Copies, creators::Creators, decisions::Decisions, following::Following, health::Health,
-        hidden_blobs::HiddenBlobs, job_status::JobStatus, media_files::MediaFiles, memberships::Memberships,
-        notifier::Notifier, publishing::Publishing, reports::Reports, settings::Settings,
-        user_uploads::UserUploads, videos::Videos,
+        approvals::Approvals, archiving::Archiving, cleaner::Cleaner, comments::Comments, copies::Copies,
+        creators::Creators, decisions::Decisions, following::Following, health::Health,
+        hidden_blobs::HiddenBlobs, job_status::JobStatus, logins::Logins, media_files::MediaFiles,
+        memberships::Memberships, notifier::Notifier, publishing::Publishing, reports::Reports,
+        settings::Settings, user_uploads::UserUploads, videos::Videos,
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
@@ -57,7 +57,7 @@ pub struct AppState {
     pub(crate) conversions: Arc<Conversions>,
     pub history_imports: HistoryImports,
     pub passes: Passes,
-    pub accounts: Accounts,
+    pub logins: Logins,
     pub approvals: Approvals,
     pub archiving: Archiving,
     pub cleaner: Cleaner,
@@ -102,7 +102,7 @@ impl AppState {
         let settings = Settings::new(&parts);
         let download_folder = DownloadFolder::new(&parts, &videos);
         Self {
-            accounts: Accounts::new(&parts),
+            logins: Logins::new(&parts),
             approvals: Approvals::new(&parts, &names),
             archiving: Archiving::new(&parts, &visibility),
             cleaner: Cleaner::new(&parts, &conversions, &download_folder, &videos),
@@ -215,7 +215,7 @@ pub struct NodeParts {
     /// Files that users upload.
     pub uploads: Uploads,
     /// Accounts on this node.
-    pub people: People,
+    pub accounts: Accounts,
     /// Authentication of requests.
     pub auth: Arc<Auth>,
     /// The node's name.

@@ -66,7 +66,9 @@ impl Access {
         };
         let access = match by_token.or_else(by_pass) {
             Some(access) => access,
-            None if state.people.house()?.visitors => Self { viewer: Viewer(None), credential: None },
+            None if state.accounts.access_policy()?.visitors => {
+                Self { viewer: Viewer(None), credential: None }
+            }
             None => return Err(unknown_item()),
         };
         if !state.visibility.shows(access.viewer, video)? {

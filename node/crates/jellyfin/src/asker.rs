@@ -6,7 +6,7 @@ use axum::{
     extract::FromRequestParts,
     http::{HeaderMap, StatusCode, request::Parts},
 };
-use horahora_accounts::PersonRow;
+use horahora_accounts::UserRow;
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     apps::videos::limited,
@@ -22,7 +22,7 @@ use crate::{login::SETTINGS, preferences::preferences, sessions::Sessions, types
 #[derive(Debug, Clone)]
 pub(crate) struct AppUser {
     pub(crate) viewer: Viewer,
-    pub(crate) person: PersonRow,
+    pub(crate) person: UserRow,
     /// The app's token, to which its passes belong.
     pub(crate) owner: Owner,
     /// Language of the subtitles that the user always wants to see. Empty for any. None if the user selects them for each video.

@@ -216,7 +216,7 @@ fn in_order(
     let seen = entries.iter().enumerate().filter(|(_, entry)| seen_of(asker, entry) > 0);
     let mut found: Vec<_> = seen.filter(|(_, entry)| wish.fits(&entry.sort, &entry.name)).collect();
     if wish.marks.favourite == Some(true) {
-        let followed = state.people.followed(asker.me())?;
+        let followed = state.accounts.lists.followed(asker.me())?;
         found.retain(|(_, entry)| {
             let creator = Creator::with(&entry.term, "");
             let search =

@@ -1,6 +1,6 @@
 //! The items that apps can open: videos, creators, tags, lists, and the views that contain them.
 
-use horahora_accounts::Shelf;
+use horahora_accounts::PersonalList;
 use horahora_http::{
     apps::{
         ids::ItemId,
@@ -171,7 +171,7 @@ pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Resu
 
 /// The user's playlists. The videos to watch later come first.
 pub(super) fn playlists(state: &AppState, asker: &AppUser) -> Result<Vec<Playlist>, ApiError> {
-    let later = state.people.shelf(asker.me(), Shelf::Later)?;
+    let later = state.accounts.lists.videos(asker.me(), PersonalList::Later)?;
     let later = Playlist {
         list: None,
         name: tr("own-later").into(),
@@ -179,6 +179,6 @@ pub(super) fn playlists(state: &AppState, asker: &AppUser) -> Result<Vec<Playlis
         public: false,
         videos: later.into_iter().map(|(video, _)| video).collect(),
     };
-    let own = state.people.lists(asker.me())?.into_iter().map(Playlist::of);
+    let own = state.accounts.playlists.owned_by(asker.me())?.into_iter().map(Playlist::of);
     Ok([later].into_iter().chain(own).collect())
 }

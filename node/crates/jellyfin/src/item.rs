@@ -1,6 +1,6 @@
 //! Converts videos, lists, creators, tags and views to items for apps.
 
-use horahora_accounts::{Progress, Shelf};
+use horahora_accounts::{PersonalList, Progress};
 use horahora_http::{
     apps::{ids::ItemId, query::Fields},
     error::ApiError,
@@ -100,13 +100,13 @@ pub(super) fn video_item(
 
 /// Playback position and marks of a video.
 pub(super) fn user_data(state: &AppState, asker: &AppUser, video: &VideoRow) -> Result<UserData, ApiError> {
-    let played: Progress = state.people.progress(asker.me(), &video.id)?.unwrap_or_default();
+    let played: Progress = state.accounts.positions.get(asker.me(), &video.id)?.unwrap_or_default();
     let id = ItemId::of_video(&video.id);
     Ok(UserData {
         played_percentage: played.share().map(|share| share * 100.0),
         playback_position_ticks: ticks(played.resume_ms()),
         play_count: u32::from(played.watched),
-        is_favorite: state.people.is_on(asker.me(), Shelf::Favourites, &video.id)?,
+        is_favorite: state.accounts.lists.contains(asker.me(), PersonalList::Favourites, &video.id)?,
         last_played_date: (played.at.0 > 0).then(|| date(played.at)),
         played: played.watched,
         key: id,
@@ -201,7 +201,7 @@ pub(super) fn creator_item(
     let item = item(state, creator.item_id(), kind, creator.name.clone());
     let follows = SearchQuery::of_creator(&creator.site, &creator.id).followable();
     let is_favorite = match follows {
-        Some(search) => state.people.follows(asker.me(), &search)?,
+        Some(search) => state.accounts.lists.follows(asker.me(), &search)?,
         None => false,
     };
     Ok(Item {

@@ -60,7 +60,7 @@ impl ChangeReader {
     /// Starts at a time. After a later change of the user's role, all videos count as changed: the user sees other ones, and
     /// the passes for their images have ended.
     pub(super) fn new(state: &AppState, user: &AppUser, since: Timestamp) -> Result<Self, StoreError> {
-        let role_changed = state.people.role_changed(user.me())?.filter(|changed| *changed >= since);
+        let role_changed = state.accounts.role_changed(user.me())?.filter(|changed| *changed >= since);
         let cursor = Cursor::at(if role_changed.is_some() { Timestamp(0) } else { since });
         // Every role above that of a viewer sees private groups. A token can have a viewer's rights although no role was lowered.
         let was_insider_until = role_changed.filter(|_| user.person.rank == Rank::Viewer);

@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     routing::{get, post},
 };
-use horahora_accounts::{People, PeopleError, PersonRow};
+use horahora_accounts::{AccountError, UserRow};
 use horahora_http::{
     apps::{device::Device, ids::ItemId, query::Params, videos::unknown_item},
     auth::client::client,
@@ -71,7 +71,7 @@ async fn log_in(
 ) -> Result<Json<Value>, ApiError> {
     let (name, password) = (body.text("Username").unwrap_or_default(), body.text("Pw").unwrap_or_default());
     let from = client(from.ip(), &headers).to_string();
-    let person = state.people.log_in(name, password, &from).await?;
+    let person = state.accounts.log_in(name, password, &from).await?;
     logged_in(&state, &sessions, &person, &Device::of(&headers, &params)).await
 }
 
@@ -88,9 +88,9 @@ async fn log_out(
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
     let secret = token(&headers);
-    match state.people.end_token(asker.me(), &People::session_id(secret)).await {
+    match state.accounts.tokens.revoke(asker.me(), &horahora_accounts::Sessions::id_of(secret)).await {
         // Another request may have ended it.
-        Ok(()) | Err(PeopleError::UnknownToken) => {}
+        Ok(()) | Err(AccountError::UnknownToken) => {}
         Err(error) => return Err(error.into()),
     }
     sessions.end(secret);
@@ -130,11 +130,11 @@ async fn set(State(state): Shared, asker: AppUser, body: Body) -> Result<StatusC
 pub(super) async fn logged_in(
     state: &AppState,
     sessions: &Sessions,
-    person: &PersonRow,
+    person: &UserRow,
     device: &Device,
 ) -> Result<Json<Value>, ApiError> {
     let mark = format!("{}\0{}", device.app, device.id);
-    let token = state.people.make_app_token(person, &device.to_string(), &mark).await?;
+    let token = state.accounts.tokens.create_for_app(person, &device.to_string(), &mark).await?;
     sessions.replace(&person.id, device);
     Ok(Json(json!({
         "User": user(state, person)?,
@@ -145,7 +145,7 @@ pub(super) async fn logged_in(
 }
 
 /// The user (`UserDto`).
-fn user(state: &AppState, person: &PersonRow) -> Result<Value, ApiError> {
+fn user(state: &AppState, person: &UserRow) -> Result<Value, ApiError> {
     let mut settings = json!({
         "PlayDefaultAudioTrack": true, "SubtitleLanguagePreference": "", "DisplayMissingEpisodes": false,
         "GroupedFolders": [], "SubtitleMode": "Default", "DisplayCollectionsView": false, "EnableLocalPassword": false,

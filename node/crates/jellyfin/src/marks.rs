@@ -7,7 +7,7 @@ use axum::{
     extract::{Path, State},
     routing::{get, post},
 };
-use horahora_accounts::{Playback, Shelf};
+use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
     apps::videos::app_video,
     error::ApiError,
@@ -66,12 +66,12 @@ async fn marks(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>)
 async fn set(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>, body: Body) -> Marks {
     let video = app_video(&state, asker.viewer, &path.item).await?;
     if let Some(watched) = body.flag("Played") {
-        state.people.set_watched(asker.me(), &video.id, watched)?;
+        state.accounts.positions.set_watched(asker.me(), &video.id, watched)?;
     }
     if let Some(ticks) = body.number("PlaybackPositionTicks").filter(|ticks| *ticks > 0) {
         let (position_ms, duration_ms) = (ticks / TICKS_PER_MS, video.duration_ms);
         let played = Playback { video: video.id.clone(), position_ms, duration_ms, at: clock::now() };
-        state.people.play(asker.me(), &[played])?;
+        state.accounts.positions.play(asker.me(), &[played])?;
     }
     if let Some(favourite) = body.flag("IsFavorite") {
         favour_video(&state, &asker, &video, favourite)?;
@@ -87,7 +87,7 @@ fn told(asker: &AppUser, marks: UserData) -> Json<UserData> {
 
 async fn set_watched(state: &AppState, asker: &AppUser, path: &ItemPath, watched: bool) -> Marks {
     let video = app_video(state, asker.viewer, &path.item).await?;
-    state.people.set_watched(asker.me(), &video.id, watched)?;
+    state.accounts.positions.set_watched(asker.me(), &video.id, watched)?;
     Ok(told(asker, user_data(state, asker, &video)?))
 }
 
@@ -101,7 +101,7 @@ async fn set_favourite(state: &AppState, asker: &AppUser, path: &ItemPath, favou
         }
         Found::Creator(creator, _) => {
             if let Some(search) = SearchQuery::of_creator(&creator.site, &creator.id).followable() {
-                state.people.set_followed(asker.me(), &search, favourite)?;
+                state.accounts.lists.set_followed(asker.me(), &search, favourite)?;
             }
         }
         // The web interface has no favourite lists or tags.
@@ -117,7 +117,7 @@ fn favour_video(
     favourite: bool,
 ) -> Result<(), ApiError> {
     match favourite {
-        true => Ok(state.people.put_on(asker.me(), Shelf::Favourites, &video.id)?),
-        false => Ok(state.people.take_off(asker.me(), Shelf::Favourites, Some(&video.id))?),
+        true => Ok(state.accounts.lists.add(asker.me(), PersonalList::Favourites, &video.id)?),
+        false => Ok(state.accounts.lists.remove(asker.me(), PersonalList::Favourites, Some(&video.id))?),
     }
 }

@@ -9,7 +9,7 @@ use axum::{
     response::Response,
     routing::{get, post},
 };
-use horahora_accounts::{ListChange, Shelf};
+use horahora_accounts::{ListChange, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params, videos::unknown_item},
     error::ApiError,
@@ -49,7 +49,7 @@ async fn create(
     let public = body.flag("IsPublic").unwrap_or(false);
     let list =
         ListChange { name: Some(name), videos: Some(videos), public: Some(public), ..ListChange::default() };
-    let id = state.people.make_list(&asker.person, list).await?;
+    let id = state.accounts.playlists.create(&asker.person, list).await?;
     Ok(Json(json!({ "Id": list_id(&id) })))
 }
 
@@ -96,7 +96,7 @@ async fn add(
     let new = videos_among(&state, &asker, params.ids("ids")).await?;
     if list.list.is_none() {
         for video in new.iter().rev() {
-            state.people.put_on(asker.me(), Shelf::Later, video)?;
+            state.accounts.lists.add(asker.me(), PersonalList::Later, video)?;
         }
         return Ok(StatusCode::NO_CONTENT);
     }
@@ -119,7 +119,9 @@ async fn take_out(
     let (gone, videos) = list.videos.into_iter().partition(|video| gone.contains(&ItemId::of_video(video)));
     if list.list.is_none() {
         let gone: Vec<VideoId> = gone;
-        gone.iter().try_for_each(|video| state.people.take_off(asker.me(), Shelf::Later, Some(video)))?;
+        gone.iter().try_for_each(|video| {
+            state.accounts.lists.remove(asker.me(), PersonalList::Later, Some(video))
+        })?;
         return Ok(StatusCode::NO_CONTENT);
     }
     set_videos(&state, &asker, &id, videos).await
@@ -167,7 +169,7 @@ pub(super) async fn remove(
 ) -> Result<StatusCode, ApiError> {
     match path.find(&state, &asker).await? {
         Found::Playlist(Playlist { list: Some(id), .. }) => {
-            state.people.remove_list(asker.me(), &id)?;
+            state.accounts.playlists.remove(asker.me(), &id)?;
             Ok(StatusCode::NO_CONTENT)
         }
         _ => {
@@ -197,7 +199,7 @@ async fn change(
         let message = "Videos to watch later are sorted by the time at which you added them.";
         return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", message));
     };
-    state.people.change_list(asker.me(), &id, change).await?;
+    state.accounts.playlists.change(asker.me(), &id, change).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

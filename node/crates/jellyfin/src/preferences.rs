@@ -56,7 +56,7 @@ async fn keep(
 
 /// Settings that an app saved for the user.
 pub(super) fn preferences(state: &AppState, person: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
-    let text = state.people.app_settings(person, name)?;
+    let text = state.accounts.app_settings.get(person, name)?;
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
 }
 
@@ -66,7 +66,7 @@ pub(super) fn set_preferences(
     name: &str,
     value: &Value,
 ) -> Result<StatusCode, ApiError> {
-    if state.people.set_app_settings(person, name, &value.to_string())? {
+    if state.accounts.app_settings.set(person, name, &value.to_string())? {
         return Ok(StatusCode::NO_CONTENT);
     }
     let (longest, most) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);

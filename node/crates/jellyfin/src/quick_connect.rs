@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     routing::{get, post},
 };
-use horahora_accounts::PeopleError;
+use horahora_accounts::AccountError;
 use horahora_http::{
     apps::{
         device::Device,
@@ -75,6 +75,6 @@ async fn log_in(
 ) -> Result<Json<Value>, ApiError> {
     let (person, device) =
         body.text("Secret").and_then(|secret| quick.take(secret)).ok_or_else(quick_connect::expired)?;
-    let person = state.people.get(&person)?.ok_or(PeopleError::Unknown)?;
+    let person = state.accounts.get(&person)?.ok_or(AccountError::Unknown)?;
     logged_in(&state, &sessions, &person, &device).await
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use horahora_accounts::Shelf;
+use horahora_accounts::PersonalList;
 use horahora_http::{error::ApiError, state::AppState};
 use horahora_protocol::VideoId;
 use horahora_search::{Page, Query, Sort, number};
@@ -108,13 +108,13 @@ impl Selector<'_> {
 
     /// Videos, also by the marks of the user.
     pub(super) async fn videos(self, query: &ItemQuery) -> Result<Selection, ApiError> {
-        let (people, me) = (&self.state.people, self.user.me());
+        let (accounts, me) = (&self.state.accounts, self.user.me());
         let Marks { favourite, watched, unfinished } = query.marks;
         if unfinished {
-            return self.among(query, ids(people.unfinished(me)?)).await;
+            return self.among(query, ids(accounts.positions.unfinished(me)?)).await;
         }
         if watched == Some(true) {
-            let mut rows = people.all_progress(me)?;
+            let mut rows = accounts.positions.all(me)?;
             rows.retain(|(_, row)| row.watched);
             return self.among(query, ids(rows)).await;
         }
@@ -122,7 +122,7 @@ impl Selector<'_> {
             return self.by_time_watched(query).await;
         }
         if favourite == Some(true) {
-            return self.among(query, ids(people.shelf(me, Shelf::Favourites)?)).await;
+            return self.among(query, ids(accounts.lists.videos(me, PersonalList::Favourites)?)).await;
         }
         self.search(self.filter(query)?, query.page).await
     }
@@ -164,7 +164,7 @@ impl Selector<'_> {
     /// All videos by the time at which the user played them. The others count as played before any of them.
     async fn by_time_watched(self, query: &ItemQuery) -> Result<Selection, ApiError> {
         let mut unplayed = self.filter(query)?;
-        let mut played = ids(self.state.people.all_progress(self.user.me())?);
+        let mut played = ids(self.state.accounts.positions.all(self.user.me())?);
         unplayed.except.extend(played.iter().map(key));
         if query.descending {
             let first = self.among(query, played).await?;
@@ -209,14 +209,18 @@ impl Selector<'_> {
 
     /// The search for a query, including the user's favourites and the videos that the user has not watched.
     fn filter(self, query: &ItemQuery) -> Result<Query, ApiError> {
-        let (people, me) = (&self.state.people, self.user.me());
+        let (accounts, me) = (&self.state.accounts, self.user.me());
         let mut search = query.search(self.user.viewer.sees());
         if query.marks.watched == Some(false) {
-            let watched = people.all_progress(me)?.into_iter().filter(|(_, row)| row.watched);
+            let watched = accounts.positions.all(me)?.into_iter().filter(|(_, row)| row.watched);
             search.except = watched.map(|(video, _)| key(&video)).collect();
         }
         if let Some(favourite) = query.marks.favourite {
-            let favourites = people.shelf(me, Shelf::Favourites)?.into_iter().map(|(video, _)| key(&video));
+            let favourites = accounts
+                .lists
+                .videos(me, PersonalList::Favourites)?
+                .into_iter()
+                .map(|(video, _)| key(&video));
             match favourite {
                 true => search.only = Some(favourites.collect()),
                 false => search.except.extend(favourites),

@@ -13,7 +13,7 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     routing::{get, post},
 };
-use horahora_accounts::{People, PersonRow};
+use horahora_accounts::UserRow;
 use horahora_http::{
     apps::{device::Device, ids::ItemId, query::Params},
     error::ApiError,
@@ -120,7 +120,7 @@ impl Session {
 
 impl Sessions {
     /// Notes that an app is in use, and returns its session. `token` is the app's token.
-    pub(super) fn seen(&self, person: &PersonRow, token: &str, device: &Device) -> Session {
+    pub(super) fn seen(&self, person: &UserRow, token: &str, device: &Device) -> Session {
         let id = id(token);
         let seen = (clock::now(), clock::steady());
         let mut all = self.all();
@@ -251,7 +251,7 @@ impl Sessions {
 
 /// The ID of the session with a token. Each app on each device has its own token, and sends it with every request.
 fn id(token: &str) -> ItemId {
-    ItemId::of("session", &People::session_id(token))
+    ItemId::of("session", &horahora_accounts::Sessions::id_of(token))
 }
 
 /// The token of a request. `paths` has moved it to this header.

@@ -53,7 +53,7 @@ async fn connect(
     let session = sessions.seen(&user.person, &token, &Device::of(&headers, &params));
     let since = Timestamp(session.reached.unwrap_or_else(clock::now).0.saturating_sub(OVERLAP_MS));
     // An app loads the library after its login.
-    let logged_in = state.people.token(&token)?.map(|row| row.made).unwrap_or_default();
+    let logged_in = state.accounts.tokens.find(&token)?.map(|row| row.made).unwrap_or_default();
     let changes = ChangeReader::new(&state, &user, since.max(logged_in))?;
     Ok(upgrade.max_message_size(MAX_MESSAGE_BYTES).on_upgrade(move |socket| async move {
         let ended = revoked(Arc::clone(&state), Some(user.owner));
@@ -83,7 +83,7 @@ impl Connection {
     /// Passes messages on until the app closes the connection or is silent for too long.
     async fn run(&mut self) -> Result<(), axum::Error> {
         let mut messages = self.sessions.connect(&self.token);
-        let mut marked = self.state.people.marked();
+        let mut marked = self.state.accounts.positions.changes();
         let mut changed = self.state.search.change_log().subscribe();
         changed.mark_changed();
         let request_keep_alive = || message_of("ForceKeepAlive", &json!(KEEP_ALIVE.as_secs()));

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use axum::{Json, Router, extract::State, routing::get};
-use horahora_accounts::{Login, Shelf};
+use horahora_accounts::{Login, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
     error::ApiError,
@@ -58,7 +58,7 @@ async fn queue(State(state): Shared, user: AppUser, params: Params) -> Result<Js
     let since = params.text("lastUpdateDT").map(parse_time).transpose()?.unwrap_or_default();
     let mut reader = ChangeReader::new(&state, &user, since)?;
     // Kodi's library has addresses of images with passes of the earlier token.
-    if let Some(Login::Token(token)) = state.people.login(user.owner.login)?
+    if let Some(Login::Token(token)) = state.accounts.login(user.owner.login)?
         && token.made > since.plus_ms(KODI_OVERLAP_MS)
     {
         reader.rewind();
@@ -85,8 +85,8 @@ fn parse_time(text: &str) -> Result<Timestamp, ApiError> {
 
 /// Positions, watched marks and favourites that were set since a time.
 fn changed_marks(state: &AppState, user: &AppUser, since: Timestamp) -> Result<Vec<UserData>, ApiError> {
-    let played = state.people.all_progress(user.me())?.into_iter().map(|(video, row)| (video, row.at));
-    let marked = played.chain(state.people.shelf(user.me(), Shelf::Favourites)?);
+    let played = state.accounts.positions.all(user.me())?.into_iter().map(|(video, row)| (video, row.at));
+    let marked = played.chain(state.accounts.lists.videos(user.me(), PersonalList::Favourites)?);
     let videos: BTreeSet<_> = marked.filter(|(_, at)| *at >= since).map(|(video, _)| video).collect();
     let mut marks = Vec::new();
     for video in videos {

@@ -39,7 +39,7 @@ pub(crate) async fn page(
     let page = HousePage {
         name: name.to_owned(),
         title: title(name).into(),
-        text: state.people.page(name)?.unwrap_or_else(|| state.settings.default_page(name)),
+        text: state.accounts.about_pages.get(name)?.unwrap_or_else(|| state.settings.default_page(name)),
         edits: view.edit.is_some() && frame.logged_in,
         error: None,
         frame,

@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::{PersonRow, Rank};
+use horahora_accounts::{Rank, UserRow};
 use horahora_http::{
     apps::quick_connect::{self, QuickConnect},
     auth::{client, session::session_cookie},
@@ -54,18 +54,20 @@ pub(crate) async fn change(
     let (said, cookie) = match change.what.as_str() {
         "end" => (
             state
-                .people
-                .end_session_of(&person.id, &change.session)
+                .accounts
+                .sessions
+                .end_by_id(&person.id, &change.session)
                 .await
                 .map(|()| tr("account-ended").to_string())
                 .map_err(ApiError::from),
             None,
         ),
-        "password" => match state.people.change_password(&person.id, &change.old, &change.new, &from).await {
+        "password" => match state.accounts.change_password(&person.id, &change.old, &change.new, &from).await
+        {
             // The current session gets a new secret.
             Ok(()) => (
                 Ok(tr("account-changed").to_string()),
-                Some(state.accounts.restart_session(&person, &headers).await?),
+                Some(state.logins.restart_session(&person, &headers).await?),
             ),
             Err(error) => (Err(error.into()), None),
         },
@@ -76,7 +78,7 @@ pub(crate) async fn change(
             let said = connected.map(|app| tr("account-connected").with("app", app).to_string());
             (said.ok_or_else(quick_connect::expired), None)
         }
-        "remove" => match state.accounts.remove(&person, &change.password, &from).await {
+        "remove" => match state.logins.remove(&person, &change.password, &from).await {
             Ok(()) => {
                 let cookie = session_cookie("", &headers);
                 return Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response());
@@ -110,11 +112,11 @@ pub(super) fn to_sign_up() -> Response {
 
 pub(super) fn account_view(
     state: &AppState,
-    person: &PersonRow,
+    person: &UserRow,
     headers: &HeaderMap,
 ) -> Result<AccountPage, ApiError> {
-    let here = auth::cookie(headers, auth::COOKIE).map(horahora_accounts::People::session_id);
-    let sessions = state.people.sessions_of(&person.id)?.into_iter().map(|view| SessionRow {
+    let here = auth::cookie(headers, auth::COOKIE).map(horahora_accounts::Sessions::id_of);
+    let sessions = state.accounts.sessions.list(&person.id)?.into_iter().map(|view| SessionRow {
         here: Some(&view.id) == here.as_ref(),
         id: view.id,
         agent: browsers::words(&view.row.agent),

@@ -37,7 +37,7 @@ pub(crate) async fn page(
 ) -> Result<Response, ApiError> {
     let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let mut searches = Vec::new();
-    for (search, since) in state.people.followed(&person.id)? {
+    for (search, since) in state.accounts.lists.followed(&person.id)? {
         let asked = SearchQuery::read(Some(&search))?;
         let request = match asked.creator() {
             Some((site, id)) => state.creators.uploads_request(viewer, site, id)?.1,
@@ -134,7 +134,7 @@ pub(super) fn follow_button(
         let button = Follow { on: false, search, at: at.to_owned(), archive };
         return Ok(Some(button).filter(|_| at != "search"));
     };
-    let on = state.people.follows(&person.id, &search)?;
+    let on = state.accounts.lists.follows(&person.id, &search)?;
     let archive = match asked.creator().filter(|_| at != "search") {
         Some((site, id)) => Some(archive_new(state, state.auth.viewer(headers), site, id)?),
         None => None,
@@ -184,7 +184,7 @@ fn archive_new(state: &AppState, viewer: Viewer, site: &str, id: &str) -> Result
 
 /// Names of users who can request videos, those with the highest role first.
 fn who_can_request(state: &AppState) -> Result<String, ApiError> {
-    let mut people = state.people.all()?;
+    let mut people = state.accounts.all()?;
     people.retain(|person| person.allowed() >= Some(Rank::Trusted));
     people.sort_by(|a, b| b.rank.cmp(&a.rank).then_with(|| a.name.cmp(&b.name)));
     let names: Vec<_> = people.into_iter().take(NAMED).map(|person| person.name).collect();

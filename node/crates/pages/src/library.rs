@@ -9,7 +9,7 @@ use axum::{
     middleware::Next,
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::{People, PersonRow, Shelf};
+use horahora_accounts::{Accounts, PersonalList, UserRow};
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     auth::client,
@@ -43,7 +43,7 @@ tokio::task_local! {
 }
 
 struct OwnState {
-    people: People,
+    accounts: Accounts,
     person: NodeId,
     kept: Kept,
 }
@@ -51,9 +51,9 @@ struct OwnState {
 /// Sets the account for the cards of a page.
 pub async fn for_viewer(State(state): Shared, request: Request, next: Next) -> Response {
     let own = state.auth.who(request.headers()).person.map(|person| {
-        let is_paused = state.people.is_paused(&person.id).unwrap_or_default();
+        let is_paused = state.accounts.lists.is_paused(&person.id).unwrap_or_default();
         let kept = if is_paused { Kept::Tab } else { Kept::Account };
-        OwnState { people: state.people.clone(), person: person.id, kept }
+        OwnState { accounts: state.accounts.clone(), person: person.id, kept }
     });
     VIEWER.scope(own, next.run(request)).await
 }
@@ -61,14 +61,14 @@ pub async fn for_viewer(State(state): Shared, request: Request, next: Next) -> R
 /// The viewer's playback state of a video. Damaged records count as missing, as they must not stop a page.
 pub(super) fn own(video: &VideoId) -> horahora_web::Own {
     let read = |own: &OwnState| {
-        let progress = own.people.progress(&own.person, video).ok().flatten().unwrap_or_default();
+        let progress = own.accounts.positions.get(&own.person, video).ok().flatten().unwrap_or_default();
         horahora_web::Own {
             kept: own.kept,
             left_s: Duration::from_millis(progress.resume_ms()).as_secs_f64(),
             left_at: progress.at.0,
             share: progress.share(),
             watched: progress.watched,
-            later: own.people.is_on(&own.person, Shelf::Later, video).unwrap_or_default(),
+            later: own.accounts.lists.contains(&own.person, PersonalList::Later, video).unwrap_or_default(),
         }
     };
     VIEWER.try_with(|own| own.as_ref().map(read)).ok().flatten().unwrap_or_default()
@@ -137,19 +137,19 @@ pub(crate) async fn change(
 
 fn library_page(
     state: &AppState,
-    person: &PersonRow,
+    person: &UserRow,
     viewer: Viewer,
     view: &ShelfQuery,
     headers: &HeaderMap,
 ) -> Result<LibraryPage, ApiError> {
     let (list, all) = match view.of.as_str() {
-        "history" => (OwnVideos::Watched, state.people.shelf(&person.id, Shelf::History)?),
-        "later" => (OwnVideos::Later, state.people.shelf(&person.id, Shelf::Later)?),
+        "history" => (OwnVideos::Watched, state.accounts.lists.videos(&person.id, PersonalList::History)?),
+        "later" => (OwnVideos::Later, state.accounts.lists.videos(&person.id, PersonalList::Later)?),
         "unfinished" => {
-            let rows = state.people.unfinished(&person.id)?;
+            let rows = state.accounts.positions.unfinished(&person.id)?;
             (OwnVideos::Unfinished, rows.into_iter().map(|(video, row)| (video, row.at)).collect())
         }
-        _ => (OwnVideos::Favourites, state.people.shelf(&person.id, Shelf::Favourites)?),
+        _ => (OwnVideos::Favourites, state.accounts.lists.videos(&person.id, PersonalList::Favourites)?),
     };
     let (total, rows) = state.videos.page_of(viewer, all, view.from)?;
     let page_at = |from: usize| {
@@ -164,7 +164,7 @@ fn library_page(
     Ok(LibraryPage {
         frame: page_frame(state, headers),
         list,
-        paused: state.people.is_paused(&person.id)?,
+        paused: state.accounts.lists.is_paused(&person.id)?,
         total,
         said: None,
         newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
@@ -181,7 +181,7 @@ pub(super) fn unfinished(
 ) -> Result<Vec<Card>, ApiError> {
     let Some(person) = state.auth.who(headers).person else { return Ok(Vec::new()) };
     let mut cards = Vec::new();
-    for (video, _) in state.people.unfinished(&person.id)? {
+    for (video, _) in state.accounts.positions.unfinished(&person.id)? {
         if cards.len() == CONTINUED {
             break;
         }
@@ -199,13 +199,13 @@ fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Re
     match change.what.as_str() {
         "add" | "drop" => {
             if change.what == "add" {
-                state.people.put_on(
+                state.accounts.lists.add(
                     &me,
-                    Shelf::Favourites,
+                    PersonalList::Favourites,
                     &state.videos.visible(headers, &change.video)?.id,
                 )?;
             } else {
-                state.people.take_off(&me, Shelf::Favourites, Some(&video()?))?;
+                state.accounts.lists.remove(&me, PersonalList::Favourites, Some(&video()?))?;
             }
             to = match state.videos.get(&change.video) {
                 Ok(row) if change.at == "watch" => watch_path(&row),
@@ -216,20 +216,20 @@ fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Re
         "later" | "not-later" | "rewind" => {
             match change.what.as_str() {
                 "later" => {
-                    state.people.put_on(
+                    state.accounts.lists.add(
                         &me,
-                        Shelf::Later,
+                        PersonalList::Later,
                         &state.videos.visible(headers, &change.video)?.id,
                     )?;
                 }
-                "not-later" => state.people.take_off(&me, Shelf::Later, Some(&video()?))?,
-                _ => state.people.rewind(&me, &video()?)?,
+                "not-later" => state.accounts.lists.remove(&me, PersonalList::Later, Some(&video()?))?,
+                _ => state.accounts.positions.rewind(&me, &video()?)?,
             }
             to = previous_page(headers);
         }
-        "forget" => state.people.take_off(&me, Shelf::History, Some(&video()?))?,
-        "clear" => state.people.take_off(&me, Shelf::History, None)?,
-        "rest" | "go-on" => state.people.set_paused(&me, change.what == "rest")?,
+        "forget" => state.accounts.lists.remove(&me, PersonalList::History, Some(&video()?))?,
+        "clear" => state.accounts.lists.remove(&me, PersonalList::History, None)?,
+        "rest" | "go-on" => state.accounts.lists.set_paused(&me, change.what == "rest")?,
         _ => {
             return Err(ApiError::bad(
                 "bad-change",
@@ -238,7 +238,7 @@ fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Re
         }
     }
     if let Ok(video) = video() {
-        state.people.tell_apps(&me, &video);
+        state.accounts.positions.notify_apps(&me, &video);
     }
     Ok(Redirect::to(&to).into_response())
 }
@@ -249,5 +249,5 @@ pub(super) fn is_favourite(
     headers: &HeaderMap,
 ) -> Result<bool, StoreError> {
     let me = state.auth.who(headers).person;
-    me.map_or(Ok(false), |me| state.people.is_on(&me.id, Shelf::Favourites, &video.id))
+    me.map_or(Ok(false), |me| state.accounts.lists.contains(&me.id, PersonalList::Favourites, &video.id))
 }

@@ -6,7 +6,7 @@ use axum::{
     http::HeaderMap,
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::{ListChange, Shelf};
+use horahora_accounts::{ListChange, PersonalList};
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
@@ -40,7 +40,7 @@ pub(crate) struct ListForm {
 /// `GET /lists`
 pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    let rows = state.people.lists(&person.id)?;
+    let rows = state.accounts.playlists.owned_by(&person.id)?;
     let page = ListsPage {
         frame: page_frame(&state, &headers),
         rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
@@ -64,11 +64,11 @@ pub(crate) async fn make(
         add: video.as_ref().map(|video| video.id.clone()),
         ..ListChange::default()
     };
-    match state.people.make_list(&me, new).await {
+    match state.accounts.playlists.create(&me, new).await {
         Ok(id) => Ok(Redirect::to(&back(&change.at, &id, video.as_ref())).into_response()),
         Err(error) => {
             let error = ApiError::from(error);
-            let rows = state.people.lists(&me.id)?;
+            let rows = state.accounts.playlists.owned_by(&me.id)?;
             let page = ListsPage {
                 frame: page_frame(&state, &headers),
                 rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
@@ -87,7 +87,7 @@ pub(crate) async fn page(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let me = state.auth.who(&headers).person;
-    let row = state.people.list(&id, me.as_ref().map(|me| &me.id))?;
+    let row = state.accounts.playlists.get(&id, me.as_ref().map(|me| &me.id))?;
     let mut videos = Vec::new();
     for video in &row.videos {
         let known = state.visibility.video(viewer, video)?;
@@ -120,7 +120,7 @@ pub(crate) async fn change(
     };
     let wanted = match change.what.as_str() {
         "remove" => {
-            state.people.remove_list(&me, &id)?;
+            state.accounts.playlists.remove(&me, &id)?;
             return Ok(Redirect::to("/lists").into_response());
         }
         "edit" => ListChange {
@@ -140,17 +140,17 @@ pub(crate) async fn change(
             return Err(ApiError::bad("bad-change", "`do` must be edit, add, drop, up, down or remove."));
         }
     };
-    state.people.change_list(&me, &id, wanted).await?;
+    state.accounts.playlists.change(&me, &id, wanted).await?;
     let at = state.videos.get(&change.video).ok();
     Ok(Redirect::to(&back(&change.at, &id, at.as_ref())).into_response())
 }
 
 /// The videos that a user wants to watch later, as a list.
 fn later(state: &AppState, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
-    let Some(owner) = person.map(|id| state.people.get(id)).transpose()?.flatten() else {
+    let Some(owner) = person.map(|id| state.accounts.get(id)).transpose()?.flatten() else {
         return Ok(None);
     };
-    let videos = state.people.shelf(&owner.id, Shelf::Later)?;
+    let videos = state.accounts.lists.videos(&owner.id, PersonalList::Later)?;
     Ok(Some(ListRow {
         owner: owner.id,
         owner_name: owner.name,
@@ -169,7 +169,7 @@ pub(super) fn list_choices(
     headers: &HeaderMap,
 ) -> Result<Vec<ListChoice>, ApiError> {
     let Some(me) = state.auth.who(headers).person else { return Ok(Vec::new()) };
-    let rows = state.people.lists(&me.id)?;
+    let rows = state.accounts.playlists.owned_by(&me.id)?;
     let choice = |(id, row): &(String, ListRow)| ListChoice {
         id: id.clone(),
         name: row.name.clone(),
@@ -188,7 +188,11 @@ pub(super) fn playing(
 ) -> Result<Option<PlayList>, ApiError> {
     let Some(id) = list else { return Ok(None) };
     let me = state.auth.who(headers).person.map(|me| me.id);
-    let list = if id == LATER { later(state, me.as_ref())? } else { state.people.list(id, me.as_ref()).ok() };
+    let list = if id == LATER {
+        later(state, me.as_ref())?
+    } else {
+        state.accounts.playlists.get(id, me.as_ref()).ok()
+    };
     // The video still plays if its list was deleted or is private.
     let Some(row) = list else { return Ok(None) };
     let mut cards = Vec::new();

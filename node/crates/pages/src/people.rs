@@ -16,7 +16,7 @@ use horahora_http::{
     },
     error::ApiError,
     format::{self, date},
-    services::accounts::{LOCK_REASON, bad_invitation, person_id, read_rank},
+    services::logins::{LOCK_REASON, bad_invitation, person_id, read_rank},
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_system::settings::written;
@@ -71,7 +71,7 @@ pub(crate) async fn change(
 
 /// Text for the moderation log. It is written before the change, while the name of a deleted user is still known.
 fn change_in_words(state: &AppState, change: &PeopleForm) -> ActionText {
-    let person = person_id(&change.person).ok().and_then(|id| state.people.get(&id).ok().flatten());
+    let person = person_id(&change.person).ok().and_then(|id| state.accounts.get(&id).ok().flatten());
     let name = person.map_or_else(|| change.person.clone(), |person| person.name);
     let key = match change.what.as_str() {
         "rank" => "did-rank",
@@ -99,24 +99,24 @@ async fn change_people(
             let sign_up = SignUp::of(&change.sign_up).unwrap_or_default();
             let uploads = Uploaders::of(&change.uploads).unwrap_or_default();
             let visitors = !change.visitors.is_empty();
-            state.people.set_house(RegistrationPolicy { sign_up, visitors, uploads }).await?;
+            state.accounts.set_access_policy(RegistrationPolicy { sign_up, visitors, uploads }).await?;
         }
         "invite" => {
             let (uses, days) = (number(&change.uses)?, number(&change.days)?);
-            return state.accounts.invite(headers, &change.rank, uses, days.into()).await.map(Some);
+            return state.logins.invite(headers, &change.rank, uses, days.into()).await.map(Some);
         }
         what => {
             let id = person_id(&change.person)?;
             match what {
-                "rank" => state.people.set_rank(&id, read_rank(&change.rank)?)?,
+                "rank" => state.accounts.set_rank(&id, read_rank(&change.rank)?)?,
                 "lock" => {
                     let reason = change.reason.trim();
                     let reason = if reason.is_empty() { LOCK_REASON } else { reason };
-                    state.people.set_banned(&id, Some(reason.to_owned()))?;
+                    state.accounts.set_banned(&id, Some(reason.to_owned()))?;
                 }
-                "let-in" => state.people.set_banned(&id, None)?,
-                "password" => state.people.set_password(&id, &change.password).await?,
-                "remove" => state.people.remove(&id).await?,
+                "let-in" => state.accounts.set_banned(&id, None)?,
+                "password" => state.accounts.set_password(&id, &change.password).await?,
+                "remove" => state.accounts.remove(&id).await?,
                 _ => {
                     return Err(ApiError::bad(
                         "bad-change",
@@ -147,8 +147,9 @@ fn invited(state: &AppState, code: String, headers: &HeaderMap) -> Invited {
 }
 
 fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiError> {
-    let (house, me) = (state.people.house()?, state.auth.who(headers).person.map(|person| person.id));
-    let people = state.people.all()?.into_iter().map(|person| PersonView {
+    let (house, me) =
+        (state.accounts.access_policy()?, state.auth.who(headers).person.map(|person| person.id));
+    let people = state.accounts.all()?.into_iter().map(|person| PersonView {
         id: person.id.to_string(),
         rank: person.rank.name().to_owned(),
         since: date(person.since.0),
@@ -156,7 +157,7 @@ fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiE
         name: person.name,
         banned: person.banned,
     });
-    let invitations = state.people.invitations()?.into_iter().map(|row| InvitationRow {
+    let invitations = state.accounts.invitations.valid()?.into_iter().map(|row| InvitationRow {
         rank: format::rank(row.rank.name()),
         uses: row.uses,
         until: date(row.until.0),

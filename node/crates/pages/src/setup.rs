@@ -37,7 +37,7 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
     if !is_new(&state)? {
         return Ok(Redirect::to("/settings").into_response());
     }
-    let house = state.people.house()?;
+    let house = state.accounts.access_policy()?;
     let room = state.config.space.room().ok();
     let form = SetupForm {
         node: state.name.clone(),
@@ -128,7 +128,7 @@ fn wrong_field(code: &str, form: &SetupForm) -> &'static str {
 
 /// Whether the node has no accounts yet.
 pub(super) fn is_new(state: &AppState) -> Result<bool, ApiError> {
-    Ok(state.people.all()?.is_empty())
+    Ok(state.accounts.all()?.is_empty())
 }
 
 fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Option<String>) -> SetupPage {
@@ -159,12 +159,12 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
     let house = RegistrationPolicy {
         sign_up: SignUp::of(&typed.sign_up).unwrap_or_default(),
         visitors: !typed.visitors.is_empty(),
-        ..state.people.house()?
+        ..state.accounts.access_policy()?
     };
     state.settings.set(&settings)?;
     let account = Credentials::of(&typed.person, &typed.password);
-    let (_, cookie) = state.accounts.create(&account, headers).await?;
-    state.people.set_house(house).await?;
+    let (_, cookie) = state.logins.create(&account, headers).await?;
+    state.accounts.set_access_policy(house).await?;
     // The answer also covers videos that were archived before the set-up.
     if settings.get("publish").is_some_and(|publish| publish == "nothing") {
         state.sharing.withdraw_all(false).await.map_err(MembershipError::from)?;

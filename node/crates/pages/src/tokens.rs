@@ -6,11 +6,11 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::{PersonRow, TokenRow};
+use horahora_accounts::{TokenRow, UserRow};
 use horahora_http::{
     error::ApiError,
     format::{self, ago, date},
-    services::accounts::NewToken,
+    services::logins::NewToken,
     state::{AppState, Shared},
 };
 use horahora_web::{AccountPage, TokenRow as TokenView, tr};
@@ -40,11 +40,11 @@ pub(crate) async fn form(
     let TokenForm { what, token, name, may, days } = change;
     let done = match what.as_str() {
         "end" => {
-            state.people.end_token(&me.id, &token).await?;
+            state.accounts.tokens.revoke(&me.id, &token).await?;
             return Ok(Redirect::to("/account#tokens").into_response());
         }
         "make" => {
-            state.accounts.make_token(&headers, &NewToken { name, may, days: days.trim().parse().ok() }).await
+            state.logins.make_token(&headers, &NewToken { name, may, days: days.trim().parse().ok() }).await
         }
         _ => return Err(ApiError::bad("bad-change", "`do` must be make or end.")),
     };
@@ -57,8 +57,8 @@ pub(crate) async fn form(
     Ok((status, Html(horahora_web::account(&page))).into_response())
 }
 
-pub(super) fn token_views(state: &AppState, person: &PersonRow) -> Result<Vec<TokenView>, ApiError> {
-    let all = state.people.tokens_of(&person.id)?;
+pub(super) fn token_views(state: &AppState, person: &UserRow) -> Result<Vec<TokenView>, ApiError> {
+    let all = state.accounts.tokens.list(&person.id)?;
     let view = |(id, row): &(String, TokenRow)| TokenView {
         id: id.clone(),
         name: row.name.clone(),

@@ -228,7 +228,7 @@ pub(super) async fn upload_form(
     headers: &HeaderMap,
     group: &str,
 ) -> Result<UploadForm, ApiError> {
-    let (rank, house) = (state.auth.who(headers).rank, state.people.house()?);
+    let (rank, house) = (state.auth.who(headers).rank, state.accounts.access_policy()?);
     let is_trusted = rank >= Some(Rank::Trusted);
     Ok(UploadForm {
         may: rank.is_some_and(|rank| house.uploads.takes(rank)),

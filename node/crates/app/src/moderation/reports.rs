@@ -1,7 +1,7 @@
 //! Reports by users about videos and comments, and the answers of this node's moderators.
 
 use data_encoding::HEXLOWER;
-use horahora_accounts::PersonRow;
+use horahora_accounts::UserRow;
 use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -62,7 +62,7 @@ impl Moderation {
     /// If the text is missing, or the user has too many open reports.
     pub async fn report(
         &self,
-        by: &PersonRow,
+        by: &UserRow,
         about: About,
         kind: &str,
         text: &str,
@@ -142,7 +142,7 @@ fn key_of(by: &NodeId, about: &About) -> String {
 
 #[cfg(test)]
 mod tests {
-    use horahora_accounts::{People, Rank};
+    use horahora_accounts::{Accounts, Rank};
     use horahora_storage::db::Store;
 
     use super::*;
@@ -151,9 +151,9 @@ mod tests {
     async fn each_user_has_one_report_per_video_until_it_is_answered() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
-        let people = People::new(store.clone());
+        let accounts = Accounts::new(store.clone());
         let book = Moderation::new(store);
-        let ada = people.make("ada", "correct horse", Rank::Viewer).await.unwrap();
+        let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap();
         let about =
             |number: usize| About { video: format!("niconico:sm{number}").parse().unwrap(), comment: None };
         assert!(matches!(book.report(&ada, about(9), "nothing", "").await, Err(ReportError::Kind)));

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs, io, time::Duration};
 
-use horahora_accounts::{PersonRow, Rank};
+use horahora_accounts::{Rank, UserRow};
 use horahora_ledger::events::Event;
 use horahora_sources::Fetched;
 use horahora_storage::{
@@ -54,7 +54,7 @@ impl Uploads {
     /// Whether the files of the user who sent this upload need no approval.
     pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
         let Some(by) = &row.by else { return Ok(true) };
-        let rank = self.0.people.get(by)?.as_ref().and_then(PersonRow::allowed);
+        let rank = self.0.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
         Ok(rank >= Some(Rank::Trusted))
     }
 
@@ -100,7 +100,7 @@ impl Uploads {
         for Upload { id, row, .. } in self.all()? {
             let age = now.0.saturating_sub(row.at.0);
             let sender_left = match &row.by {
-                Some(by) => self.0.people.get(by)?.is_none(),
+                Some(by) => self.0.accounts.get(by)?.is_none(),
                 None => false,
             };
             let over = match &row.stand {

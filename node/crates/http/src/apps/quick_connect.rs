@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use horahora_accounts::{PeopleError, Throttle};
+use horahora_accounts::{AccountError, Throttle};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_system::{clock, identity};
 
@@ -34,8 +34,8 @@ pub struct Request {
 
 impl QuickConnect {
     /// Counts a request for a code. Returns an error if the client has requested too many.
-    pub fn check_rate_limit(&self, client: &str) -> Result<(), PeopleError> {
-        if self.1.allow(client, CODES_EACH, VALID_MS) { Ok(()) } else { Err(PeopleError::TooMany(VALID_MS)) }
+    pub fn check_rate_limit(&self, client: &str) -> Result<(), AccountError> {
+        if self.1.allow(client, CODES_EACH, VALID_MS) { Ok(()) } else { Err(AccountError::TooMany(VALID_MS)) }
     }
 
     pub fn begin(&self, device: Device) -> Request {

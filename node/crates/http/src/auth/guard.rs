@@ -119,7 +119,7 @@ pub(crate) fn check(
     let has = |rank: Rank| who.rank >= Some(rank);
     let fine = match need {
         Need::Nothing => true,
-        Need::Watching => from.is_loopback() || who.rank.is_some() || auth.people.house()?.visitors,
+        Need::Watching => from.is_loopback() || who.rank.is_some() || auth.accounts.access_policy()?.visitors,
         Need::Machine => from.is_loopback() || has(Rank::Admin),
         Need::Rank(rank) => has(rank),
     };

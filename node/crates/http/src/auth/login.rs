@@ -32,7 +32,7 @@ pub(crate) async fn log_in(
     headers: HeaderMap,
     Form(typed): Form<Credentials>,
 ) -> Response {
-    match state.accounts.log_in(&typed, &from, &headers).await {
+    match state.logins.log_in(&typed, &from, &headers).await {
         Ok((_, cookie)) => {
             ([(header::SET_COOKIE, cookie)], Redirect::to(local(Some(&typed.next)))).into_response()
         }
@@ -49,7 +49,7 @@ pub(crate) async fn log_in(
 
 /// `POST /logout`
 pub(crate) async fn log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let cookie = state.accounts.end_session(&headers).await?;
+    let cookie = state.logins.end_session(&headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response())
 }
 
@@ -59,7 +59,7 @@ fn login_page(state: &AppState, headers: &HeaderMap, next: &str) -> Response {
 }
 
 fn login_view(state: &AppState, headers: &HeaderMap, next: &str) -> LoginPage {
-    let house = state.people.house().unwrap_or_default();
+    let house = state.accounts.access_policy().unwrap_or_default();
     LoginPage {
         frame: page_frame(state, headers),
         next: local(Some(next)).to_owned(),
@@ -87,7 +87,7 @@ pub(crate) async fn login(
     // HEAD requests do not use up the link.
     let Some(key) = query.key.filter(|_| who.rank < Some(Rank::Admin) && method == Method::GET) else {
         // A login link gives rights without an account. The user can still log in with one.
-        let has_accounts = state.people.all().is_ok_and(|people| !people.is_empty());
+        let has_accounts = state.accounts.all().is_ok_and(|people| !people.is_empty());
         return if who.person.is_some() || (who.rank.is_some() && !has_accounts) {
             Redirect::to(next).into_response()
         } else {
@@ -97,7 +97,7 @@ pub(crate) async fn login(
     if !state.auth.redeem(&key) {
         return used_link(&state, &headers);
     }
-    match state.people.open_session(None, agent(&headers)).await {
+    match state.accounts.sessions.open(None, agent(&headers)).await {
         Ok(secret) => {
             ([(header::SET_COOKIE, session_cookie(&secret, &headers))], Redirect::to("/")).into_response()
         }

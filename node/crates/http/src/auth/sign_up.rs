@@ -85,7 +85,7 @@ pub(crate) async fn move_in(
 }
 
 async fn signed_up(state: &AppState, typed: Credentials, headers: &HeaderMap) -> Result<Response, ApiError> {
-    match state.accounts.create(&typed, headers).await {
+    match state.logins.create(&typed, headers).await {
         Ok((_, cookie)) => Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response()),
         Err(error) => {
             let (name, code, moving) = (typed.name, typed.code, typed.account.is_some());
@@ -99,7 +99,7 @@ async fn signed_up(state: &AppState, typed: Credentials, headers: &HeaderMap) ->
 fn sign_up_view(state: &AppState, headers: &HeaderMap) -> Result<SignUpPage, ApiError> {
     Ok(SignUpPage {
         frame: page_frame(state, headers),
-        sign_up: state.people.house()?.sign_up.name().to_owned(),
+        sign_up: state.accounts.access_policy()?.sign_up.name().to_owned(),
         operator: state.auth.who(headers).rank >= Some(Rank::Admin),
         ..SignUpPage::default()
     })

@@ -4,7 +4,7 @@
 use std::{fs, sync::Arc, time::Duration};
 
 use axum::http::HeaderMap;
-use horahora_accounts::People;
+use horahora_accounts::Accounts;
 use horahora_app::{
     cleanup::{Cleanup, Plan, Removal, Rules, Why},
     config::Config,
@@ -68,7 +68,7 @@ pub struct Cleaner {
     jobs: Jobs,
     mirror: Mirror,
     moderation: Moderation,
-    people: People,
+    accounts: Accounts,
     store: Store,
     download_folder: DownloadFolder,
     videos: Videos,
@@ -89,7 +89,7 @@ impl Cleaner {
             jobs: parts.jobs.clone(),
             mirror: parts.mirror.clone(),
             moderation: parts.moderation.clone(),
-            people: parts.people.clone(),
+            accounts: parts.accounts.clone(),
             store: parts.store.clone(),
             download_folder: download_folder.clone(),
             videos: videos.clone(),
@@ -154,7 +154,7 @@ impl Cleaner {
             store: self.store.clone(),
             catalogue: self.catalogue.clone(),
             jobs: self.jobs.clone(),
-            people: self.people.clone(),
+            accounts: self.accounts.clone(),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::HeaderMap;
-use horahora_accounts::People;
+use horahora_accounts::Accounts;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_protocol::NodeId;
 use horahora_search::{Page, Search, Sort};
@@ -23,7 +23,7 @@ const SHOWN: usize = 48;
 #[derive(Debug, Clone)]
 pub struct Following {
     auth: Arc<Auth>,
-    people: People,
+    accounts: Accounts,
     search: Search,
     videos: Videos,
     visibility: VisibilityRules,
@@ -33,7 +33,7 @@ impl Following {
     pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
-            people: parts.people.clone(),
+            accounts: parts.accounts.clone(),
             search: parts.search.clone(),
             videos: videos.clone(),
             visibility: visibility.clone(),
@@ -54,14 +54,14 @@ impl Following {
         let Some(search) = asked.followable() else {
             return Err(ApiError::bad("bad-search", "Enter keywords or choose a filter to follow a search."));
         };
-        self.people.set_followed(&me, &search, follows)?;
+        self.accounts.lists.set_followed(&me, &search, follows)?;
         Ok(asked)
     }
 
     /// The latest videos from all searches that a user follows.
     pub async fn new_videos(&self, person: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
         let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
-        for (search, _) in self.people.followed(person)? {
+        for (search, _) in self.accounts.lists.followed(person)? {
             let mut asked = SearchQuery::read(Some(&search))?;
             asked.sort = Sort::Added;
             let found = self.search.find(asked.query(viewer), Page { skip: 0, limit: SHOWN }).await?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::http::HeaderMap;
-use horahora_accounts::PersonRow;
+use horahora_accounts::UserRow;
 use horahora_app::{
     comments::Community,
     moderation::{About, Moderation},
@@ -101,7 +101,7 @@ impl Reports {
         Ok((row, done))
     }
 
-    pub fn of_user(&self, person: &PersonRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
+    pub fn of_user(&self, person: &UserRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
         let mut all = self.moderation.reports()?;
         all.retain(|(_, row)| row.by == person.id);
         Ok(all)

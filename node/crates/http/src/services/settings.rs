@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_accounts::{HOUSE_PAGES, People};
+use horahora_accounts::{ABOUT_PAGES, Accounts};
 use horahora_app::config::{Config, settings};
 use horahora_archive::jobs::Jobs;
 use horahora_ledger::events::{Event, Events};
@@ -32,7 +32,7 @@ pub struct Settings {
     jobs: Jobs,
     events: Events,
     name: String,
-    people: People,
+    accounts: Accounts,
     rest: QuietHours,
 }
 
@@ -43,7 +43,7 @@ impl Settings {
             jobs: parts.jobs.clone(),
             events: parts.events.clone(),
             name: parts.name.clone(),
-            people: parts.people.clone(),
+            accounts: parts.accounts.clone(),
             rest: parts.rest.clone(),
         }
     }
@@ -75,7 +75,7 @@ impl Settings {
                 format!("A page can have at most {MAX_PAGE_BYTES} bytes."),
             ));
         }
-        self.people.set_page(name, text.trim()).await?;
+        self.accounts.about_pages.set(name, text.trim()).await?;
         Ok(ActionText::new(|| tr("did-page").with("name", name)))
     }
 
@@ -113,6 +113,6 @@ impl Settings {
 }
 
 pub fn known_page(name: &str) -> Result<(&'static str, &'static str), ApiError> {
-    let found = HOUSE_PAGES.into_iter().find(|(known, _)| *known == name);
+    let found = ABOUT_PAGES.into_iter().find(|(known, _)| *known == name);
     found.ok_or_else(|| ApiError::not_found("unknown-path", "The pages are about, terms and privacy."))
 }

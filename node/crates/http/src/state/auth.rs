@@ -7,7 +7,7 @@ use std::{
 };
 
 use axum::http::{HeaderMap, StatusCode, header};
-use horahora_accounts::{Login, LoginId, People, PersonRow, Rank};
+use horahora_accounts::{Accounts, Login, LoginId, Rank, UserRow};
 use horahora_app::services::visibility::Viewer;
 use horahora_system::identity;
 use subtle::ConstantTimeEq;
@@ -23,7 +23,7 @@ const LINKS: usize = 100;
 pub struct Auth {
     token: String,
     hosts: Vec<String>,
-    pub people: People,
+    pub accounts: Accounts,
     links: Mutex<BTreeSet<String>>,
 }
 
@@ -33,7 +33,7 @@ pub struct Who {
     /// Role. None without an account, or if the account is locked.
     pub rank: Option<Rank>,
     /// Account. An admin with the node's token or a login link may have none.
-    pub person: Option<PersonRow>,
+    pub person: Option<UserRow>,
     /// Whether the request has a token, either the node's or a user's.
     pub by_token: bool,
     /// Whether the token is read-only.
@@ -58,7 +58,7 @@ impl Who {
     }
 
     /// The account, if the request comes from a browser session. Some actions are too dangerous for a stolen token.
-    pub fn in_person(&self) -> Option<&PersonRow> {
+    pub fn in_person(&self) -> Option<&UserRow> {
         self.person.as_ref().filter(|_| !self.by_token)
     }
 }
@@ -66,8 +66,8 @@ impl Who {
 impl Auth {
     /// Creates the authentication with the node's token and the host names of the web interface.
     #[must_use]
-    pub fn new(token: String, hosts: Vec<String>, people: People) -> Self {
-        Self { token, hosts, people, links: Mutex::default() }
+    pub fn new(token: String, hosts: Vec<String>, accounts: Accounts) -> Self {
+        Self { token, hosts, accounts, links: Mutex::default() }
     }
 
     /// Creates a key for a login link. It works once.
@@ -91,15 +91,15 @@ impl Auth {
         if self.has_token(headers) {
             return self.node_admin();
         }
-        let token = |secret| Some((secret, Login::Token(self.people.token(secret).ok()??)));
-        let session = |secret| Some((secret, Login::Session(self.people.session(secret).ok()??)));
+        let token = |secret| Some((secret, Login::Token(self.accounts.tokens.find(secret).ok()??)));
+        let session = |secret| Some((secret, Login::Session(self.accounts.sessions.find(secret).ok()??)));
         let found = bearer(headers).and_then(token).or_else(|| cookie(headers, COOKIE).and_then(session));
         found.map(|(secret, login)| self.user_of(LoginId::of(secret), &login)).unwrap_or_default()
     }
 
     /// Identifies the user of a session or token by its ID. The caller must have proof that the ID is the sender's.
     pub(crate) fn who_has(&self, id: LoginId) -> Who {
-        match self.people.login(id) {
+        match self.accounts.login(id) {
             Ok(Some(login)) => self.user_of(id, &login),
             _ if id == LoginId::of(&self.token) => self.node_admin(),
             _ => Who::default(),
@@ -120,9 +120,9 @@ impl Auth {
             Login::Token(row) => (Some(row.person), Some(row.scope)),
             Login::Session(row) => (row.person, None),
         };
-        let person = account.and_then(|account| self.people.get(&account).ok().flatten());
+        let person = account.and_then(|account| self.accounts.get(&account).ok().flatten());
         let rank =
-            if account.is_some() { person.as_ref().and_then(PersonRow::allowed) } else { Some(Rank::Admin) };
+            if account.is_some() { person.as_ref().and_then(UserRow::allowed) } else { Some(Rank::Admin) };
         Who {
             rank: rank.map(|rank| scope.map_or(rank, |scope| rank.min(scope.rank))),
             person,
@@ -153,7 +153,7 @@ impl Auth {
     }
 
     /// The account of the sender.
-    pub fn me(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+    pub fn me(&self, headers: &HeaderMap) -> Result<UserRow, ApiError> {
         let message = "You need an account to do this. Create one at /sign-up.";
         self.who(headers)
             .person
@@ -162,7 +162,7 @@ impl Auth {
 
     /// The account of the sender, if the request comes from a browser session. A stolen token must not be able to create more
     /// tokens.
-    pub fn in_person(&self, headers: &HeaderMap) -> Result<PersonRow, ApiError> {
+    pub fn in_person(&self, headers: &HeaderMap) -> Result<UserRow, ApiError> {
         let message = "Log in with a browser to do this. A token is not enough.";
         let refused = || ApiError::new(StatusCode::FORBIDDEN, "session-needed", message);
         self.me(headers)?;

@@ -126,7 +126,7 @@ pub async fn revoked(state: Arc<AppState>, owner: Option<Owner>) {
 
 #[cfg(test)]
 mod tests {
-    use horahora_accounts::People;
+    use horahora_accounts::Accounts;
     use horahora_storage::db::Store;
 
     use super::*;
@@ -134,7 +134,8 @@ mod tests {
     #[test]
     fn a_pass_opens_one_video_for_one_purpose_until_its_last_day() {
         let dir = tempfile::tempdir().unwrap();
-        let auth = Auth::new("secret".to_owned(), Vec::new(), People::new(Store::open(dir.path()).unwrap()));
+        let auth =
+            Auth::new("secret".to_owned(), Vec::new(), Accounts::new(Store::open(dir.path()).unwrap()));
         let passes = Passes::new(&NodeKey::from_secret(&[1; 32]));
         let owner = auth.who_has(LoginId::of("secret")).owner().unwrap();
         let [video, other]: [VideoId; 2] = ["a:1", "a:2"].map(|id| id.parse().unwrap());

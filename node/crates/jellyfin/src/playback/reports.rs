@@ -6,7 +6,7 @@ use axum::{
     extract::{ConnectInfo, Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{Playback, Shelf};
+use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
     apps::{query::Params, videos::app_video},
     auth::client::client,
@@ -112,7 +112,7 @@ async fn played(state: &AppState, asker: &AppUser, sender: Sender, id: &str, at_
     if at_ms.is_some_and(|at| asker.repeats(&headers, &video.id, at)) {
         return Ok(StatusCode::NO_CONTENT);
     }
-    let before = state.people.progress(asker.me(), &video.id)?;
+    let before = state.accounts.positions.get(asker.me(), &video.id)?;
     // Marks also set the time, but no position.
     let is_new = before.is_none_or(|before| {
         clock::now().ms_since(before.at) > PAUSE_MS || (before.position_ms == 0 && !before.watched)
@@ -120,12 +120,15 @@ async fn played(state: &AppState, asker: &AppUser, sender: Sender, id: &str, at_
     if is_new {
         state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
     }
-    if is_new || !state.people.is_on(asker.me(), Shelf::History, &video.id)? {
-        state.people.put_on(asker.me(), Shelf::History, &video.id)?;
+    if is_new || !state.accounts.lists.contains(asker.me(), PersonalList::History, &video.id)? {
+        state.accounts.lists.add(asker.me(), PersonalList::History, &video.id)?;
     }
     let position_ms = at_ms.unwrap_or(video.duration_ms);
     let (video, duration_ms) = (video.id, video.duration_ms);
     // While the user's history is paused, nothing is saved.
-    state.people.play(asker.me(), &[Playback { video, position_ms, duration_ms, at: clock::now() }])?;
+    state
+        .accounts
+        .positions
+        .play(asker.me(), &[Playback { video, position_ms, duration_ms, at: clock::now() }])?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -51,7 +51,8 @@ fn add_files(
     files: Vec<File>,
     unpacker: &Unpacker,
 ) -> Result<String, ApiError> {
-    let (mut import, mut all) = (HistoryImport::new(state.people.clone(), person)?, HistoryNotes::default());
+    let (mut import, mut all) =
+        (HistoryImport::new(state.accounts.clone(), person)?, HistoryNotes::default());
     for file in files {
         let notes = import_history(file, unpacker, &mut |entry| {
             import.add(entry, |video| state.catalogue.video(video).is_ok_and(|row| row.is_some()))

@@ -7,18 +7,20 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use horahora_protocol::{Timestamp, VideoId};
 use serde::Deserialize;
 
-use super::{AccountSource, ListChange, People, PeopleError, PersonRow, Progress, SETTINGS_EACH, Shelf};
+use super::{
+    AccountError, AccountSource, Accounts, ListChange, PersonalList, Progress, SETTINGS_EACH, UserRow,
+};
 
 /// Maximum number of searches and lists that are imported. No node allows more per user.
-const SEARCHES: usize = 1_000;
-const LISTS: usize = 100;
+const MAX_SEARCHES: usize = 1_000;
+const MAX_PLAYLISTS: usize = 100;
 
 /// The imported parts of an account that another node exported.
 #[derive(Deserialize)]
 pub struct AccountExport {
     secret_key: Option<String>,
     #[serde(default)]
-    shelves: Shelves,
+    shelves: PersonalLists,
     #[serde(default)]
     lists: Vec<List>,
     #[serde(default)]
@@ -33,7 +35,7 @@ impl std::fmt::Debug for AccountExport {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Shelves {
+struct PersonalLists {
     favourites: Vec<Item>,
     later: Vec<Item>,
     history: Vec<Item>,
@@ -72,65 +74,61 @@ impl AccountExport {
     ///
     /// # Errors
     /// If the text is not an exported account.
-    pub fn read(json: &[u8]) -> Result<Self, PeopleError> {
-        serde_json::from_slice(json).map_err(|_| PeopleError::NotAnExport)
+    pub fn read(json: &[u8]) -> Result<Self, AccountError> {
+        serde_json::from_slice(json).map_err(|_| AccountError::NotAnExport)
     }
 
-    fn secret(&self) -> Result<[u8; 32], PeopleError> {
-        let secret = self.secret_key.as_ref().ok_or(PeopleError::NotAnExport)?;
-        let secret = HEXLOWER_PERMISSIVE.decode(secret.as_bytes()).map_err(|_| PeopleError::NotAnExport)?;
-        secret.try_into().map_err(|_| PeopleError::NotAnExport)
+    fn secret(&self) -> Result<[u8; 32], AccountError> {
+        let secret = self.secret_key.as_ref().ok_or(AccountError::NotAnExport)?;
+        let secret = HEXLOWER_PERMISSIVE.decode(secret.as_bytes()).map_err(|_| AccountError::NotAnExport)?;
+        secret.try_into().map_err(|_| AccountError::NotAnExport)
     }
-}
 
-impl People {
-    /// Creates an account with the key, lists and favourites of an exported one.
+    /// Creates an account with the key, lists, favourites and searches. Those above the limits of this node are skipped.
     ///
     /// # Errors
     /// The same as for a new account. Also if the account already exists.
-    pub async fn move_in(
-        &self,
+    pub async fn import(
+        self,
+        accounts: &Accounts,
         name: &str,
         password: &str,
-        door: AccountSource<'_>,
-        export: AccountExport,
-    ) -> Result<PersonRow, PeopleError> {
-        let person = self.create(name, password, door, export.secret()?).await?;
-        self.import(&person, export).await?;
-        Ok(person)
-    }
-
-    /// Imports lists, favourites and searches. Those above the limits of this node are skipped.
-    async fn import(&self, person: &PersonRow, export: AccountExport) -> Result<(), PeopleError> {
-        let fits = |done: Result<(), PeopleError>| match done {
-            Err(PeopleError::Store(error)) => Err(PeopleError::Store(error)),
+        source: AccountSource<'_>,
+    ) -> Result<UserRow, AccountError> {
+        let user = accounts.create(name, password, source, self.secret()?).await?;
+        let fits = |done: Result<(), AccountError>| match done {
+            Err(AccountError::Store(error)) => Err(AccountError::Store(error)),
             Ok(()) | Err(_) => Ok(()),
         };
-        let Shelves { favourites, later, history, history_paused, progress, searches } = export.shelves;
-        let shelves = [(Shelf::Favourites, favourites), (Shelf::Later, later), (Shelf::History, history)];
-        for (shelf, items) in shelves {
+        let PersonalLists { favourites, later, history, history_paused, progress, searches } = self.shelves;
+        let lists = [
+            (PersonalList::Favourites, favourites),
+            (PersonalList::Later, later),
+            (PersonalList::History, history),
+        ];
+        for (list, items) in lists {
             let items: Vec<_> = items.into_iter().map(|item| (item.video, item.at)).collect();
-            self.fill(&person.id, shelf, &items)?;
+            accounts.lists.fill(&user.id, list, &items)?;
         }
         let progress: Vec<_> = progress.into_iter().map(|item| (item.video, item.progress)).collect();
         {
-            let _changing = self.store.changing();
-            self.put_progress(&person.id, &progress)?;
+            let _changing = accounts.store.changing();
+            accounts.positions.put(&user.id, &progress)?;
         }
-        self.set_paused(&person.id, history_paused)?;
-        for search in searches.into_iter().take(SEARCHES) {
-            fits(self.set_followed(&person.id, &search, true))?;
+        accounts.lists.set_paused(&user.id, history_paused)?;
+        for search in searches.into_iter().take(MAX_SEARCHES) {
+            fits(accounts.lists.set_followed(&user.id, &search, true))?;
         }
-        let lists = export.lists.into_iter().take(LISTS).collect::<Vec<_>>();
+        let lists = self.lists.into_iter().take(MAX_PLAYLISTS).collect::<Vec<_>>();
         for List { name, about, public, videos } in lists.into_iter().rev() {
             let (name, about, public, videos) = (Some(name), Some(about), Some(public), Some(videos));
             let list = ListChange { name, about, public, videos, ..ListChange::default() };
-            fits(self.make_list(person, list).await.map(|_| ()))?;
+            fits(accounts.playlists.create(&user, list).await.map(|_| ()))?;
         }
-        for (name, text) in export.app_settings.iter().take(SETTINGS_EACH) {
-            self.set_app_settings(&person.id, name, text)?;
+        for (name, text) in self.app_settings.iter().take(SETTINGS_EACH) {
+            accounts.app_settings.set(&user.id, name, text)?;
         }
-        Ok(())
+        Ok(user)
     }
 }
 
@@ -144,7 +142,7 @@ mod tests {
     #[tokio::test]
     async fn an_account_is_imported_once_with_its_key_and_lists() {
         let dir = tempfile::tempdir().unwrap();
-        let people = People::new(Store::open(dir.path()).unwrap());
+        let accounts = Accounts::new(Store::open(dir.path()).unwrap());
         let secret = "07".repeat(32);
         let export = format!(
             r#"{{"id": "x", "secret_key": "{secret}", "rank": "admin",
@@ -156,7 +154,7 @@ mod tests {
         );
         let enter = async |name: &str| {
             let export = AccountExport::read(export.as_bytes()).unwrap();
-            people.move_in(name, "correct horse", AccountSource::Operator(Rank::Viewer), export).await
+            export.import(&accounts, name, "correct horse", AccountSource::Operator(Rank::Viewer)).await
         };
         let ada = enter("ada").await.unwrap();
         assert_eq!(
@@ -164,19 +162,19 @@ mod tests {
             ([7; 32], Rank::Viewer),
             "the role is decided by this node"
         );
-        let favourites = people.shelf(&ada.id, Shelf::Favourites).unwrap();
+        let favourites = accounts.lists.videos(&ada.id, PersonalList::Favourites).unwrap();
         assert_eq!(
             favourites.iter().map(|(id, _)| id.as_str()).collect::<Vec<_>>(),
             ["niconico:sm2", "niconico:sm1"]
         );
-        assert_eq!(people.shelf(&ada.id, Shelf::Later).unwrap().len(), 1);
-        let (video, progress) = people.unfinished(&ada.id).unwrap().remove(0);
+        assert_eq!(accounts.lists.videos(&ada.id, PersonalList::Later).unwrap().len(), 1);
+        let (video, progress) = accounts.positions.unfinished(&ada.id).unwrap().remove(0);
         assert_eq!((video.as_str(), progress.position_ms, progress.watched), ("niconico:sm1", 40_000, true));
-        assert!(people.is_paused(&ada.id).unwrap());
-        assert!(people.follows(&ada.id, "q=piano").unwrap());
-        assert_eq!(people.lists(&ada.id).unwrap()[0].1.videos.len(), 1);
-        assert_eq!(people.app_settings(&ada.id, "home").unwrap().as_deref(), Some("[1]"));
-        assert!(matches!(enter("bob").await, Err(PeopleError::Here)));
-        assert!(matches!(AccountExport::read(b"[]"), Err(PeopleError::NotAnExport)));
+        assert!(accounts.lists.is_paused(&ada.id).unwrap());
+        assert!(accounts.lists.follows(&ada.id, "q=piano").unwrap());
+        assert_eq!(accounts.playlists.owned_by(&ada.id).unwrap()[0].1.videos.len(), 1);
+        assert_eq!(accounts.app_settings.get(&ada.id, "home").unwrap().as_deref(), Some("[1]"));
+        assert!(matches!(enter("bob").await, Err(AccountError::Here)));
+        assert!(matches!(AccountExport::read(b"[]"), Err(AccountError::NotAnExport)));
     }
 }

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use axum::http::HeaderMap;
-use horahora_accounts::{AccountExport, AccountSource, People, PeopleError, PersonRow, Rank, Scope};
+use horahora_accounts::{AccountError, AccountExport, AccountSource, Accounts, Rank, Scope, UserRow};
 use horahora_protocol::NodeId;
 use horahora_storage::db::Store;
 use serde::Deserialize;
@@ -40,15 +40,15 @@ pub struct NewToken {
 
 /// Creates accounts and logs their users in and out.
 #[derive(Debug, Clone)]
-pub struct Accounts {
+pub struct Logins {
     auth: Arc<Auth>,
-    people: People,
+    accounts: Accounts,
     store: Store,
 }
 
-impl Accounts {
+impl Logins {
     pub fn new(parts: &NodeParts) -> Self {
-        Self { auth: Arc::clone(&parts.auth), people: parts.people.clone(), store: parts.store.clone() }
+        Self { auth: Arc::clone(&parts.auth), accounts: parts.accounts.clone(), store: parts.store.clone() }
     }
 
     /// Creates an account and logs its owner in. Returns both the account and the session cookie.
@@ -56,7 +56,7 @@ impl Accounts {
         &self,
         typed: &Credentials,
         headers: &HeaderMap,
-    ) -> Result<(PersonRow, String), ApiError> {
+    ) -> Result<(UserRow, String), ApiError> {
         let who = self.auth.who(headers);
         let operates = who.rank >= Some(Rank::Admin) && who.person.is_none();
         let door =
@@ -64,21 +64,23 @@ impl Accounts {
         let luggage =
             typed.account.as_ref().map(|account| AccountExport::read(account.to_string().as_bytes()));
         let person = match (luggage.transpose()?, door) {
-            (Some(luggage), door) => self.people.move_in(&typed.name, &typed.password, door, luggage).await?,
+            (Some(luggage), door) => {
+                luggage.import(&self.accounts, &typed.name, &typed.password, door).await?
+            }
             (None, AccountSource::Operator(rank)) => {
-                self.people.make(&typed.name, &typed.password, rank).await?
+                self.accounts.make(&typed.name, &typed.password, rank).await?
             }
             (None, AccountSource::SignUp(code)) => {
-                self.people.sign_up(&typed.name, &typed.password, code).await?
+                self.accounts.sign_up(&typed.name, &typed.password, code).await?
             }
         };
         let cookie = self.start_session(&person, headers).await?;
         Ok((person, cookie))
     }
 
-    pub async fn remove(&self, person: &PersonRow, password: &str, from: &str) -> Result<(), PeopleError> {
-        self.people.log_in(&person.name, password, from).await?;
-        self.people.remove(&person.id).await
+    pub async fn remove(&self, person: &UserRow, password: &str, from: &str) -> Result<(), AccountError> {
+        self.accounts.log_in(&person.name, password, from).await?;
+        self.accounts.remove(&person.id).await
     }
 
     pub async fn log_in(
@@ -86,9 +88,9 @@ impl Accounts {
         typed: &Credentials,
         from: &SocketAddr,
         headers: &HeaderMap,
-    ) -> Result<(PersonRow, String), ApiError> {
+    ) -> Result<(UserRow, String), ApiError> {
         let person = self
-            .people
+            .accounts
             .log_in(&typed.name, &typed.password, &client::client(from.ip(), headers).to_string())
             .await?;
         let cookie = self.start_session(&person, headers).await?;
@@ -96,24 +98,24 @@ impl Accounts {
     }
 
     /// Starts a session and ends the previous one, so that an old cookie cannot be taken over.
-    async fn start_session(&self, person: &PersonRow, headers: &HeaderMap) -> Result<String, ApiError> {
+    async fn start_session(&self, person: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
         if let Some(old) = auth::cookie(headers, auth::COOKIE) {
-            self.people.end_session(old).await?;
+            self.accounts.sessions.end(old).await?;
         }
-        let secret = self.people.open_session(Some(person), agent(headers)).await?;
+        let secret = self.accounts.sessions.open(Some(person), agent(headers)).await?;
         Ok(session_cookie(&secret, headers))
     }
 
     /// Starts a new session for a person who just changed their password.
-    pub async fn restart_session(&self, person: &PersonRow, headers: &HeaderMap) -> Result<String, ApiError> {
-        let person = self.people.get(&person.id)?.ok_or(PeopleError::Unknown)?;
+    pub async fn restart_session(&self, person: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
+        let person = self.accounts.get(&person.id)?.ok_or(AccountError::Unknown)?;
         self.start_session(&person, headers).await
     }
 
     /// Ends the session and returns the cookie that removes it from the browser.
     pub async fn end_session(&self, headers: &HeaderMap) -> Result<String, ApiError> {
         if let Some(secret) = auth::cookie(headers, auth::COOKIE) {
-            self.people.end_session(secret).await?;
+            self.accounts.sessions.end(secret).await?;
         }
         Ok(session_cookie("", headers))
     }
@@ -129,7 +131,7 @@ impl Accounts {
             return Err(bad_invitation());
         }
         let by = self.auth.who(headers).person.map(|person| person.id);
-        let code = self.people.invite(read_rank(rank)?, uses, days, by)?;
+        let code = self.accounts.invitations.create(read_rank(rank)?, uses, days, by)?;
         self.store.durable().await?;
         Ok(code)
     }
@@ -146,14 +148,15 @@ impl Accounts {
             }
         };
         Ok(self
-            .people
-            .make_token(&me, &wanted.name, scope, wanted.days.unwrap_or(DEFAULT_TOKEN_DAYS))
+            .accounts
+            .tokens
+            .create(&me, &wanted.name, scope, wanted.days.unwrap_or(DEFAULT_TOKEN_DAYS))
             .await?)
     }
 }
 
 pub fn person_id(text: &str) -> Result<NodeId, ApiError> {
-    text.parse().map_err(|_| PeopleError::Unknown.into())
+    text.parse().map_err(|_| AccountError::Unknown.into())
 }
 
 pub fn read_rank(name: &str) -> Result<Rank, ApiError> {

@@ -3,22 +3,22 @@
 use data_encoding::HEXLOWER;
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::{Batch, Store, StoreError},
     tables::{LISTS, ListRow, SHELVES},
 };
 use horahora_system::clock;
 
 use super::{
-    People, PeopleError, PersonRow,
-    shelves::{LISTS_OF, row_key},
+    AccountError, UserRow,
+    personal_lists::{PLAYLISTS, latest_first, row_key},
 };
 
-/// Maximum number of lists per user.
-const LISTS_OF_ONE: usize = 100;
-/// Maximum number of videos per list.
-const VIDEOS: usize = 1_000;
-const NAME: usize = 100;
-const ABOUT: usize = 2_000;
+/// Per user.
+const MAX_PLAYLISTS: usize = 100;
+/// Per playlist.
+const MAX_VIDEOS: usize = 1_000;
+const MAX_NAME_CHARS: usize = 100;
+const MAX_ABOUT_CHARS: usize = 2_000;
 
 /// A change of a list. Fields that are `None` stay unchanged.
 #[derive(Debug, Clone, Default)]
@@ -39,17 +39,23 @@ pub struct ListChange {
     pub videos: Option<Vec<VideoId>>,
 }
 
-impl People {
+/// The playlists of all users.
+#[derive(Debug, Clone)]
+pub struct Playlists {
+    pub(super) store: Store,
+}
+
+impl Playlists {
     /// Creates a list and returns its ID.
     ///
     /// # Errors
     /// If the list has no name, or the user has too many lists.
-    pub async fn make_list(&self, owner: &PersonRow, change: ListChange) -> Result<String, PeopleError> {
+    pub async fn create(&self, owner: &UserRow, change: ListChange) -> Result<String, AccountError> {
         let id = HEXLOWER.encode(&clock::random::<8>());
         {
             let _changing = self.store.changing();
-            if self.lists(&owner.id)?.len() >= LISTS_OF_ONE {
-                return Err(PeopleError::ManyLists(LISTS_OF_ONE));
+            if self.owned_by(&owner.id)?.len() >= MAX_PLAYLISTS {
+                return Err(AccountError::ManyLists(MAX_PLAYLISTS));
             }
             let row = ListRow {
                 owner: owner.id,
@@ -60,7 +66,7 @@ impl People {
                 videos: Vec::new(),
                 at: clock::now(),
             };
-            self.put_list(&id, &changed(row, change)?)?;
+            self.put(&id, &changed(row, change)?)?;
         }
         self.store.durable().await?;
         Ok(id)
@@ -70,15 +76,15 @@ impl People {
     ///
     /// # Errors
     /// If the list does not exist or is not visible.
-    pub fn list(&self, id: &str, seen_by: Option<&NodeId>) -> Result<ListRow, PeopleError> {
+    pub fn get(&self, id: &str, seen_by: Option<&NodeId>) -> Result<ListRow, AccountError> {
         let row = self.store.get(&LISTS, id.as_bytes())?;
-        row.filter(|row| row.public || seen_by == Some(&row.owner)).ok_or(PeopleError::UnknownList)
+        row.filter(|row| row.public || seen_by == Some(&row.owner)).ok_or(AccountError::UnknownList)
     }
 
     /// The lists of a user, last changed first.
-    pub fn lists(&self, owner: &NodeId) -> Result<Vec<(String, ListRow)>, StoreError> {
+    pub fn owned_by(&self, owner: &NodeId) -> Result<Vec<(String, ListRow)>, StoreError> {
         let mut all = Vec::new();
-        for (id, _) in self.latest_first(owner, LISTS_OF)? {
+        for (id, _) in latest_first(&self.store, owner, PLAYLISTS)? {
             if let Some(row) = self.store.get(&LISTS, id.as_bytes())? {
                 all.push((id, row));
             }
@@ -90,16 +96,16 @@ impl People {
     ///
     /// # Errors
     /// If the list belongs to another user, or the change is invalid.
-    pub async fn change_list(
+    pub async fn change(
         &self,
         owner: &NodeId,
         id: &str,
         change: ListChange,
-    ) -> Result<ListRow, PeopleError> {
+    ) -> Result<ListRow, AccountError> {
         let row = {
             let _changing = self.store.changing();
-            let row = changed(self.own_list(owner, id)?, change)?;
-            self.put_list(id, &row)?;
+            let row = changed(self.get_own(owner, id)?, change)?;
+            self.put(id, &row)?;
             row
         };
         self.store.durable().await?;
@@ -110,51 +116,51 @@ impl People {
     ///
     /// # Errors
     /// If the list belongs to another user.
-    pub fn remove_list(&self, owner: &NodeId, id: &str) -> Result<(), PeopleError> {
+    pub fn remove(&self, owner: &NodeId, id: &str) -> Result<(), AccountError> {
         let _changing = self.store.changing();
-        self.own_list(owner, id)?;
+        self.get_own(owner, id)?;
         let mut batch = Batch::default();
         forget(owner, id, &mut batch);
         Ok(self.store.write(batch)?)
     }
 
-    pub(super) fn clear_lists(&self, owner: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
-        self.lists(owner)?.iter().for_each(|(id, _)| forget(owner, id, batch));
+    pub(super) fn clear(&self, owner: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {
+        self.owned_by(owner)?.iter().for_each(|(id, _)| forget(owner, id, batch));
         Ok(())
     }
 
-    fn own_list(&self, owner: &NodeId, id: &str) -> Result<ListRow, PeopleError> {
+    fn get_own(&self, owner: &NodeId, id: &str) -> Result<ListRow, AccountError> {
         let row: Option<ListRow> = self.store.get(&LISTS, id.as_bytes())?;
-        row.filter(|row| row.owner == *owner).ok_or(PeopleError::UnknownList)
+        row.filter(|row| row.owner == *owner).ok_or(AccountError::UnknownList)
     }
 
-    fn put_list(&self, id: &str, row: &ListRow) -> Result<(), StoreError> {
+    fn put(&self, id: &str, row: &ListRow) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.put(&LISTS, id.as_bytes(), row);
-        batch.put(&SHELVES, &row_key(&row.owner, LISTS_OF, id.as_bytes()), &row.at);
+        batch.put(&SHELVES, &row_key(&row.owner, PLAYLISTS, id.as_bytes()), &row.at);
         self.store.write(batch)
     }
 }
 
 fn forget(owner: &NodeId, id: &str, batch: &mut Batch) {
     batch.remove(&LISTS, id.as_bytes());
-    batch.remove(&SHELVES, &row_key(owner, LISTS_OF, id.as_bytes()));
+    batch.remove(&SHELVES, &row_key(owner, PLAYLISTS, id.as_bytes()));
 }
 
-fn changed(mut row: ListRow, change: ListChange) -> Result<ListRow, PeopleError> {
+fn changed(mut row: ListRow, change: ListChange) -> Result<ListRow, AccountError> {
     if let Some(name) = change.name {
-        row.name = cut(&name, NAME);
+        row.name = cut(&name, MAX_NAME_CHARS);
     }
     if row.name.is_empty() {
-        return Err(PeopleError::ListName);
+        return Err(AccountError::ListName);
     }
     if let Some(about) = change.about {
-        row.about = cut(&about, ABOUT);
+        row.about = cut(&about, MAX_ABOUT_CHARS);
     }
     row.public = change.public.unwrap_or(row.public);
     if let Some(videos) = change.videos {
-        if videos.len() > VIDEOS {
-            return Err(PeopleError::Full(VIDEOS));
+        if videos.len() > MAX_VIDEOS {
+            return Err(AccountError::Full(MAX_VIDEOS));
         }
         row.videos = Vec::new();
         for video in videos {
@@ -178,8 +184,8 @@ fn changed(mut row: ListRow, change: ListChange) -> Result<ListRow, PeopleError>
     {
         row.videos.push(video);
     }
-    if row.videos.len() > VIDEOS {
-        return Err(PeopleError::Full(VIDEOS));
+    if row.videos.len() > MAX_VIDEOS {
+        return Err(AccountError::Full(MAX_VIDEOS));
     }
     row.at = clock::now();
     Ok(row)
@@ -191,22 +197,20 @@ fn cut(text: &str, letters: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use horahora_storage::db::Store;
-
     use super::*;
-    use crate::Rank;
+    use crate::{Accounts, Rank};
 
     #[tokio::test]
     async fn lists_keep_their_order_and_belong_to_one_user() {
         let dir = tempfile::tempdir().unwrap();
-        let people = People::new(Store::open(dir.path()).unwrap());
-        let ada = people.make("ada", "correct horse", Rank::Viewer).await.unwrap();
-        let bob = people.make("bob", "correct horse", Rank::Admin).await.unwrap();
+        let accounts = Accounts::new(Store::open(dir.path()).unwrap());
+        let ada = accounts.make("ada", "correct horse", Rank::Viewer).await.unwrap();
+        let bob = accounts.make("bob", "correct horse", Rank::Admin).await.unwrap();
         let video = |number: usize| format!("niconico:sm{number}").parse::<VideoId>().unwrap();
         let named = |name: &str| ListChange { name: Some(name.to_owned()), ..ListChange::default() };
-        assert!(matches!(people.make_list(&ada, named(" ")).await, Err(PeopleError::ListName)));
-        let id = people.make_list(&ada, named("組曲")).await.unwrap();
-        let change = |change: ListChange| people.change_list(&ada.id, &id, change);
+        assert!(matches!(accounts.playlists.create(&ada, named(" ")).await, Err(AccountError::ListName)));
+        let id = accounts.playlists.create(&ada, named("組曲")).await.unwrap();
+        let change = |change: ListChange| accounts.playlists.change(&ada.id, &id, change);
         for number in [1, 2, 3, 1] {
             change(ListChange { add: Some(video(number)), ..ListChange::default() }).await.unwrap();
         }
@@ -218,16 +222,16 @@ mod tests {
         assert_eq!(change(shift(1, -99)).await.unwrap().videos[0], video(1));
         change(ListChange { drop: Some(video(3)), ..ListChange::default() }).await.unwrap();
 
-        assert!(matches!(people.list(&id, Some(&bob.id)), Err(PeopleError::UnknownList)));
-        let stranger = people.change_list(&bob.id, &id, named("mine")).await;
-        assert!(matches!(stranger, Err(PeopleError::UnknownList)));
+        assert!(matches!(accounts.playlists.get(&id, Some(&bob.id)), Err(AccountError::UnknownList)));
+        let stranger = accounts.playlists.change(&bob.id, &id, named("mine")).await;
+        assert!(matches!(stranger, Err(AccountError::UnknownList)));
         change(ListChange { public: Some(true), ..ListChange::default() }).await.unwrap();
-        assert_eq!(people.list(&id, None).unwrap().videos, [video(1), video(2)]);
-        let many = (0..=VIDEOS).map(video).collect();
+        assert_eq!(accounts.playlists.get(&id, None).unwrap().videos, [video(1), video(2)]);
+        let many = (0..=MAX_VIDEOS).map(video).collect();
         let full = change(ListChange { videos: Some(many), ..ListChange::default() }).await;
-        assert!(matches!(full, Err(PeopleError::Full(_))));
+        assert!(matches!(full, Err(AccountError::Full(_))));
 
-        people.remove(&ada.id).await.unwrap();
-        assert!(matches!(people.list(&id, None), Err(PeopleError::UnknownList)));
+        accounts.remove(&ada.id).await.unwrap();
+        assert!(matches!(accounts.playlists.get(&id, None), Err(AccountError::UnknownList)));
     }
 }

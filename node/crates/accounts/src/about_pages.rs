@@ -1,0 +1,37 @@
+//! The pages about this node that admins write.
+
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::PAGES,
+};
+
+/// Names and titles of the pages.
+pub const ABOUT_PAGES: [(&str, &str); 3] = [("about", "About"), ("terms", "Terms"), ("privacy", "Privacy")];
+
+/// The texts of the [`ABOUT_PAGES`].
+#[derive(Debug, Clone)]
+pub struct AboutPages {
+    pub(super) store: Store,
+}
+
+impl AboutPages {
+    /// The text of a page that admins wrote. None for the default text.
+    pub fn get(&self, name: &str) -> Result<Option<String>, StoreError> {
+        self.store.get(&PAGES, page_key(name).as_bytes())
+    }
+
+    /// Sets the text of a page. An empty text restores the default one.
+    pub async fn set(&self, name: &str, text: &str) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        match text.is_empty() {
+            true => batch.remove(&PAGES, page_key(name).as_bytes()),
+            false => batch.put(&PAGES, page_key(name).as_bytes(), &text.to_owned()),
+        }
+        self.store.write(batch)?;
+        self.store.durable().await
+    }
+}
+
+fn page_key(name: &str) -> String {
+    format!("page/{name}")
+}
