@@ -536,7 +536,7 @@ fn watch_network(announcer: &DhtAnnouncer, catalogue: &Catalogue, jobs: &Jobs, n
     horahora_net::announce(announcer.clone(), net.clone(), tasks);
     let catalogue = catalogue.clone();
     tasks.spawn("provide-all", async move {
-        if let Err(error) = catalogue.announce_all().await {
+        if let Err(error) = catalogue.announcer.announce_all().await {
             tracing::error!("could not announce this node's videos to the network: {error}");
         }
     });

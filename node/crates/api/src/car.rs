@@ -75,8 +75,8 @@ async fn roots(state: &AppState, viewer: Viewer, raw: Option<&str>) -> Result<Ve
     };
     let mut roots = Vec::new();
     for video in videos.iter().filter(|video| state.videos.check_taken_down(video).is_ok()) {
-        for manifest in state.catalogue.different_copies(video)? {
-            if state.catalogue.holding(&manifest)?.is_whole() {
+        for manifest in state.catalogue.captures.different_copies(video)? {
+            if state.catalogue.holdings.get(&manifest)?.is_whole() {
                 roots.push(manifest);
             }
         }

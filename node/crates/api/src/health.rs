@@ -124,7 +124,7 @@ fn scrubbed(state: &AppState, round: &Round) -> Scrubbed {
         ended: round.ended.map(|at| at.0),
         blobs: round.blobs,
         bytes: round.bytes,
-        of_bytes: state.catalogue.totals().bytes,
+        of_bytes: state.catalogue.holdings.totals().bytes,
         healed: round.healed,
         swept: round.swept,
         lost: lost.collect(),

@@ -24,7 +24,7 @@ pub(super) async fn holders_for(
 
 /// The copy on this node: `whole`, `part` or `none`.
 pub(super) fn held(state: &AppState, row: &VideoRow) -> Result<&'static str, ApiError> {
-    let held = row.manifest.map(|cid| state.catalogue.holding(&cid)).transpose()?;
+    let held = row.manifest.map(|cid| state.catalogue.holdings.get(&cid)).transpose()?;
     Ok(match (held, &row.capture) {
         (Some(held), _) if held.is_whole() => "whole",
         (Some(held), _) if held.blobs > 0 => "part",

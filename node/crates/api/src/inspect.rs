@@ -87,7 +87,7 @@ fn estimate(state: &AppState, url: &str, found: &LinkInfo) -> Option<Estimate> {
         return None;
     }
     let lengths: Vec<f64> = found.first.iter().filter_map(|item| item.duration_s).collect();
-    let held = state.catalogue.totals();
+    let held = state.catalogue.holdings.totals();
     let each = if lengths.is_empty() {
         if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO }
     } else {

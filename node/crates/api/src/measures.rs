@@ -32,7 +32,7 @@ pub(crate) async fn list(State(state): Shared) -> Result<Json<Measures>, ApiErro
             words: list.words as u64,
         });
     }
-    let standings = state.catalogue.standings();
+    let standings = state.catalogue.measures();
     let standing = standings.all().into_iter().map(Into::into).collect();
     Ok(Json(Measures { threshold: standings.threshold()?, lists, standing }))
 }

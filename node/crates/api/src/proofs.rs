@@ -44,10 +44,10 @@ pub(crate) async fn holders(
 
 /// Connected nodes with a copy, and offline members that had reported one.
 async fn all_holders(state: &AppState, row: &VideoRow) -> Result<Vec<HolderState>, ApiError> {
-    let keepers = state.catalogue.keepers(row)?;
+    let keepers = state.catalogue.holders(row)?;
     let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
     if let Some(manifest) = row.manifest {
-        let of = state.catalogue.holding(&manifest)?;
+        let of = state.catalogue.holdings.get(&manifest)?;
         if of.blobs > 0 {
             whole.insert(state.key.node_id(), of.is_whole());
         }

@@ -183,7 +183,7 @@ impl Cleanup {
 
     fn consider(&self, video: VideoRow, facts: &Facts, plan: &mut Plan) -> Result<(), StoreError> {
         let Some(manifest) = video.manifest.filter(|_| video.state == State::Done) else { return Ok(()) };
-        let held = self.catalogue.holding(&manifest)?;
+        let held = self.catalogue.holdings.get(&manifest)?;
         if !held.is_whole() || facts.busy.contains(&video.id) {
             return Ok(());
         }
@@ -232,11 +232,15 @@ impl Cleanup {
         }
         let days = rules.unwatched_days?;
         // A new revision, such as one with preview images, does not make a video new.
-        let revisions =
-            video.capture.and_then(|capture| self.catalogue.revisions(&capture).ok()).unwrap_or_default();
-        let stored =
-            revisions.iter().map(|revision| self.catalogue.here_since(revision)).filter(|since| *since > 0);
-        let since = stored.fold(self.catalogue.here_since(manifest), i64::min);
+        let revisions = video
+            .capture
+            .and_then(|capture| self.catalogue.captures.revisions(&capture).ok())
+            .unwrap_or_default();
+        let stored = revisions
+            .iter()
+            .map(|revision| self.catalogue.holdings.since(revision))
+            .filter(|since| *since > 0);
+        let since = stored.fold(self.catalogue.holdings.since(manifest), i64::min);
         let here = Timestamp(u64::try_from(since).unwrap_or_default() * 1_000);
         let past = days_since(watched.unwrap_or_default().max(here));
         (past >= u64::from(days)).then_some(Why::Unwatched(past))

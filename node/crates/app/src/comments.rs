@@ -122,7 +122,7 @@ impl Community {
     /// If the text is invalid or the post could not be published.
     pub async fn say(&self, person: &UserRow, video: &VideoRow, what: What) -> Result<Cid, CommunityError> {
         check(&what)?;
-        if let Some(standing) = self.catalogue.standings().of_person(&person.id)
+        if let Some(standing) = self.catalogue.measures().of_person(&person.id)
             && !matches!(what, What::Erase { .. })
         {
             return Err(CommunityError::Silenced(standing.reason));

@@ -255,7 +255,7 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<us
             let mut tx = Transaction::begin(store);
             tx.put(&CAPTURES, &key, &row);
             if let Some(mut video) = catalogue.video(&row.video)? {
-                catalogue.show(&mut video, &mut tx)?;
+                catalogue.captures.show(&mut video, &mut tx)?;
                 tx.put_video(&video);
             }
             tx.commit()?;
@@ -264,7 +264,7 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<us
         if let Ok(block) = blobs.read_verified(*last).await
             && let Ok(manifest) = Manifest::decode(&block)
         {
-            let held = catalogue.count(*last, &manifest)?;
+            let held = catalogue.holdings.count(*last, &manifest)?;
             let id = row.video.as_str().as_bytes();
             if held.blobs == 0 && held.of_blobs > 0 && store.get(&DROPPED, id)?.is_none() {
                 // The video was deleted on this node and must not be fetched again automatically.

@@ -182,7 +182,7 @@ impl Audience {
         }
         if wanted.is_empty() {
             // A rebuilt database knows only the groups of the captures.
-            wanted.extend(self.catalogue.own_captures(video)?.into_iter().flat_map(|(_, row)| row.groups));
+            wanted.extend(self.catalogue.captures.own(video)?.into_iter().flat_map(|(_, row)| row.groups));
         }
         if wanted.is_empty() {
             wanted.push(self.feeds.home());
@@ -241,7 +241,7 @@ impl Audience {
             applied?;
         }
         self.store.durable().await?;
-        if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.recount()?) }
+        if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.holdings.recount()?) }
     }
 
     /// This node's captures of a video in a group, including unfinished ones.

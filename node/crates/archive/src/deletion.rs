@@ -220,7 +220,7 @@ impl Gate {
         for copies in self.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions) {
             let mut has_data = copies.holders.contains(&self.catalogue.me());
             for capture in &copies.version.captures {
-                has_data |= self.catalogue.holding(&capture.manifest)?.blobs > 0;
+                has_data |= self.catalogue.holdings.get(&capture.manifest)?.blobs > 0;
             }
             stored.extend(has_data.then_some(copies));
         }

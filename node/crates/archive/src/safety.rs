@@ -214,7 +214,7 @@ impl Census<'_> {
     /// Assesses a video. `None` if nothing of it was archived.
     pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
         let Safety { catalogue, store, .. } = self.safety;
-        let all = catalogue.versions(video)?;
+        let all = catalogue.captures.versions(video)?;
         let newest_ms =
             all.iter().max_by_key(|version| version.fetched_at()).map(|version| version.duration_ms);
         let has_site = video.gone.is_none() && video.url.starts_with("http");
@@ -257,7 +257,7 @@ impl Census<'_> {
         let counts = |node: &NodeId| version.groups.iter().any(|group| self.counts(group, node));
         let (mut holders, former_holders): (Vec<_>, Vec<_>) =
             catalogue.reported_holders(&version).into_iter().partition(counts);
-        if self.has_disk && catalogue.is_stored(&version)? {
+        if self.has_disk && catalogue.holdings.is_stored(&version)? {
             holders.insert(0, catalogue.me());
         }
         let mut wanted = MIN_COPIES;
@@ -285,7 +285,7 @@ impl Census<'_> {
             || groups
                 .iter()
                 .any(|group| *group == catalogue.groups().local() || catalogue.groups().counts(group, &me));
-        let shares = is_member && !catalogue.is_taken_down(&video.id)?;
+        let shares = is_member && !catalogue.measures().is_taken_down(&video.id)?;
         Ok(Some(worst.holders.iter().filter(|node| **node != me || shares).count()))
     }
 

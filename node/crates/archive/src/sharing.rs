@@ -83,7 +83,7 @@ impl Sharing {
         if own.contains(&group) {
             return Ok(Added::default());
         }
-        let is_public = self.catalogue.is_public_group(&group);
+        let is_public = self.catalogue.groups().is_public(&group);
         let (mut added, videos, requests) =
             self.blocking(move |sharing| sharing.find_for(&group, is_public)).await?;
         added.requests = requests.len();
@@ -137,7 +137,7 @@ impl Sharing {
 
     /// Whether this node has public videos from an earlier version, which its admin has not looked at.
     pub fn needs_review(&self) -> Result<bool, StoreError> {
-        let has_public = self.catalogue.totals_in(&self.feeds.home()).whole > 0;
+        let has_public = self.catalogue.holdings.totals_in(&self.feeds.home()).whole > 0;
         Ok(has_public && self.store.get(&REVIEWED, REVIEWED_KEY)?.is_none())
     }
 
@@ -151,7 +151,7 @@ impl Sharing {
     /// The public groups in which this node has published a video.
     pub fn public_groups_of(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = self.own_groups_of(video)?;
-        groups.retain(|group| self.catalogue.is_public_group(group));
+        groups.retain(|group| self.catalogue.groups().is_public(group));
         Ok(groups)
     }
 
@@ -217,8 +217,8 @@ impl Sharing {
                 added.left_out += usize::from(video.manifest.is_some());
                 return Ok(());
             }
-            let is_new =
-                video.manifest.is_some() && !self.catalogue.has_in(&video, group, &Batch::default())?;
+            let is_new = video.manifest.is_some()
+                && !self.catalogue.captures.has_in(&video, group, &Batch::default())?;
             added.videos += usize::from(is_new);
             // An unfinished download with a secret link gets its group from its request.
             if video.manifest.is_some() || self.jobs.audience().secret_links(&video)?.is_empty() {
@@ -241,15 +241,15 @@ impl Sharing {
     /// Whether a video is complete on this node or still to come. Videos that were deleted or taken down are not offered.
     fn is_offered(&self, video: &VideoRow) -> Result<bool, StoreError> {
         let mut is_here = video.manifest.is_none() && !video.state.ended();
-        for (_, row) in self.catalogue.own_captures(video)? {
+        for (_, row) in self.catalogue.captures.own(video)? {
             is_here |= row
                 .revisions
                 .last()
-                .map(|last| self.catalogue.holding(last))
+                .map(|last| self.catalogue.holdings.get(last))
                 .transpose()?
                 .is_some_and(|held| held.is_whole());
         }
-        Ok(is_here && !self.catalogue.is_taken_down(&video.id)?)
+        Ok(is_here && !self.catalogue.measures().is_taken_down(&video.id)?)
     }
 
     /// Whether a request can still lead to downloads.
@@ -286,7 +286,7 @@ impl Sharing {
     /// The groups of this node's captures of a video. Before there is a capture, the groups that want it.
     fn own_groups_of(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = if video.manifest.is_none() { video.groups.clone() } else { Vec::new() };
-        for (_, row) in self.catalogue.own_captures(video)? {
+        for (_, row) in self.catalogue.captures.own(video)? {
             groups.extend(row.groups.is_empty().then(|| self.feeds.home()));
             groups.extend(row.groups);
         }

@@ -18,8 +18,9 @@ use horahora_system::clock;
 
 use super::{
     catalogue::{
-        Catalogue, Transaction,
+        Captures, Catalogue, Transaction,
         creators::{describe, introduce},
+        tags,
     },
     events::Event,
     groups::View,
@@ -29,6 +30,7 @@ use super::{
 
 pub mod admission;
 pub mod comments;
+pub mod renditions;
 pub mod requests;
 pub mod withdrawal;
 
@@ -72,7 +74,7 @@ impl Catalogue {
                 self.events.emit(Event::Approvals);
             }
             Body::Rendition(said) if view.group.counts(&entry.node) => {
-                self.apply_rendition(entry, said, tx)?;
+                renditions::apply(self, entry, said, tx)?;
             }
             Body::Origin(said) if view.group.counts(&entry.node) => {
                 self.apply_origin((at, entry.node), said, tx)?;
@@ -88,7 +90,7 @@ impl Catalogue {
                 measures::record(&self.store, entry.node, measure, tx)?;
             }
             Body::Tags(said) if view.group.counts(&entry.node) => {
-                self.apply_tags((at, entry.node), Some(entry.group), said, tx)?;
+                tags::apply(self, (at, entry.node), Some(entry.group), said, tx)?;
             }
             Body::Handover(handover)
                 if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
@@ -114,7 +116,7 @@ impl Catalogue {
             // Captures of followers do not count for the group.
             Body::Capture(_) if view.group.role(&entry.node) == Some(Role::Follower) => {}
             Body::Capture(capture) => {
-                self.apply_missing(entry, capture, shares, tx)?;
+                renditions::apply_capture(self, entry, capture, shares, tx)?;
                 self.apply_capture(entry, capture.clone(), tx)?;
             }
             // `groups` handles these entries.
@@ -177,7 +179,7 @@ impl Catalogue {
             self.put_video(tx, &video, fresh);
             let job = JobKey::Capture { video: item.video.clone() };
             let job_known: Option<JobRow> = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
-            if job_known.is_none() && !self.has_in(&video, group, tx)? {
+            if job_known.is_none() && !self.captures.has_in(&video, group, tx)? {
                 JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
             }
             admission::update_video(&self.store, &self.approvals, tx, Some(&row), &item.video)?;
@@ -250,9 +252,9 @@ impl Catalogue {
         if requests::is_local(&video.url) && !requests::is_local(&body.source_url) {
             video.url.clone_from(&body.source_url);
         }
-        Self::note(&mut video, body.capture, &body.manifest, &told, tx);
+        Captures::note(&mut video, body.capture, &body.manifest, &told, tx);
         let before = video.manifest;
-        self.show(&mut video, tx)?;
+        self.captures.show(&mut video, tx)?;
         let changed = video.manifest.filter(|shown| before != Some(*shown));
         if changed.is_some() && !self.is_worked_on(&video.id)? {
             (video.state, video.code, video.reason) = (State::Done, None, None);
@@ -346,7 +348,7 @@ impl Catalogue {
     pub(super) fn update_shown(&self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
         let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, video.as_str().as_bytes())?;
         if let Some(mut video) = known {
-            self.show(&mut video, tx)?;
+            self.captures.show(&mut video, tx)?;
             self.put_video(tx, &video, false);
         }
         Ok(())
@@ -361,7 +363,7 @@ impl Catalogue {
     ) -> Result<(), StoreError> {
         tx.remove(&CAPTURES, key);
         missing_parts::forget(key, &row.by.unwrap_or(self.me), tx);
-        self.close_missing(key, row, tx)?;
+        renditions::close_all(self, key, row, tx)?;
         for revision in revisions {
             tx.remove(&MANIFESTS, &revision.to_bytes());
             tx.remove(&TOLD, &[key, &revision.to_bytes()].concat());
@@ -370,7 +372,7 @@ impl Catalogue {
         let Some(mut video) = known else { return Ok(()) };
         let was_shown = video.capture.is_some_and(|capture| capture.to_bytes() == key);
         video.captures.retain(|capture| capture.to_bytes() != key);
-        if self.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
+        if self.captures.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
             self.put_video(tx, &video, false);
         } else {
             tx.remove_video(&video);
@@ -383,12 +385,12 @@ impl Catalogue {
     pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
-            let held = row.revisions.last().map(|last| self.holding(last)).transpose()?;
+            let held = row.revisions.last().map(|last| self.holdings.get(last)).transpose()?;
             if !row.groups.contains(group) || row.by.is_none() {
                 continue;
             }
             if row.groups.len() == 1 {
-                self.close_missing(&key, &row, &mut tx)?;
+                renditions::close_all(self, &key, &row, &mut tx)?;
             }
             if row.groups.len() > 1 {
                 row.groups.retain(|known| known != group);

@@ -2,17 +2,15 @@
 //!
 //! Its tables can be rebuilt from the feed entries and the blobs.
 
-use std::sync::{Arc, Mutex};
-
 use horahora_protocol::{
-    Cid, NodeId, VideoId, codec, group::GroupId, manifest::Manifest, moderation::Action,
+    Cid, NodeId, VideoId, approval::Rules, audit::Reputation, codec, group::GroupId, manifest::Manifest,
 };
 use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError, Table},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PROFILES, State,
-        VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
+        TALLIES, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
     },
 };
 use tokio::sync::broadcast;
@@ -27,23 +25,19 @@ use super::{
 };
 
 mod announce;
-mod canonical;
-mod clips;
-mod count;
+mod captures;
 pub(super) mod creators;
-mod keepers;
+mod holdings;
 mod manifests;
-mod missing;
-mod tags;
+pub mod tags;
 mod transaction;
 mod versions;
 
-pub use canonical::is_excerpt;
-pub use clips::id_of_clip;
-pub use count::Totals;
-pub use creators::{NameRow, describe, introduce};
+pub use announce::Announcer;
+pub use captures::{Captures, id_of_clip, is_excerpt};
+pub use creators::{CreatorIndex, NameRow, describe, introduce};
+pub use holdings::{Holdings, Totals};
 pub use manifests::ManifestCache;
-pub use missing::note_rendered;
 pub use tags::TagsRow;
 pub use transaction::Transaction;
 pub use versions::{StoredCapture, Version, is_same_length};
@@ -60,18 +54,17 @@ const NEW_MANIFESTS: usize = 1024;
 /// Handle to the catalogue. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Catalogue {
+    pub captures: Captures,
+    pub holdings: Holdings,
+    pub creators: CreatorIndex,
+    pub announcer: Announcer,
     pub(super) store: Store,
-    blobs: Blobs,
     pub(super) events: Events,
-    announcer: DhtAnnouncer,
     pub(super) groups: Groups,
     pub(super) approvals: Approvals,
-    standings: EffectiveMeasures,
+    measures: EffectiveMeasures,
     copies: Copies,
     pub(super) me: NodeId,
-    totals: Arc<Mutex<count::Sums>>,
-    /// Captures of videos that were taken down on this node, as far as they were found.
-    taken_down: Arc<Mutex<Vec<Cid>>>,
     pub(super) new_manifests: broadcast::Sender<Cid>,
 }
 
@@ -81,42 +74,46 @@ impl Catalogue {
         store: Store,
         blobs: Blobs,
         events: Events,
-        announcer: DhtAnnouncer,
+        dht: DhtAnnouncer,
         groups: Groups,
         me: NodeId,
     ) -> Result<Self, StoreError> {
-        let (totals, taken_down) = (Arc::default(), Arc::default());
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
         let approvals = Approvals::new(store.clone(), groups.clone());
-        let standings = EffectiveMeasures::open(store.clone(), me)?;
+        let measures = EffectiveMeasures::open(store.clone(), me)?;
         let copies = Copies::open(store.clone(), me)?;
+        let captures =
+            Captures { store: store.clone(), groups: groups.clone(), approvals: approvals.clone(), me };
+        let announcer =
+            Announcer { store: store.clone(), blobs: blobs.clone(), captures: captures.clone(), dht };
         let catalogue = Self {
+            holdings: Holdings::new(announcer.clone(), measures.clone(), copies.clone()),
+            creators: CreatorIndex { store: store.clone() },
+            captures,
             store,
-            blobs,
+
             events,
             announcer,
             groups,
             approvals,
-            standings,
+            measures,
             copies,
             me,
-            totals,
-            taken_down,
             new_manifests,
         };
-        catalogue.recount()?;
+        catalogue.holdings.recount()?;
         for (key, row) in catalogue.store.readable(&CAPTURES)? {
             let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) else { continue };
             let Ok(capture) = Cid::from_bytes(&key) else { continue };
             if catalogue.store.get(&MANIFESTS, &last.to_bytes())?.is_none()
-                && let Ok(block) = catalogue.blobs.read_verified(*last).await
+                && let Ok(block) = blobs.read_verified(*last).await
                 && let Ok(manifest) = Manifest::decode(&block)
             {
                 let mut batch = Batch::default();
                 let made = ManifestRow { capture, video: row.video, by: me };
                 batch.put(&MANIFESTS, &last.to_bytes(), &made);
                 catalogue.store.write(batch)?;
-                catalogue.count(*last, &manifest)?;
+                catalogue.holdings.count(*last, &manifest)?;
             }
         }
         for (key, video) in catalogue.store.scan(&ELSEWHERE, b"", None, usize::MAX)? {
@@ -141,38 +138,17 @@ impl Catalogue {
 
     /// Moderation measures in effect on this node.
     #[must_use]
-    pub fn standings(&self) -> &EffectiveMeasures {
-        &self.standings
-    }
-
-    /// Whether a video was taken down on this node, so that nobody may receive it.
-    pub fn is_taken_down(&self, video: &VideoId) -> Result<bool, StoreError> {
-        // This is called for each requested blob, and usually there are no measures.
-        if self.standings.is_empty() {
-            return Ok(false);
-        }
-        let Some(row) = self.video(video)? else { return Ok(false) };
-        Ok(self.standings.of_video(&row)?.is_some_and(|standing| standing.action == Action::TakeDown))
-    }
-
-    /// Groups of a capture. Captures made by an earlier version have none and were all public.
-    pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-        Ok(row.map_or_else(Vec::new, |row| row.groups))
+    pub fn measures(&self) -> &EffectiveMeasures {
+        &self.measures
     }
 
     /// Groups in which a video is archived or wanted.
     pub fn groups_of_video(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
-        let captured = video.capture.map(|capture| self.groups_of(&capture)).transpose()?;
+        let captured = video.capture.map(|capture| self.captures.groups_of(&capture)).transpose()?;
         let mut groups = captured.unwrap_or_default();
         let wanted: Vec<_> = video.groups.iter().filter(|group| !groups.contains(group)).copied().collect();
         groups.extend(wanted);
         Ok(groups)
-    }
-
-    /// Groups of a manifest.
-    pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
-        self.manifest(manifest)?.map_or(Ok(Vec::new()), |made| self.groups_of(&made.capture))
     }
 
     /// Whether a node may receive content of these groups. Content without a group was made before groups existed and
@@ -189,7 +165,8 @@ impl Catalogue {
 
     /// The widest audience of a video: that of the shown capture, or else that of the groups that want it.
     pub fn visibility(&self, video: &VideoRow) -> Result<Visibility, StoreError> {
-        let groups = video.capture.map(|capture| self.groups_of(&capture)).transpose()?.unwrap_or_default();
+        let groups =
+            video.capture.map(|capture| self.captures.groups_of(&capture)).transpose()?.unwrap_or_default();
         Ok(self.groups.visibility(if groups.is_empty() { &video.groups } else { &groups }))
     }
 
@@ -226,9 +203,9 @@ impl Catalogue {
         self.store.get(&VIDEOS, id.as_str().as_bytes())
     }
 
-    /// Author and capture of a manifest, or `None` if it is not in the catalogue.
-    pub fn manifest(&self, cid: &Cid) -> Result<Option<ManifestRow>, StoreError> {
-        self.store.get(&MANIFESTS, &cid.to_bytes())
+    /// Applies the corrections to a video's tags.
+    pub fn corrected_tags(&self, video: &VideoRow, tags: &[String]) -> Result<Vec<String>, StoreError> {
+        tags::corrected(&self.store, video, tags, &Batch::default())
     }
 
     /// Name of a node according to its feed.
@@ -242,12 +219,6 @@ impl Catalogue {
         Ok(job.is_some_and(|job| job.state == State::Running))
     }
 
-    /// Whether a group is public.
-    #[must_use]
-    pub fn is_public_group(&self, group: &GroupId) -> bool {
-        self.groups.is_public(group)
-    }
-
     /// Number of nodes in a group.
     #[must_use]
     pub fn members(&self, group: &GroupId) -> usize {
@@ -256,7 +227,7 @@ impl Catalogue {
 
     /// Whether a manifest belongs to a capture in one of these groups.
     pub fn is_in_groups(&self, manifest: &Cid, groups: &[GroupId]) -> Result<bool, StoreError> {
-        Ok(self.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))
+        Ok(self.captures.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))
     }
 
     /// Whether a node is a member of a group that this node has joined or follows.
@@ -282,15 +253,54 @@ impl Catalogue {
         });
     }
 
-    /// Manifests of a capture, oldest first.
-    pub fn revisions(&self, capture: &Cid) -> Result<Vec<Cid>, StoreError> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-        Ok(row.map_or_else(Vec::new, |row| row.revisions))
+    /// Copies of captures on all members.
+    #[must_use]
+    pub fn copies(&self) -> &Copies {
+        &self.copies
     }
 
-    /// Node that made a capture.
-    pub fn maker(&self, capture: &Cid) -> Result<Option<NodeId>, StoreError> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-        Ok(row.map(|row| row.by.unwrap_or(self.me)))
+    /// Members of a video's groups that have a complete copy of the shown capture, according to their latest reports.
+    pub fn holders(&self, video: &VideoRow) -> Result<Vec<NodeId>, StoreError> {
+        let Some(capture) = video.capture else { return Ok(Vec::new()) };
+        let groups = self.captures.groups_of(&capture)?;
+        let counts = |group: &GroupId, node: &NodeId| {
+            (groups.is_empty() || groups.contains(group)) && self.groups.counts(group, node)
+        };
+        Ok(self.copies.holders(&capture, counts))
+    }
+
+    /// Nodes that had a complete copy of a version at their latest report, including former members. This node is not included.
+    #[must_use]
+    pub fn reported_holders(&self, version: &Version) -> Vec<NodeId> {
+        let in_groups =
+            |group: &GroupId, _: &NodeId| version.groups.is_empty() || version.groups.contains(group);
+        let mut nodes = Vec::new();
+        for StoredCapture { id, author, fetched_at, .. } in &version.captures {
+            nodes.extend(self.copies.holders(id, in_groups));
+            let is_unreported = |group: &GroupId| self.copies.is_unreported(group, author, id, *fetched_at);
+            if version.groups.iter().all(is_unreported) {
+                nodes.push(*author);
+            }
+        }
+        nodes.retain(|node| *node != self.me);
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes
+    }
+
+    /// Number of additional copies that a group's rules require for a video.
+    pub fn copies_of(&self, rules: &Rules, video: &VideoRow) -> Result<u32, StoreError> {
+        let tally = self.store.get(&TALLIES, video.id.as_str().as_bytes())?;
+        Ok(rules.copies_of(video.about(tally.map_or(0, |tally| tally.up))))
+    }
+
+    /// Combined results of all storage checks of a member by members of this node's groups.
+    #[must_use]
+    pub fn reputation(&self, node: &NodeId) -> Reputation {
+        // Ignore other groups: anyone can create one and add any node to it.
+        let ours: Vec<_> =
+            self.groups.joined().into_iter().filter(|group| self.groups.counts(group, node)).collect();
+        self.copies
+            .reputation(node, |group, auditor| ours.contains(group) && self.groups.counts(group, auditor))
     }
 }

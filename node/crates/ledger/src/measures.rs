@@ -12,14 +12,14 @@ use std::{
 };
 
 use horahora_protocol::{
-    NodeId, Timestamp,
+    NodeId, Timestamp, VideoId,
     moderation::{Action, Measure, Target, outcome},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
         CAPTURES, CaptureRow, HIDDEN, HiddenRow, MEASURES, MeasureRow, SaidRow, THRESHOLD, THRESHOLD_KEY,
-        TRUST, VideoRow, measure_key,
+        TRUST, VIDEOS, VideoRow, measure_key,
     },
 };
 
@@ -101,6 +101,16 @@ impl EffectiveMeasures {
     /// Total weight of trusted lists that must agree on a measure.
     pub fn threshold(&self) -> Result<u32, StoreError> {
         Ok(self.store.get(&THRESHOLD, THRESHOLD_KEY)?.unwrap_or(DEFAULT_THRESHOLD))
+    }
+
+    /// Whether a video was taken down on this node, so that nobody may receive it.
+    pub fn is_taken_down(&self, video: &VideoId) -> Result<bool, StoreError> {
+        // This is called for each requested blob, and usually there are no measures.
+        if self.is_empty() {
+            return Ok(false);
+        }
+        let Some(row) = self.store.get(&VIDEOS, video.as_str().as_bytes())? else { return Ok(false) };
+        Ok(self.of_video(&row)?.is_some_and(|measure| measure.action == Action::TakeDown))
     }
 
     /// Recomputes all measures. Returns the targets whose measure changed.

@@ -347,7 +347,7 @@ impl Fetch {
     /// Counts a newly stored blob for its manifest.
     fn holds_more(&self, source: &Source, cid: Cid, bytes: u64) {
         if let Some(manifest) = source.manifest.filter(|manifest| *manifest != cid)
-            && let Err(error) = self.0.catalogue.gained(&manifest, &cid, bytes)
+            && let Err(error) = self.0.catalogue.holdings.add_blob(&manifest, &cid, bytes)
         {
             tracing::error!("could not update the stored part of a manifest: {error}");
         }
@@ -392,7 +392,7 @@ impl Fetch {
 
     /// Nodes that the DHT lists for the blob or its manifest, and the node that made it, even if it is not connected.
     async fn look_up(&self, cid: &Cid, source: &Source, asked: &BTreeSet<NodeId>) -> Vec<NodeId> {
-        let keys = self.0.catalogue.keys(cid, source.manifest.as_ref()).unwrap_or_default();
+        let keys = self.0.catalogue.announcer.keys(cid, source.manifest.as_ref()).unwrap_or_default();
         let mut found = self.0.net.named(keys, LOOK_UP).await;
         found.extend(source.maker);
         found.retain(|node| !asked.contains(node) && *node != self.0.net.me());

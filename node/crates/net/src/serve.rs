@@ -241,7 +241,7 @@ impl Server {
     }
 
     fn memory(&self, node: &NodeId) -> Arc<Semaphore> {
-        let fellow = self.blob_provider.catalogue.is_fellow(node);
+        let fellow = self.blob_provider.catalogue.groups().is_fellow(node);
         Arc::clone(if fellow { &self.members } else { &self.strangers })
     }
 
@@ -334,19 +334,20 @@ impl BlobProvider {
             return self.catalogue.may_have(&groups, node) && self.growing.has(&of, &cid);
         }
         // A viewer of an unfinished capture uses its id until the message arrives that it is complete.
-        let complete = self.catalogue.revisions(&of).ok().and_then(|revisions| revisions.first().copied());
+        let complete =
+            self.catalogue.captures.revisions(&of).ok().and_then(|revisions| revisions.first().copied());
         let of = complete.unwrap_or(of);
         !self.is_kept_back(node, &cid) && !self.is_taken_down(&of) && self.may_have(node, &cid, &of).await
     }
 
     fn is_taken_down(&self, of: &Cid) -> bool {
-        let made = self.catalogue.manifest(of).ok().flatten();
-        made.is_some_and(|made| self.catalogue.is_taken_down(&made.video).unwrap_or(true))
+        let made = self.catalogue.captures.manifest(of).ok().flatten();
+        made.is_some_and(|made| self.catalogue.measures().is_taken_down(&made.video).unwrap_or(true))
     }
 
     async fn may_have(&self, node: &NodeId, cid: &Cid, of: &Cid) -> bool {
-        let Ok(Some(made)) = self.catalogue.manifest(of) else { return false };
-        let Ok(groups) = self.catalogue.groups_of(&made.capture) else { return false };
+        let Ok(Some(made)) = self.catalogue.captures.manifest(of) else { return false };
+        let Ok(groups) = self.catalogue.captures.groups_of(&made.capture) else { return false };
         self.catalogue.may_have(&groups, node) && (cid == of || self.is_in(cid, *of).await)
     }
 

@@ -45,7 +45,8 @@ pub(super) fn deletion(state: &AppState, row: &VideoRow) -> Result<Deleted, ApiE
     let gate = state.jobs.gate();
     let (mut bytes, mut is_complete, mut others, mut last_versions) = (0, false, None::<usize>, Vec::new());
     for copies in gate.stored_versions(row)? {
-        let held = copies.version.captures.iter().map(|capture| state.catalogue.holding(&capture.manifest));
+        let held =
+            copies.version.captures.iter().map(|capture| state.catalogue.holdings.get(&capture.manifest));
         let held = held.collect::<Result<Vec<_>, _>>()?;
         bytes += held.iter().map(|held| held.bytes).max().unwrap_or(0);
         is_complete |= held.iter().any(Holding::is_whole);

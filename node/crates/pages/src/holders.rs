@@ -77,8 +77,9 @@ pub(super) fn keep(
     manifest: Option<&Manifest>,
 ) -> Result<Option<Keep>, ApiError> {
     let Some(cid) = row.manifest else { return Ok(None) };
-    let made_here = state.catalogue.manifest(&cid)?.is_none_or(|made| made.by == state.key.node_id());
-    let held = state.catalogue.holding(&cid)?;
+    let made_here =
+        state.catalogue.captures.manifest(&cid)?.is_none_or(|made| made.by == state.key.node_id());
+    let held = state.catalogue.holdings.get(&cid)?;
     let total = if held.of_bytes > 0 {
         held.of_bytes
     } else {

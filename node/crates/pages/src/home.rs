@@ -113,7 +113,7 @@ fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) 
         (0, _) => "done",
         _ => "running",
     };
-    let here = usize::try_from(state.catalogue.totals().whole).unwrap_or(usize::MAX);
+    let here = usize::try_from(state.catalogue.holdings.totals().whole).unwrap_or(usize::MAX);
     let rest = match (kept, moving) {
         (_, 0) if here < kept => tr("home-watch").with("here", here),
         _ if here < kept => tr("home-watch-moving").with("here", here).with("moving", moving),

@@ -165,13 +165,13 @@ fn measures_page(
     let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
     let shown = match &of {
         Some(node) => state.measures.words(node, SHOWN)?.iter().map(|row| word_view(state, row)).collect(),
-        None => state.catalogue.standings().all().iter().map(|row| standing_view(state, row)).collect(),
+        None => state.catalogue.measures().all().iter().map(|row| standing_view(state, row)).collect(),
     };
     Ok(MeasuresPage {
         frame: page_frame(state, headers),
         desk: desk(state, headers, "measures")?,
         of: of.map(|node| state.names.node(&node)),
-        threshold: state.catalogue.standings().threshold()?,
+        threshold: state.catalogue.measures().threshold()?,
         lists: state.measures.lists()?.iter().map(row).collect(),
         shown,
         form: MeasureForm {
@@ -200,7 +200,7 @@ fn standing_view(state: &AppState, standing: &EffectiveMeasure) -> MeasureView {
 
 fn word_view(state: &AppState, row: &MeasureRow) -> MeasureView {
     let mut view = measure_view(state, &row.target, row.action, &row.reason, ago(row.at.0));
-    view.stands = state.catalogue.standings().of(&row.target).is_some();
+    view.stands = state.catalogue.measures().of(&row.target).is_some();
     view
 }
 

@@ -304,7 +304,7 @@ fn standing_row(state: &AppState, row: &VerdictRow) -> StandingRow {
     let (name, value, what) = match &row.subject {
         Subject::Video(id) => ("video", id.to_string(), state.names.video(id)),
         Subject::Creator { site, id } => {
-            let names = state.catalogue.creator_names(site, id).unwrap_or_default();
+            let names = state.catalogue.creators.names(site, id).unwrap_or_default();
             let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
             (
                 "creator",

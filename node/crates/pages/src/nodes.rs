@@ -137,7 +137,7 @@ pub(super) async fn nodes_page(
         connected: true,
         state: status("ok", "okc", "nodes-up"),
         version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
-        holds: holds(state.catalogue.totals()),
+        holds: holds(state.catalogue.holdings.totals()),
         group: tr("nodes-own-group").with("name", &state.name).into(),
         ..NodeRow::default()
     };
@@ -191,7 +191,7 @@ fn encoder_words(state: &AppState) -> String {
 fn moves(state: &AppState, node: &NodeId, flow: &Flow, viewer: Viewer) -> Result<Vec<MoveRow>, ApiError> {
     let mut rows = Vec::new();
     for arrival in state.fetch.arrivals().into_iter().filter(|arrival| arrival.node == *node) {
-        let Some(made) = state.catalogue.manifest(&arrival.manifest)? else { continue };
+        let Some(made) = state.catalogue.captures.manifest(&arrival.manifest)? else { continue };
         let video: Option<VideoRow> = state.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
         if video.as_ref().map(|video| state.visibility.shows(viewer, video)).transpose()? == Some(false) {
             continue;

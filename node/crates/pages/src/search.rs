@@ -52,7 +52,7 @@ pub(crate) async fn page(
     let took = clock::now().ms_since(begun);
     // Do not reveal the name of a creator without visible videos.
     let by = asked.by.as_ref().filter(|_| found.total > 0);
-    let by = by.map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
+    let by = by.map(|(site, id)| state.catalogue.creators.names(site, id)).transpose()?;
     let videos = state.videos.found_rows(viewer, &found)?;
     let mut frame = page_frame(&state, &headers);
     frame.query.clone_from(&asked.text);
@@ -169,7 +169,7 @@ fn next(asked: &SearchQuery, total: u64) -> Option<String> {
 
 /// A description of a search: first the keywords, then the filters.
 pub(super) fn words(state: &AppState, asked: &SearchQuery) -> Result<String, ApiError> {
-    let by = asked.by.as_ref().map(|(site, id)| state.catalogue.creator_names(site, id)).transpose()?;
+    let by = asked.by.as_ref().map(|(site, id)| state.catalogue.creators.names(site, id)).transpose()?;
     let words = terms(asked, by.as_deref()).into_iter();
     let mut all: Vec<_> = words
         .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })

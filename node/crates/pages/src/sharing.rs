@@ -106,7 +106,7 @@ pub(super) async fn audience(
         }
     };
     let mut changes = Vec::new();
-    if viewer.is(Rank::Admin) && !state.catalogue.own_captures(video)?.is_empty() {
+    if viewer.is(Rank::Admin) && !state.catalogue.captures.own(video)?.is_empty() {
         if !state.sharing.public_groups_of(video)?.is_empty() {
             changes.push(("private".to_owned(), tr("audience-withdraw").into()));
         }

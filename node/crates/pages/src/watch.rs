@@ -182,7 +182,7 @@ pub(super) async fn watch_page(
         origin_url: Some(secrets::hide(&row.url).into_owned()),
         description: manifest.map(|manifest| manifest.meta.description.clone()).unwrap_or_default(),
         tags: match manifest {
-            Some(manifest) => state.catalogue.tags(row, &manifest.meta.tags)?,
+            Some(manifest) => state.catalogue.corrected_tags(row, &manifest.meta.tags)?,
             None => row.tags.clone(),
         },
         renditions,
@@ -194,7 +194,7 @@ pub(super) async fn watch_page(
             Some(manifest) => facts(state, row, manifest, &maker, viewer)?,
             None => Vec::new(),
         },
-        look: !state.catalogue.own_captures(row)?.is_empty() && row.url.starts_with("http"),
+        look: !state.catalogue.captures.own(row)?.is_empty() && row.url.starts_with("http"),
         downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
         groups: groups
             .iter()
@@ -203,7 +203,7 @@ pub(super) async fn watch_page(
             .collect(),
         share: share(row, headers),
         talk: Talk { origin: origin(state, row, manifest, false).await?, ..talk(state, row, headers)? },
-        hidden: state.catalogue.standings().of_video(row)?.map(|standing| hidden(state, &standing)),
+        hidden: state.catalogue.measures().of_video(row)?.map(|standing| hidden(state, &standing)),
         unseen: row.unseen.as_ref().and_then(|hold| reason_text(Some(hold.code), Some(&hold.reason))),
         approver: groups.iter().find(|group| approves(state, group)).map(ToString::to_string),
         favourite: is_favourite(state, row, headers)?,
@@ -391,7 +391,7 @@ fn facts(
     let day = date(manifest.fetched_at.0);
     let mut captured = tr("fact-captured-by").with("date", &day).with("name", state.names.node(maker));
     if let Some(first) = manifest.adopted {
-        let from = state.catalogue.manifest(&first)?.map(|made| state.names.node(&made.by));
+        let from = state.catalogue.captures.manifest(&first)?.map(|made| state.names.node(&made.by));
         let from = from.unwrap_or_else(|| tr("fact-another-node").into());
         captured =
             tr("fact-mirrored").with("date", &day).with("from", from).with("name", state.names.node(maker));

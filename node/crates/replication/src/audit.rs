@@ -158,8 +158,8 @@ impl Audits {
                 if !deps.catalogue.copies().holders(&capture, counts).contains(node) {
                     continue;
                 }
-                let held = deps.catalogue.holding(last)?;
-                let since = |manifest: &Cid| deps.catalogue.here_since(manifest).unsigned_abs() * 1000;
+                let held = deps.catalogue.holdings.get(last)?;
+                let since = |manifest: &Cid| deps.catalogue.holdings.since(manifest).unsigned_abs() * 1000;
                 let oldest = row.revisions.iter().find(|manifest| since(manifest) > 0);
                 if let Some(oldest) = oldest.filter(|oldest| held.is_whole() && since(oldest) <= excused.0) {
                     shared.push((*oldest, held.of_blobs));

@@ -307,7 +307,7 @@ impl Deps {
                     && !copies.holders.iter().any(stays)
             });
             if let Some(bytes) = sole.map(|copies| copies.version.bytes).reduce(u64::saturating_add)
-                && !self.catalogue.is_taken_down(&video.id)?
+                && !self.catalogue.measures().is_taken_down(&video.id)?
             {
                 found.push((video.id, bytes));
             }
@@ -330,7 +330,7 @@ impl Deps {
             self.catalogue.groups().get(&group).map(|view| view.group.members.keys().copied().collect());
         let members: Vec<NodeId> = members.unwrap_or_default();
         let stored = |other: &NodeId| match *other == self.feeds.me() {
-            true => self.catalogue.totals_in(&group).bytes,
+            true => self.catalogue.holdings.totals_in(&group).bytes,
             false => self.sync.presence_in(&group, other).map_or(0, |presence| presence.bytes),
         };
         members.iter().filter(|other| **other != node).map(stored).fold(0, u64::saturating_add)

@@ -225,7 +225,8 @@ impl Mirror {
             return Ok((found, true));
         }
         let (waiting, coming) = self.under_way()?;
-        let mut room = self.deps.share.room(self.deps.catalogue.totals().bytes).saturating_sub(coming);
+        let mut room =
+            self.deps.share.room(self.deps.catalogue.holdings.totals().bytes).saturating_sub(coming);
         let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
         let all = next.is_empty();
         if all && waiting < WAITING {
@@ -253,18 +254,20 @@ impl Mirror {
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, video) in page {
-                if taken_down.len() < limits::NEVER && self.deps.catalogue.is_taken_down(&video.id)? {
+                if taken_down.len() < limits::NEVER
+                    && self.deps.catalogue.measures().is_taken_down(&video.id)?
+                {
                     taken_down.extend(video.all_captures());
                 }
                 if self.is_next(&video, snapshot)? {
-                    rare.push((self.deps.catalogue.keepers(&video)?.len(), video.id));
+                    rare.push((self.deps.catalogue.holders(&video)?.len(), video.id));
                     if rare.len() > MAX_LISTED {
                         rare.pop();
                     }
                 }
             }
         }
-        self.deps.catalogue.note_taken_down(taken_down);
+        self.deps.catalogue.holdings.set_taken_down(taken_down);
         Ok(rare.into_sorted_vec().into_iter().rev().map(|(_, id)| id).collect())
     }
 
@@ -287,8 +290,8 @@ impl Mirror {
     /// The versions of a video that this node has no complete copy of.
     fn missing_versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
         let mut missing = Vec::new();
-        for version in self.deps.catalogue.versions(video)? {
-            if !self.deps.catalogue.is_stored(&version)? {
+        for version in self.deps.catalogue.captures.versions(video)? {
+            if !self.deps.catalogue.holdings.is_stored(&version)? {
                 missing.push(version);
             }
         }
@@ -309,7 +312,7 @@ impl Mirror {
             };
             jobs += 1;
             if let Some(video) = job.video.map(|id| self.deps.catalogue.video(&id)).transpose()?.flatten() {
-                let held = video.manifest.map(|cid| self.deps.catalogue.holding(&cid)).transpose()?;
+                let held = video.manifest.map(|cid| self.deps.catalogue.holdings.get(&cid)).transpose()?;
                 let partial = held.filter(|held| !held.is_whole()).map_or(0, |held| held.bytes);
                 bytes += self.missing_bytes(&video)?.saturating_sub(partial);
             }
@@ -339,7 +342,7 @@ impl Mirror {
         if missing.is_empty() {
             return Ok(Why::Here);
         }
-        if self.deps.catalogue.is_taken_down(&video.id)? {
+        if self.deps.catalogue.measures().is_taken_down(&video.id)? {
             return Ok(Why::Deleted);
         }
         if self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some() {
@@ -438,7 +441,7 @@ impl Mirror {
         };
         let (mut members, mut said, mut awaited) = (BTreeMap::new(), BTreeMap::new(), false);
         let mut alive = BTreeSet::from([self.deps.me]);
-        let held = self.deps.catalogue.totals().bytes;
+        let held = self.deps.catalogue.holdings.totals().bytes;
         let capacity = self.deps.share.capacity(held);
         let room = if self.deps.jobs.rest().is_spent() { 0 } else { self.deps.share.room(held) };
         let (me, domain) = (self.deps.me, self.deps.share.domain.clone());

@@ -295,11 +295,11 @@ impl CaptureCheck<'_> {
     async fn revision(&mut self, cid: Cid) -> Result<(), ScrubError> {
         let deps = self.scrub;
         self.source.manifest = Some(cid);
-        let held = deps.catalogue.holding(&cid)?;
+        let held = deps.catalogue.holdings.get(&cid)?;
         let whole = held.is_whole();
         let last = self.capture.revisions.last().filter(|last| **last != cid);
         self.superseded = match last {
-            Some(last) => deps.catalogue.holding(last)?.is_whole(),
+            Some(last) => deps.catalogue.holdings.get(last)?.is_whole(),
             None => false,
         };
         let mut lost = self.blob(cid, whole, true).await? == BlobState::Lost;
@@ -322,7 +322,7 @@ impl CaptureCheck<'_> {
         }
         if lost && self.capture.revisions.last() == Some(&cid) {
             if let Some(manifest) = &manifest {
-                deps.catalogue.count(cid, manifest)?;
+                deps.catalogue.holdings.count(cid, manifest)?;
             }
             if let Some(video) = deps.store.get(&VIDEOS, self.capture.video.as_str().as_bytes())? {
                 deps.jobs.bring_back(&video, self.capture.by.is_none()).await?;

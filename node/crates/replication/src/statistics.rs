@@ -99,7 +99,7 @@ impl History {
         let summary = self.safety.summary()?;
         Ok(Sample {
             at: clock::now(),
-            held: self.catalogue.totals().bytes,
+            held: self.catalogue.holdings.totals().bytes,
             free: self.space.room().map_or(0, |room| room.free),
             videos: summary.archived,
             ours: summary.in_groups,

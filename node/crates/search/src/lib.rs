@@ -458,7 +458,7 @@ impl Search {
         if row.manifest.is_none() {
             return Ok(None);
         }
-        let shown = row.unseen.is_none() && self.catalogue.standings().of_video(&row)?.is_none();
+        let shown = row.unseen.is_none() && self.catalogue.measures().of_video(&row)?.is_none();
         let visibility = if shown { self.catalogue.visibility(&row)? } else { Visibility::Trusted };
         let groups = self.catalogue.groups_of_video(&row)?;
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();

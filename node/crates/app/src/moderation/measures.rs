@@ -228,13 +228,13 @@ impl Measures {
     async fn apply(&self) -> Result<(), StoreError> {
         let measures = self.clone();
         let applied = tokio::task::spawn_blocking(move || {
-            let changed = measures.catalogue.standings().refresh()?;
+            let changed = measures.catalogue.measures().refresh()?;
             for target in &changed {
                 measures.notify_followers(target)?;
             }
             // Videos that were taken down do not count as copies.
             if !changed.is_empty() {
-                measures.catalogue.recount()?;
+                measures.catalogue.holdings.recount()?;
             }
             Ok::<_, StoreError>(changed.len())
         });
@@ -252,7 +252,7 @@ impl Measures {
             Target::Creator { site, id } => {
                 let mut after: Option<Vec<u8>> = None;
                 loop {
-                    let rows = self.catalogue.creator_videos(site, id, after.as_deref(), BATCH)?;
+                    let rows = self.catalogue.creators.videos(site, id, after.as_deref(), BATCH)?;
                     let Some((last, _)) = rows.last() else { return Ok(()) };
                     after = Some(last.clone());
                     self.rewrite_videos(rows.into_iter().map(|(_, row)| row.id))?;
@@ -266,7 +266,8 @@ impl Measures {
                     after = Some(last.clone());
                     let mut theirs = Vec::new();
                     for (_, row) in rows {
-                        let maker = row.capture.map(|capture| self.catalogue.maker(&capture)).transpose()?;
+                        let maker =
+                            row.capture.map(|capture| self.catalogue.captures.maker(&capture)).transpose()?;
                         theirs.extend((maker.flatten() == Some(*node)).then_some(row.id));
                     }
                     self.rewrite_videos(theirs.into_iter())?;

@@ -98,7 +98,7 @@ impl Peers {
         let me = self.key.node_id();
         let (peers, now) = (self.net.peers(), clock::now());
         let (heads, own) = (self.feeds.remote_heads(&view.id)?, self.feeds.own_head_in(&view.id).await);
-        let totals = self.catalogue.totals_in(&view.id);
+        let totals = self.catalogue.holdings.totals_in(&view.id);
         let mut all = Vec::new();
         for (node, member) in &view.group.members {
             let (presence, peer) = (self.sync.presence_in(&view.id, node), peers.get(node));

@@ -136,12 +136,12 @@ impl VisibilityRules {
 
     /// Whether any video can be hidden. If not, the checks of single videos are skipped.
     pub fn may_hold_back(&self) -> bool {
-        !self.catalogue.standings().is_empty() || self.catalogue.approvals().any_to_show()
+        !self.catalogue.measures().is_empty() || self.catalogue.approvals().any_to_show()
     }
 
     /// The reason why a video is hidden from most viewers, if it is.
     pub fn held_back(&self, video: &VideoRow) -> Result<Option<HiddenReason>, StoreError> {
-        let standing = self.catalogue.standings().of_video(video)?.map(HiddenReason::Hidden);
+        let standing = self.catalogue.measures().of_video(video)?.map(HiddenReason::Hidden);
         if let Some(back) = standing.or_else(|| video.unseen.clone().map(HiddenReason::Unseen)) {
             return Ok(Some(back));
         }
@@ -162,7 +162,7 @@ impl VisibilityRules {
         viewer: Viewer,
         video: &VideoRow,
     ) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
-        let mut all = self.catalogue.without_clips(video)?;
+        let mut all = self.catalogue.captures.without_clips(video)?;
         all.retain(|(cid, row)| {
             let shown =
                 row.groups.is_empty() || row.groups.iter().any(|group| self.shows_group(viewer, group));

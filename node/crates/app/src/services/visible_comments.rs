@@ -100,7 +100,7 @@ impl VisibleComments {
     }
 
     fn shows_post(&self, viewer: Viewer, row: &SaidRow) -> bool {
-        row.gone.is_none() && self.catalogue.standings().of_said(row).is_none() && self.may_see(viewer, row)
+        row.gone.is_none() && self.catalogue.measures().of_said(row).is_none() && self.may_see(viewer, row)
     }
 
     /// Whether the viewer sees a group with this entry, and the group has not switched off entries of this type.

@@ -100,7 +100,7 @@ pub(super) async fn confirm(
 
 fn known(catalogue: &Catalogue, group: &GroupId, video: &VideoId, by: &NodeId) -> Option<Cid> {
     let row = catalogue.video(video).ok()??;
-    catalogue.captured(&row, group, by).ok()?
+    catalogue.captures.captured(&row, group, by).ok()?
 }
 
 /// Checks whether a manifest and some of its blobs are available and valid. Returns `None` if no node could be asked.

@@ -127,7 +127,7 @@ pub(super) async fn apply_entry(
             let text = JobKey::Capture { video: said.video.clone() }.text();
             let Some(job) = claims.number(&text) else { return Ok(false) };
             // Members cannot confirm their own results.
-            let made = deps.catalogue.manifest(&said.manifest)?;
+            let made = deps.catalogue.captures.manifest(&said.manifest)?;
             if said.good && made.is_some_and(|made| made.by == node) {
                 return Ok(false);
             }

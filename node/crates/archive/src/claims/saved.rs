@@ -174,6 +174,7 @@ impl SavedClaims {
         let catalogue = &self.catalogue;
         let video = catalogue.video(video)?;
         // Another group may have the video while this one does not yet.
-        Ok(video.map(|video| catalogue.has_in(&video, group, &Batch::default())).transpose()? == Some(true))
+        Ok(video.map(|video| catalogue.captures.has_in(&video, group, &Batch::default())).transpose()?
+            == Some(true))
     }
 }

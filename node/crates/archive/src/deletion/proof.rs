@@ -51,7 +51,7 @@ pub(super) async fn is_stored_by(
 async fn stored_originals(gate: &Gate, version: &Version) -> Result<BTreeSet<Cid>, StoreError> {
     let mut stored = BTreeSet::new();
     for capture in &version.captures {
-        for revision in gate.catalogue.revisions(&capture.id)?.into_iter().rev() {
+        for revision in gate.catalogue.captures.revisions(&capture.id)?.into_iter().rev() {
             let Ok(block) = gate.blobs.read_verified(revision).await else { continue };
             let Ok(manifest) = Manifest::decode(&block) else { continue };
             stored.extend(original_blobs(&manifest).into_iter().filter(|cid| gate.blobs.has(cid)));

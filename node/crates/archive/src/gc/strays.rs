@@ -60,7 +60,7 @@ fn check_manifests_exist(collector: &GarbageCollector) -> Result<(), GarbageErro
         let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !collector.blobs.is_on_disk(cid)) else {
             continue;
         };
-        let Some(made) = collector.catalogue.manifest(&manifest)? else { continue };
+        let Some(made) = collector.catalogue.captures.manifest(&manifest)? else { continue };
         if collector.store.get(&DROPPED, made.video.as_str().as_bytes())?.is_none() {
             return Err(unreadable(format!("the manifest of {} is missing", made.video)));
         }

@@ -40,7 +40,7 @@ pub async fn find_garbage_of<'a>(
         }
         let mut counted = Vec::new();
         for (revision, manifest) in manifests {
-            if collector.catalogue.holding(&revision)?.of_blobs > 0 {
+            if collector.catalogue.holdings.get(&revision)?.of_blobs > 0 {
                 counted.push((revision, manifest));
             }
         }
@@ -54,11 +54,11 @@ pub async fn set_aside_damaged_manifests(
     collector: &GarbageCollector,
     video: &VideoRow,
 ) -> Result<(), GarbageError> {
-    for (capture, row) in collector.catalogue.captures(video)? {
+    for (capture, row) in collector.catalogue.captures.of(video)? {
         for revision in row.revisions {
             if let Err(BlobError::Damaged(_)) = collector.blobs.read_verified(revision).await {
                 collector.blobs.set_aside(&revision).map_err(unreadable)?;
-                collector.catalogue.uncount([(revision, capture)])?;
+                collector.catalogue.holdings.uncount([(revision, capture)])?;
             }
         }
     }
@@ -72,7 +72,7 @@ async fn parts_of(
 ) -> Result<(BTreeMap<Cid, Manifest>, BTreeSet<Cid>), GarbageError> {
     let (mut manifests, mut blobs) = (BTreeMap::new(), BTreeSet::new());
     for video in videos {
-        for (_, row) in collector.catalogue.captures(video)? {
+        for (_, row) in collector.catalogue.captures.of(video)? {
             for revision in row.revisions {
                 let Some(manifest) = collector.read_manifest(&revision, row.by.is_some()).await? else {
                     continue;
@@ -94,7 +94,9 @@ impl VideoGarbage<'_> {
     /// If the database fails, or if something cannot be read, because that might link any blob.
     pub async fn delete(mut self, undo: Batch) -> Result<u64, GarbageError> {
         let GarbageCollector { catalogue, store, .. } = self.collector;
-        catalogue.uncount(self.counted.iter().map(|(revision, manifest)| (*revision, manifest.capture)))?;
+        catalogue
+            .holdings
+            .uncount(self.counted.iter().map(|(revision, manifest)| (*revision, manifest.capture)))?;
         store.durable().await?;
         let freed = self.collector.delete(self.blobs, &mut self.read).await;
         if freed.is_err() {
@@ -102,7 +104,7 @@ impl VideoGarbage<'_> {
         }
         // Blobs that are shared with other videos are still on this node.
         for (revision, manifest) in &self.counted {
-            catalogue.count(*revision, manifest)?;
+            catalogue.holdings.count(*revision, manifest)?;
         }
         freed
     }

@@ -187,7 +187,7 @@ impl Archiver {
             draft.tools.clone_from(&tools.versions);
             self.store_small_files(fetched, &mut draft, journal).await?;
             let draft = self.publisher.begin(draft)?;
-            let groups = self.catalogue.groups_of(&capture)?;
+            let groups = self.catalogue.captures.groups_of(&capture)?;
             self.in_progress.begin(&draft, &groups);
             begun.notify_one();
             self.make_first(tools, capture, journal, &sources, &job.key.text()).await?;

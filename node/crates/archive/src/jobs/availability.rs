@@ -80,7 +80,7 @@ impl Availability {
 
     /// Whether this node or a connected one has all blobs of a manifest.
     pub(super) async fn is_available(&self, manifest: Cid) -> Result<bool, StoreError> {
-        if self.catalogue.holding(&manifest)?.is_whole() {
+        if self.catalogue.holdings.get(&manifest)?.is_whole() {
             return Ok(true);
         }
         let Ok(named) = self.fetch.manifest(manifest).await else { return Ok(false) };
@@ -139,7 +139,7 @@ pub(super) fn download_again(
     let groups: Vec<_> = groups.filter(|group| joined.contains(group)).collect();
     if groups.is_empty()
         || queue.get(&job)?.as_ref().is_some_and(blocks)
-        || catalogue.is_taken_down(video)?
+        || catalogue.measures().is_taken_down(video)?
         || (!is_requested && store.get(&DROPPED, key)?.is_some())
     {
         return Ok(false);

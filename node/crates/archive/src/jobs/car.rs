@@ -206,7 +206,7 @@ impl CarImport<'_> {
 
     /// Starts to collect the missing blobs of a video, unless the video is skipped.
     async fn begin_video(&mut self, cid: Cid, block: Vec<u8>, manifest: &Manifest) -> Result<(), TakeError> {
-        if self.importer.catalogue.manifest(&cid)?.is_none() {
+        if self.importer.catalogue.captures.manifest(&cid)?.is_none() {
             let video: Option<VideoRow> = self.importer.catalogue.video(&manifest.video)?;
             let has = |video: &VideoRow| self.has_copy(video, manifest);
             if manifest.original.is_empty() || video.as_ref().map(has).transpose()? == Some(true) {
@@ -264,7 +264,7 @@ impl CarImport<'_> {
     /// Completes a video if all its blobs are here. Returns whether they are.
     async fn finish_video(&mut self, cid: &Cid) -> Result<bool, TakeError> {
         let manifest = self.manifest(cid).await?;
-        let known = self.importer.catalogue.manifest(cid)?;
+        let known = self.importer.catalogue.captures.manifest(cid)?;
         let whole = manifest.blobs().iter().all(|blob| self.importer.blobs.has(&blob.cid));
         if !whole && known.is_none() {
             return Ok(false);
@@ -273,7 +273,7 @@ impl CarImport<'_> {
         match known.and(self.importer.catalogue.video(&manifest.video)?) {
             // The job finds the blobs that are here, and fetches the others from other nodes.
             Some(video) if video.manifest == Some(*cid) => self.importer.pins.pin(&video).await?,
-            Some(_) => _ = self.importer.catalogue.count(*cid, &manifest)?,
+            Some(_) => _ = self.importer.catalogue.holdings.count(*cid, &manifest)?,
             None => self.adopt(*cid, &manifest)?,
         }
         if whole && self.complete.insert(manifest.video) {
@@ -285,12 +285,12 @@ impl CarImport<'_> {
     /// Whether the group has a copy of a video with the same original files, or as many copies as a video can have.
     fn has_copy(&self, video: &VideoRow, manifest: &Manifest) -> Result<bool, StoreError> {
         let original = first_blobs(manifest);
-        let captures = self.importer.catalogue.captures(video)?;
+        let captures = self.importer.catalogue.captures.of(video)?;
         let is_full = captures.len() >= limits::CAPTURES_SHOWN;
         for (capture, row) in captures {
             let is_here = row.groups.is_empty() || row.groups.contains(&self.placement.group);
             let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
-            let known = self.importer.catalogue.original_of(&capture, latest)?;
+            let known = self.importer.catalogue.captures.original_of(&capture, latest)?;
             if (known.is_empty() || known == original)
                 && self.importer.availability.has_copy_of(video, &capture)?
             {

@@ -53,7 +53,7 @@ impl DetailsEditor {
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let video = video_row(&self.store, video)?;
-        for (capture, row) in self.catalogue.own_captures(&video)? {
+        for (capture, row) in self.catalogue.captures.own(&video)? {
             if !row.revisions.is_empty() {
                 self.describe_capture(&video, capture, details, thumbnail).await?;
             }

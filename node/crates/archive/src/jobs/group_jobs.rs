@@ -78,7 +78,9 @@ impl GroupJobs {
                 let class = row.as_ref().map(|row| class_of(&self.store, row)).transpose()?;
                 (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::DEFAULT))
             }
-            JobKey::Rendition { capture, rung } => (self.catalogue.groups_of(capture)?, class_of_rung(rung)),
+            JobKey::Rendition { capture, rung } => {
+                (self.catalogue.captures.groups_of(capture)?, class_of_rung(rung))
+            }
             JobKey::Keep { .. } | JobKey::Look { .. } => (Vec::new(), PriorityClass::DEFAULT),
         };
         Ok((if groups.is_empty() { vec![home] } else { groups }, class))
@@ -88,7 +90,7 @@ impl GroupJobs {
     /// is of this kind.
     pub(crate) fn check_reported_result(&self, job: &JobRow) -> Result<bool, StoreError> {
         let JobKey::Rendition { capture, rung } = &job.key else { return Ok(false) };
-        if self.catalogue.rendered(capture, rung)?.is_none() {
+        if self.catalogue.captures.rendered(capture, rung)?.is_none() {
             return Ok(false);
         }
         let name = job.key.text();
@@ -131,7 +133,7 @@ impl GroupJobs {
             // The node that made the capture still has to check the rendition of the other node.
             (JobKey::Rendition { capture, rung }, _) => {
                 let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-                let made = self.catalogue.rendered(capture, rung)?.is_some();
+                let made = self.catalogue.captures.rendered(capture, rung)?.is_some();
                 row.is_none_or(|row| row.by.is_some() && (made || !row.rungs.contains(rung)))
             }
             (_, Some(video)) => {

@@ -106,7 +106,7 @@ impl KeepJob {
         let source = Source { manifest: Some(cid), capture: None, maker: Some(author) };
         self.fetch.holders(cid).await;
         self.fetcher.fetch_all(text, source, manifest.blobs(), || self.is_wanted(video)).await?;
-        self.catalogue.count(cid, &manifest)?;
+        self.catalogue.holdings.count(cid, &manifest)?;
         self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 
@@ -141,7 +141,7 @@ impl KeepJob {
         if store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some() {
             return Ok(true);
         }
-        let is_own = !self.catalogue.own_captures(&video_row(&self.store, video)?)?.is_empty();
+        let is_own = !self.catalogue.captures.own(&video_row(&self.store, video)?)?.is_empty();
         Ok(is_own && store.get(&DROPPED, key)?.is_none())
     }
 }

@@ -242,13 +242,13 @@ impl ListedVideos {
         let row: Option<VideoRow> = self.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
         let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
         let is_own = [self.feeds.home(), self.audience.local()].contains(group);
-        Ok(is_own || self.catalogue.has_in(&video, group, batch)?)
+        Ok(is_own || self.catalogue.captures.has_in(&video, group, batch)?)
     }
 
     /// Whether the video is captured for a group, or was captured by this node, which can then share it.
     fn is_here(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let own = match self.catalogue.video(&item.id)? {
-            Some(video) => !self.catalogue.own_captures(&video)?.is_empty(),
+            Some(video) => !self.catalogue.captures.own(&video)?.is_empty(),
             None => false,
         };
         Ok(own || self.is_captured(batch, item, group)?)

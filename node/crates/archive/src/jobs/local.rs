@@ -72,7 +72,7 @@ pub(super) fn note_local(
     // If no node has the video any more, it is captured again, as if somebody had requested its link.
     let lost = availability.is_lost(&video)?;
     let is_wanted = lost || is_further;
-    let has = !is_wanted && catalogue.has_in(&video, &group, tx)?;
+    let has = !is_wanted && catalogue.captures.has_in(&video, &group, tx)?;
     let key = JobKey::Capture { video: id.clone() };
     let job: Option<JobRow> = store.get_after(tx, &JOBS, key.text().as_bytes())?;
     let begun = job

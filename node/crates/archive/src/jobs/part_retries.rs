@@ -64,7 +64,7 @@ impl PartRetries {
         }
         let since = if parts.iter().all(|part| earlier(part).is_some()) { since } else { clock::now() };
         let (entry, me) = (MissingParts { v: 1, capture, since, parts }, self.me);
-        let groups = self.feeds.places(self.catalogue.groups_of(&capture)?, false).await;
+        let groups = self.feeds.places(self.catalogue.captures.groups_of(&capture)?, false).await;
         let publish = self.feeds.publish(&groups, Body::MissingParts(entry.clone()), |_, batch| {
             missing_parts::apply(&me, &entry, batch);
         });

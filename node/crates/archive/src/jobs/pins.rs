@@ -109,7 +109,7 @@ impl Pins {
             let Some(video) = if_readable(self.store.get(&VIDEOS, &id))? else { continue };
             let key = JobKey::Keep { video: video.id.clone() };
             let job: Option<JobRow> = if_readable(self.store.get(&JOBS, key.text().as_bytes()))?;
-            let whole = video.manifest.map(|cid| self.catalogue.holding(&cid)).transpose()?;
+            let whole = video.manifest.map(|cid| self.catalogue.holdings.get(&cid)).transpose()?;
             if job.is_some_and(|job| job.state == State::Done) && whole.is_some_and(|row| !row.is_whole()) {
                 let mut batch = Batch::default();
                 keep_job(&video).put(&mut batch);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply,
-    catalogue::{Catalogue, Transaction, describe},
+    catalogue::{Captures, Catalogue, Transaction, describe},
     feeds::Feeds,
     in_progress::CapturesInProgress,
 };
@@ -258,10 +258,10 @@ impl Publisher {
         };
         // Counted before publishing, so that the video is never visible without its stored blobs, and again afterwards,
         // for the manifests that it replaces.
-        self.catalogue.count(cid, &manifest)?;
+        self.catalogue.holdings.count(cid, &manifest)?;
         self.feeds.publish(&groups, Body::Capture(body), write).await.map_err(local_io)?;
         written.map_err(local_io)?;
-        self.catalogue.count(cid, &manifest)?;
+        self.catalogue.holdings.count(cid, &manifest)?;
         self.recount_earlier_captures(&video).await?;
         self.catalogue.notify_pages(&video);
         Ok(())
@@ -280,8 +280,8 @@ impl Publisher {
         if let Some(known) = self.store.get(&VIDEOS, video.id.as_str().as_bytes())? {
             *video = known;
         }
-        Catalogue::note(video, capture, &manifest, summary, batch);
-        self.catalogue.show(video, batch).map(|_| ())
+        Captures::note(video, capture, &manifest, summary, batch);
+        self.catalogue.captures.show(video, batch).map(|_| ())
     }
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
@@ -299,7 +299,7 @@ impl Publisher {
         for video in videos {
             shared |= self.share_one(video).await?;
         }
-        if shared { self.catalogue.recount().map_err(local_io) } else { Ok(()) }
+        if shared { self.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
     async fn share_one(&self, video: &VideoId) -> Result<bool, Failure> {
@@ -307,13 +307,13 @@ impl Publisher {
         let _groups = self.audience.lock_groups().await;
         let mut video = video_row(&self.store, video)?;
         let mut shared = false;
-        for (capture, mut row) in self.catalogue.own_captures(&video)? {
+        for (capture, mut row) in self.catalogue.captures.own(&video)? {
             let before = row.groups.clone();
             let groups = self.groups_for(&mut row, true).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.
-            if !self.catalogue.holding(&last)?.is_whole() {
+            if !self.catalogue.holdings.get(&last)?.is_whole() {
                 continue;
             }
             let manifest = last_manifest(&self.blobs, &row).await?;
@@ -336,13 +336,13 @@ impl Publisher {
     /// Counts the blobs of earlier captures again. A new capture may have restored missing ones, because sites usually
     /// send the same data.
     async fn recount_earlier_captures(&self, video: &VideoRow) -> Result<(), Failure> {
-        for (_, row) in self.catalogue.own_captures(video)? {
+        for (_, row) in self.catalogue.captures.own(video)? {
             let Some(last) = row.revisions.last() else { continue };
-            let held = self.catalogue.holding(last)?;
+            let held = self.catalogue.holdings.get(last)?;
             if held.of_blobs > 0 && !held.is_whole() {
                 // Unreadable manifests are handled by the next scrub.
                 let Ok(manifest) = last_manifest(&self.blobs, &row).await else { continue };
-                self.catalogue.count(*last, &manifest)?;
+                self.catalogue.holdings.count(*last, &manifest)?;
             }
         }
         Ok(())

@@ -103,7 +103,7 @@ impl Queue {
         let jobs_of = |(capture, row): (Cid, CaptureRow)| {
             row.rungs.into_iter().map(move |rung| JobKey::Rendition { capture, rung })
         };
-        Ok(self.catalogue.own_captures(video)?.into_iter().flat_map(jobs_of).collect())
+        Ok(self.catalogue.captures.own(video)?.into_iter().flat_map(jobs_of).collect())
     }
 
     /// Makes idle workers check for new jobs.

@@ -150,7 +150,7 @@ impl RecheckJob {
 
     /// Returns the latest capture that this node made of a video.
     fn last_capture(&self, video: &VideoRow) -> Result<Option<Cid>, Failure> {
-        let own = self.catalogue.own_captures(video)?;
+        let own = self.catalogue.captures.own(video)?;
         Ok(own.into_iter().max_by_key(|(_, row)| row.started).map(|(capture, _)| capture))
     }
 
@@ -235,7 +235,7 @@ impl RecheckJob {
     /// Whether the site offers a better version than every copy of this node. Some copies may have been imported from a
     /// folder.
     async fn is_better_than_all(&self, video: &VideoRow, offered: &Offered) -> Result<bool, Failure> {
-        for (capture, _) in self.catalogue.own_captures(video)? {
+        for (capture, _) in self.catalogue.captures.own(video)? {
             if !self.archived(&capture, |manifest| manifest.info.as_ref()).await?.is_surpassed_by(offered) {
                 return Ok(false);
             }

@@ -81,7 +81,7 @@ pub(super) fn queue_redo(
     video: &VideoRow,
 ) -> Result<usize, StoreError> {
     let mut queued = 0;
-    for (capture, row) in catalogue.own_captures(video)? {
+    for (capture, row) in catalogue.captures.own(video)? {
         if row.revisions.is_empty() {
             continue;
         }

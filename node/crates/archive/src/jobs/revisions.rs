@@ -60,11 +60,11 @@ impl Revisions {
     async fn note_revision(&self, manifest: Cid) -> Result<(), StoreError> {
         // The message arrives while the database is still being written. Taking the lock waits for that.
         drop(self.store.changing());
-        let Some(made) = self.catalogue.manifest(&manifest)? else { return Ok(()) };
+        let Some(made) = self.catalogue.captures.manifest(&manifest)? else { return Ok(()) };
         let grew_here = self.in_progress.elsewhere(&made.capture).is_some();
         self.in_progress.end(&made.capture);
         let video: Option<VideoRow> = self.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
-        let is_latest = self.catalogue.revisions(&made.capture)?.last() == Some(&manifest);
+        let is_latest = self.catalogue.captures.revisions(&made.capture)?.last() == Some(&manifest);
         let Some(video) = video.filter(|_| is_latest) else { return Ok(()) };
         let key = video.id.as_str().as_bytes();
         let dropped = self.store.get(&DROPPED, key)?.is_some();
@@ -74,7 +74,7 @@ impl Revisions {
             self.pins.queue_job(None, &video).await?;
         } else if grew_here
             || self.blobs.has(&manifest)
-            || self.catalogue.holds_earlier(&made.capture, &manifest)?
+            || self.catalogue.holdings.has_earlier(&made.capture, &manifest)?
         {
             let fetch = self.fetch.clone();
             if let Err(error) = fetch.manifest(manifest).await {

@@ -77,13 +77,13 @@ pub(crate) fn visibility_of(state: &AppState, path: &str) -> Result<Visibility, 
         },
         ["media", "live", capture, ..] => {
             let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
-            let mut groups = state.catalogue.groups_of(&capture)?;
+            let mut groups = state.catalogue.captures.groups_of(&capture)?;
             groups.extend(state.growing.groups(&capture).unwrap_or_default());
             state.groups.visibility(&groups)
         }
         ["media", manifest, ..] => {
             let Some(manifest) = cid(manifest) else { return Ok(Visibility::Public) };
-            state.groups.visibility(&state.catalogue.groups_of_manifest(&manifest)?)
+            state.groups.visibility(&state.catalogue.captures.groups_of_manifest(&manifest)?)
         }
         // A blob does not show which group it belongs to.
         ["blobs" | "ipfs", ..] => match state.groups.local() {

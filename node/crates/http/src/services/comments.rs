@@ -107,7 +107,7 @@ impl Comments {
 
     /// The reason why a comment is hidden, if it is.
     pub fn why_hidden(&self, row: &SaidRow) -> Option<String> {
-        let hidden = || self.catalogue.standings().of_said(row);
+        let hidden = || self.catalogue.measures().of_said(row);
         row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|standing| self.videos.why_hidden(&standing)))
     }
 

@@ -94,7 +94,7 @@ impl Copies {
     ) -> Result<Vec<Holder>, ApiError> {
         let me = self.key.node_id();
         let (Some(cid), Some(manifest)) = (row.manifest, manifest) else { return Ok(Vec::new()) };
-        let held = self.catalogue.holding(&cid)?;
+        let held = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
         let here = Holder { node: me, name: self.name.clone(), here: true, blobs: held.blobs, of };
         let others = tokio::time::timeout(PATIENCE, self.fetch.holders(cid)).await.unwrap_or_default();

@@ -77,7 +77,7 @@ impl Creators {
             let message = "No videos of this creator are archived here.";
             return Err(ApiError::not_found("unknown-creator", message));
         }
-        let names = self.catalogue.creator_names(site, id)?;
+        let names = self.catalogue.creators.names(site, id)?;
         Ok(CreatorVideos { names, videos, next })
     }
 
@@ -92,7 +92,7 @@ impl Creators {
     ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
         let (mut videos, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
         while videos.len() < limit {
-            let found = self.catalogue.creator_videos(site, id, after.as_deref(), limit - videos.len())?;
+            let found = self.catalogue.creators.videos(site, id, after.as_deref(), limit - videos.len())?;
             let Some((last, _)) = found.last() else { return Ok((videos, None)) };
             after = Some(last.clone());
             let shown = found.into_iter().map(|(_, row)| row);
@@ -111,7 +111,7 @@ impl Creators {
             .then(|| (published.len() - 1) as f64 * MONTH_MS / span as f64);
         let mut sizes = Vec::new();
         for manifest in videos.iter().filter_map(|video| video.manifest) {
-            sizes.push(self.catalogue.holding(&manifest)?.of_bytes);
+            sizes.push(self.catalogue.holdings.get(&manifest)?.of_bytes);
         }
         sizes.retain(|bytes| *bytes > 0);
         let mean_bytes = sizes.iter().sum::<u64>().checked_div(sizes.len() as u64);
@@ -125,7 +125,7 @@ impl Creators {
         site: &str,
         id: &str,
     ) -> Result<(Vec<String>, Option<RequestView>), ApiError> {
-        let names = self.catalogue.creator_names(site, id)?;
+        let names = self.catalogue.creators.names(site, id)?;
         let sources = uploads_of(site, id, names.iter().filter_map(|row| row.url.as_deref()));
         let mut groups: Vec<_> = self.visibility.groups_for(viewer).iter().map(|view| view.id).collect();
         groups.extend(viewer.is_insider().then(|| self.groups.local()));

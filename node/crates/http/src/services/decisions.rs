@@ -131,7 +131,7 @@ impl Decisions {
                 Some(_) | None => id.to_string(),
             },
             Target::Creator { site, id } => {
-                let names = self.catalogue.creator_names(site, id).unwrap_or_default();
+                let names = self.catalogue.creators.names(site, id).unwrap_or_default();
                 let name = names.first().map_or_else(|| id.clone(), |row| row.name.clone());
                 tr("measure-creator").with("name", name).with("site", site).with("id", id).to_string()
             }

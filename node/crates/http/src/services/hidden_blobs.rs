@@ -65,7 +65,7 @@ impl HiddenBlobs {
             return Ok(Arc::default());
         }
         let mut found = self.cache.lock().await;
-        let (number, now) = (self.catalogue.standings().number(), clock::steady());
+        let (number, now) = (self.catalogue.measures().number(), clock::steady());
         let believed = FRESH_MS.max(found.took * SHARE);
         if found.number != number || now.ms_since(found.at) > believed {
             let blobs = Arc::new(self.find().await?);
@@ -100,7 +100,7 @@ impl HiddenBlobs {
                     continue;
                 }
                 for revision in
-                    self.catalogue.captures(&video)?.into_iter().flat_map(|(_, row)| row.revisions)
+                    self.catalogue.captures.of(&video)?.into_iter().flat_map(|(_, row)| row.revisions)
                 {
                     blobs.insert(revision);
                     // Manifests that are not stored here are skipped: this node cannot return their blobs anyway.

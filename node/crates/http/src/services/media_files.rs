@@ -59,7 +59,7 @@ impl MediaFiles {
     /// The nodes to ask for the blobs of a manifest.
     pub fn source(&self, cid: &str) -> Result<Source, ApiError> {
         let cid = media::address(cid)?;
-        let made = self.catalogue.manifest(&cid)?;
+        let made = self.catalogue.captures.manifest(&cid)?;
         if let Some(made) = &made
             && self.videos.deleted(&made.video)?.is_some()
         {

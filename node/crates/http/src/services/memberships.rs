@@ -180,7 +180,7 @@ impl Memberships {
             bytes: preview.bytes,
             copies: preview.copies.into(),
             share_bytes: if keeps_copies { preview.share_bytes() } else { 0 },
-            free_bytes: self.config.share.room(self.catalogue.totals().bytes),
+            free_bytes: self.config.share.room(self.catalogue.holdings.totals().bytes),
         });
         Ok(TicketPreview { name: ticket.name, group })
     }

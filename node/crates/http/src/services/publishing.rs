@@ -48,7 +48,7 @@ impl Publishing {
 
     /// Withdraws a video from the public with `private`. Otherwise adds it to the named group.
     pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<(), ApiError> {
-        if self.catalogue.own_captures(video)?.is_empty() {
+        if self.catalogue.captures.own(video)?.is_empty() {
             let message =
                 "This node did not archive this video. Only the node that did can change who sees it.";
             return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));

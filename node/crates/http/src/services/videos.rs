@@ -83,9 +83,9 @@ impl Videos {
 
     /// Whether the video of a manifest was deleted or taken down.
     pub(crate) fn is_removed(&self, manifest: &Cid) -> bool {
-        let Ok(Some(made)) = self.catalogue.manifest(manifest) else { return false };
+        let Ok(Some(made)) = self.catalogue.captures.manifest(manifest) else { return false };
         self.deleted(&made.video).is_ok_and(|deleted| deleted.is_some())
-            || self.catalogue.is_taken_down(&made.video).unwrap_or_default()
+            || self.catalogue.measures().is_taken_down(&made.video).unwrap_or_default()
     }
 
     /// Videos that the viewer may see, newest first, and the key of the next page.

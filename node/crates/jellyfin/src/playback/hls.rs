@@ -189,13 +189,14 @@ fn segment_access(
     manifest: &str,
 ) -> Result<Access, ApiError> {
     let cid: Cid = manifest.parse().map_err(|_| unknown())?;
-    let made = state.catalogue.manifest(&cid)?.ok_or_else(unknown)?;
+    let made = state.catalogue.captures.manifest(&cid)?.ok_or_else(unknown)?;
     let row = state.catalogue.video(&made.video)?.ok_or_else(unknown)?;
     // Another error would reveal that the manifest exists.
     let access = Access::check(state, headers, params, Purpose::Playback, &row)
         .map_err(|error| if error.status.is_client_error() { unknown() } else { error })?;
     // Another capture of a public video may be private.
-    let is_open = state.visibility.shows_groups(access.viewer, &state.catalogue.groups_of_manifest(&cid)?);
+    let is_open =
+        state.visibility.shows_groups(access.viewer, &state.catalogue.captures.groups_of_manifest(&cid)?);
     if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open {
         return Err(unknown());
     }

@@ -58,10 +58,13 @@ fn withdraw_capture(
     }
     if row.groups.is_empty() {
         let is_complete = catalogue
+            .captures
             .versions(&video)?
             .iter()
             .filter(|version| version.has(capture))
-            .try_fold(false, |found, version| Ok::<_, StoreError>(found || catalogue.is_stored(version)?))?;
+            .try_fold(false, |found, version| {
+                Ok::<_, StoreError>(found || catalogue.holdings.is_stored(version)?)
+            })?;
         if !is_complete && store.get(&KEPT, &id)?.is_none() {
             return catalogue.drop_capture(&key, &row, &row.revisions, tx);
         }

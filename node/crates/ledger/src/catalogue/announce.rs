@@ -4,29 +4,42 @@ use std::sync::Arc;
 
 use horahora_protocol::{Cid, VideoId, manifest::Manifest, message::Names};
 use horahora_storage::{
-    db::StoreError,
+    blobs::Blobs,
+    db::{Store, StoreError},
     tables::{HOLDINGS, Holding},
 };
 
-use super::Catalogue;
-use crate::{announce::Granularity, groups::View};
+use super::Captures;
+use crate::{
+    announce::{DhtAnnouncer, Granularity},
+    groups::View,
+};
 
-impl Catalogue {
+/// Chooses the DHT keys of stored content.
+#[derive(Debug, Clone)]
+pub struct Announcer {
+    pub(super) store: Store,
+    pub(super) blobs: Blobs,
+    pub(super) captures: Captures,
+    pub(super) dht: DhtAnnouncer,
+}
+
+impl Announcer {
     /// Announces the stored parts of a manifest.
     pub(super) fn announce(&self, cid: Cid, manifest: &Manifest, row: &Holding) -> Result<(), StoreError> {
         if row.blobs == 0 {
             return Ok(());
         }
         self.announce_video(&manifest.video, &cid)?;
-        let here = manifest.blobs().into_iter().map(|blob| blob.cid).filter(|cid| self.blobs.has(cid));
-        self.announce_pieces(&cid, here)
+        let stored = manifest.blobs().into_iter().map(|blob| blob.cid).filter(|cid| self.blobs.has(cid));
+        self.announce_pieces(&cid, stored)
     }
 
     pub(super) fn announce_video(&self, video: &VideoId, manifest: &Cid) -> Result<(), StoreError> {
         for view in self.naming(manifest)? {
             let Some(names) = view.names() else { continue };
-            self.announcer.add(Granularity::Shard, [names.shard(video)]);
-            self.announcer.add(Granularity::Video, [names.video(video), names.blob(manifest)]);
+            self.dht.add(Granularity::Shard, [names.shard(video)]);
+            self.dht.add(Granularity::Video, [names.video(video), names.blob(manifest)]);
         }
         Ok(())
     }
@@ -39,15 +52,15 @@ impl Catalogue {
         let pieces: Vec<_> = pieces.collect();
         for view in self.naming(manifest)? {
             let Some(names) = view.names() else { continue };
-            self.announcer.add(Granularity::Piece, pieces.iter().map(|cid| names.blob(cid)));
+            self.dht.add(Granularity::Piece, pieces.iter().map(|cid| names.blob(cid)));
         }
         Ok(())
     }
 
     /// Groups whose DHT names are used for a manifest. One public group is enough.
     fn naming(&self, manifest: &Cid) -> Result<Vec<Arc<View>>, StoreError> {
-        let groups = self.groups_of_manifest(manifest)?;
-        let mut views: Vec<_> = groups.iter().filter_map(|group| self.groups.get(group)).collect();
+        let groups = self.captures.groups_of_manifest(manifest)?;
+        let mut views: Vec<_> = groups.iter().filter_map(|group| self.captures.groups.get(group)).collect();
         if let Some(public) = views.iter().position(|view| view.group.public) {
             views = vec![views.swap_remove(public)];
         }
@@ -57,7 +70,7 @@ impl Catalogue {
     /// DHT keys under which other nodes may have announced a blob, its manifest or its video.
     pub fn keys(&self, blob: &Cid, manifest: Option<&Cid>) -> Result<Vec<Vec<u8>>, StoreError> {
         let Some(manifest) = manifest else { return Ok(vec![Names::public().blob(blob)]) };
-        let video = self.manifest(manifest)?.map(|made| made.video);
+        let video = self.captures.manifest(manifest)?.map(|made| made.video);
         let mut keys = Vec::new();
         for view in self.naming(manifest)? {
             let Some(names) = view.names() else { continue };
@@ -73,15 +86,16 @@ impl Catalogue {
     /// Announces everything stored on this node after a start, as far as the budget allows.
     pub async fn announce_all(&self) -> Result<(), StoreError> {
         let rows: Vec<(Vec<u8>, Holding)> = self.store.scan(&HOLDINGS, b"", None, usize::MAX)?;
-        let held = rows.into_iter().filter(|(_, row)| row.blobs > 0);
-        let held: Vec<_> = held.filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect();
-        for (cid, _) in &held {
-            if let Some(made) = self.manifest(cid)? {
+        let stored = rows.into_iter().filter(|(_, row)| row.blobs > 0);
+        let stored: Vec<_> =
+            stored.filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect();
+        for (cid, _) in &stored {
+            if let Some(made) = self.captures.manifest(cid)? {
                 self.announce_video(&made.video, cid)?;
             }
         }
-        for (cid, row) in held {
-            if self.announcer.granularity() != Granularity::Piece {
+        for (cid, row) in stored {
+            if self.dht.granularity() != Granularity::Piece {
                 break;
             }
             if let Ok(block) = self.blobs.read_verified(cid).await

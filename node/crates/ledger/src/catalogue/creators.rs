@@ -7,7 +7,7 @@ use horahora_storage::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{CREATOR_NAMES, Catalogue, tags::corrected};
+use super::{CREATOR_NAMES, tags::corrected};
 
 /// Main id of a creator, under each of their other ids, as `site ‖ 0 ‖ id ‖ 0`.
 const CREATOR_IDS: Table<String> = Table::named("creator_ids");
@@ -139,7 +139,13 @@ fn note_name(
     Ok(())
 }
 
-impl Catalogue {
+/// Finds the names and videos of creators.
+#[derive(Debug, Clone)]
+pub struct CreatorIndex {
+    pub(super) store: Store,
+}
+
+impl CreatorIndex {
     /// Common prefix of a creator's keys, found by any of their ids.
     fn key_of_creator(&self, site: &str, id: &str) -> Result<Vec<u8>, StoreError> {
         let key = creator_key(site, id);
@@ -147,7 +153,7 @@ impl Catalogue {
     }
 
     /// Known names of a creator, newest first.
-    pub fn creator_names(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
+    pub fn names(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
         let rows = self.store.scan(&CREATOR_NAMES, &self.key_of_creator(site, id)?, None, MAX_NAMES)?;
         let mut names: Vec<NameRow> = rows.into_iter().map(|(_, row)| row).collect();
         names.sort_by_key(|row| std::cmp::Reverse(row.since));
@@ -155,7 +161,7 @@ impl Catalogue {
     }
 
     /// Videos of a creator after a key, newest first, each with its own key.
-    pub fn creator_videos(
+    pub fn videos(
         &self,
         site: &str,
         id: &str,

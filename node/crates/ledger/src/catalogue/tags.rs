@@ -34,7 +34,7 @@ impl TagsRow {
     /// Whether the row has a correction by this node.
     #[must_use]
     pub fn is_by(&self, node: &NodeId) -> bool {
-        self.0.iter().any(|said| said.by == *node)
+        self.0.iter().any(|correction| correction.by == *node)
     }
 
     fn record(&mut self, tag: &str, on: bool, group: Option<GroupId>, (at, by): (Timestamp, NodeId)) {
@@ -42,10 +42,10 @@ impl TagsRow {
         if key.is_empty() {
             return;
         }
-        let said = Correction { key, tag, group, on, at, by };
-        match self.0.iter().position(|known| known.key == said.key && known.group == group) {
-            Some(place) if (self.0[place].at, self.0[place].by) < (at, by) => self.0[place] = said,
-            None if self.0.len() < MAX_CORRECTIONS => self.0.push(said),
+        let correction = Correction { key, tag, group, on, at, by };
+        match self.0.iter().position(|known| known.key == correction.key && known.group == group) {
+            Some(place) if (self.0[place].at, self.0[place].by) < (at, by) => self.0[place] = correction,
+            None if self.0.len() < MAX_CORRECTIONS => self.0.push(correction),
             _ => {}
         }
     }
@@ -53,17 +53,19 @@ impl TagsRow {
     /// Applies the latest correction of each tag among these groups.
     fn apply(&self, tags: &[String], groups: &[GroupId]) -> Vec<String> {
         let mut last = BTreeMap::<&str, &Correction>::new();
-        for said in self.0.iter().filter(|said| said.group.is_none_or(|group| groups.contains(&group))) {
-            let known = last.entry(&said.key).or_insert(said);
-            if (known.at, known.by) < (said.at, said.by) {
-                *known = said;
+        for correction in
+            self.0.iter().filter(|correction| correction.group.is_none_or(|group| groups.contains(&group)))
+        {
+            let known = last.entry(&correction.key).or_insert(correction);
+            if (known.at, known.by) < (correction.at, correction.by) {
+                *known = correction;
             }
         }
         let known: Vec<_> = tags.iter().map(|tag| fold(tag)).collect();
-        let stays = |key: &String| last.get(key.as_str()).is_none_or(|said| said.on);
+        let stays = |key: &String| last.get(key.as_str()).is_none_or(|correction| correction.on);
         let kept = tags.iter().zip(&known).filter(|(_, key)| stays(key)).map(|(tag, _)| tag);
-        let added = last.values().filter(|said| said.on && !known.contains(&said.key));
-        kept.chain(added.map(|said| &said.tag)).cloned().collect()
+        let added = last.values().filter(|correction| correction.on && !known.contains(&correction.key));
+        kept.chain(added.map(|correction| &correction.tag)).cloned().collect()
     }
 }
 
@@ -89,36 +91,29 @@ pub(super) fn corrected(
     Ok(row.apply(tags, &groups_of(store, video, batch)?))
 }
 
-impl Catalogue {
-    /// Applies the corrections to a video's tags.
-    pub fn tags(&self, video: &VideoRow, tags: &[String]) -> Result<Vec<String>, StoreError> {
-        corrected(&self.store, video, tags, &Batch::default())
-    }
-
-    /// Adds tag corrections by a group or by moderators of this node to the transaction. Corrections of a group apply only to
-    /// its own videos, including later ones.
-    pub fn apply_tags(
-        &self,
-        said: (Timestamp, NodeId),
-        group: Option<GroupId>,
-        tags: &Tags,
-        tx: &mut Transaction,
-    ) -> Result<(), StoreError> {
-        for id in &tags.videos {
-            let key = id.as_str().as_bytes();
-            let mut row: TagsRow = self.store.get_after(tx, &TAGS, key)?.unwrap_or_default();
-            tags.add.iter().for_each(|tag| row.record(tag, true, group, said));
-            tags.remove.iter().for_each(|tag| row.record(tag, false, group, said));
-            let video: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, key)?;
-            if let Some(mut video) = video {
-                video.tags = row.apply(&video.tags, &groups_of(&self.store, &video, tx)?);
-                video.unseen = self.approvals.unseen(tx, &video)?;
-                self.put_video(tx, &video, false);
-            }
-            tx.put(&TAGS, key, &row);
+/// Adds tag corrections by a group or by moderators of this node to the transaction. Corrections of a group apply only to
+/// its own videos, including later ones.
+pub fn apply(
+    catalogue: &Catalogue,
+    author: (Timestamp, NodeId),
+    group: Option<GroupId>,
+    tags: &Tags,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    for id in &tags.videos {
+        let key = id.as_str().as_bytes();
+        let mut row: TagsRow = catalogue.store.get_after(tx, &TAGS, key)?.unwrap_or_default();
+        tags.add.iter().for_each(|tag| row.record(tag, true, group, author));
+        tags.remove.iter().for_each(|tag| row.record(tag, false, group, author));
+        let video: Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, key)?;
+        if let Some(mut video) = video {
+            video.tags = row.apply(&video.tags, &groups_of(&catalogue.store, &video, tx)?);
+            video.unseen = catalogue.approvals.unseen(tx, &video)?;
+            catalogue.put_video(tx, &video, false);
         }
-        Ok(())
+        tx.put(&TAGS, key, &row);
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -130,15 +125,15 @@ mod tests {
     #[test]
     fn the_latest_correction_counts_whatever_the_case_and_the_order_of_arrival() {
         let node = NodeKey::from_secret(&[7; 32]).node_id();
-        let said = [
+        let corrections = [
             ("音MAD", true, 1),
             ("Spam", false, 2),
             ("音ｍａｄ", false, 3),
             ("Piano", true, 4),
             ("piano", true, 2),
         ];
-        for turn in 0..said.len() {
-            let mut order = said;
+        for turn in 0..corrections.len() {
+            let mut order = corrections;
             order.rotate_left(turn);
             let mut row = TagsRow::default();
             for (tag, on, at) in order {

@@ -17,12 +17,12 @@ impl Fetch {
             Some(kept) => kept,
             None => self.read_manifest(cid).await?,
         };
-        let uncounted = self.0.catalogue.holding(&cid).is_ok_and(|row| row.of_blobs == 0);
+        let uncounted = self.0.catalogue.holdings.get(&cid).is_ok_and(|row| row.of_blobs == 0);
         if uncounted
-            && let Some(made) = self.0.catalogue.manifest(&cid).map_err(disk)?
-            && !self.0.catalogue.is_replaced(&cid, &made.capture).map_err(disk)?
+            && let Some(made) = self.0.catalogue.captures.manifest(&cid).map_err(disk)?
+            && !self.0.catalogue.holdings.is_replaced(&cid, &made.capture).map_err(disk)?
         {
-            self.0.catalogue.count(cid, &manifest).map_err(disk)?;
+            self.0.catalogue.holdings.count(cid, &manifest).map_err(disk)?;
         }
         Ok(manifest)
     }
@@ -36,7 +36,8 @@ impl Fetch {
     async fn read_manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {
         let block = match self.0.blobs.read_verified(cid).await {
             Err(BlobError::Missing(_) | BlobError::Damaged(_)) => {
-                let made = self.0.catalogue.manifest(&cid).map_err(disk)?.ok_or(FetchError::Unknown)?;
+                let made =
+                    self.0.catalogue.captures.manifest(&cid).map_err(disk)?.ok_or(FetchError::Unknown)?;
                 let source = Source { manifest: Some(cid), capture: None, maker: Some(made.by) };
                 self.refetch(cid, None, source, true).await?;
                 self.0.blobs.read_verified(cid).await?

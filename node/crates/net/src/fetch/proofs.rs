@@ -103,7 +103,8 @@ impl Fetch {
         let blobs: Vec<_> = pieces.iter().map(|piece| piece.cid).collect();
         self.0.net.blob_provider().keep_back(self.0.net.me(), *from, blobs);
         let catalogue = &self.0.catalogue;
-        let of = |piece: &Piece| (piece.cid, catalogue.groups_of_manifest(&piece.of).unwrap_or_default());
+        let of =
+            |piece: &Piece| (piece.cid, catalogue.captures.groups_of_manifest(&piece.of).unwrap_or_default());
         let pieces: Vec<_> = pieces.iter().map(of).collect();
         let others =
             self.0.net.compatible_peers().into_iter().filter(|node| node != from && catalogue.trusts(node));

@@ -45,11 +45,11 @@ impl BlobProvider {
     /// Whether a blob belongs to a capture that stays here and that the requesting node may have. Any stored revision
     /// counts, because a later one may not have arrived yet.
     async fn holds(&self, asker: &NodeId, cid: &Cid, of: &Cid) -> bool {
-        let Ok(Some(made)) = self.catalogue.manifest(of) else { return false };
+        let Ok(Some(made)) = self.catalogue.captures.manifest(of) else { return false };
         if self.is_going(&made.capture) {
             return false;
         }
-        let revisions = self.catalogue.revisions(&made.capture).unwrap_or_default();
+        let revisions = self.catalogue.captures.revisions(&made.capture).unwrap_or_default();
         for revision in revisions.iter().rev() {
             if self.may_have(asker, cid, revision).await {
                 return true;

@@ -83,16 +83,17 @@ impl FeedSync {
 
     fn held(&self, node: &NodeId, manifest: &Cid) -> Option<Holding> {
         let catalogue = &self.deps().catalogue;
-        let groups = catalogue.groups_of_manifest(manifest).ok()?;
-        let made = catalogue.manifest(manifest).ok()?;
+        let groups = catalogue.captures.groups_of_manifest(manifest).ok()?;
+        let made = catalogue.captures.manifest(manifest).ok()?;
         if made.as_ref().is_some_and(|made| self.deps().net.blob_provider().is_going(&made.capture)) {
             return None;
         }
-        let taken_down = made.is_some_and(|made| catalogue.is_taken_down(&made.video).unwrap_or(true));
+        let taken_down =
+            made.is_some_and(|made| catalogue.measures().is_taken_down(&made.video).unwrap_or(true));
         if taken_down || !catalogue.may_have(&groups, node) {
             return None;
         }
-        catalogue.holding(manifest).ok()
+        catalogue.holdings.get(manifest).ok()
     }
 
     /// Manifests of a video's captures that are complete on this node, as far as `node` may have them.
@@ -104,14 +105,14 @@ impl FeedSync {
     fn manifests_of(&self, video: &VideoId) -> Vec<Cid> {
         let catalogue = &self.deps().catalogue;
         let row: Option<VideoRow> = catalogue.video(video).ok().flatten();
-        row.and_then(|row| catalogue.manifests_of(&row).ok()).unwrap_or_default()
+        row.and_then(|row| catalogue.captures.manifests_of(&row).ok()).unwrap_or_default()
     }
 
     /// The part of a video that is stored here, as far as `node` may know. `None` stands for this node itself.
     pub(super) fn copies(&self, node: Option<&NodeId>, video: &VideoId) -> Copies {
         let held = self.manifests_of(video).into_iter().filter_map(|manifest| match node {
             Some(node) => self.held(node, &manifest),
-            None => self.deps().catalogue.holding(&manifest).ok(),
+            None => self.deps().catalogue.holdings.get(&manifest).ok(),
         });
         let copies = held.map(|held| match held {
             held if held.is_whole() => Copies::Whole,

@@ -131,7 +131,7 @@ impl FeedSync {
         {
             return said.block.clone();
         }
-        let totals = deps.catalogue.totals_in(&group);
+        let totals = deps.catalogue.holdings.totals_in(&group);
         let presence = deps.key.sign(Presence {
             v: 2,
             node: me,

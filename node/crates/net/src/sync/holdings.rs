@@ -104,10 +104,11 @@ impl FeedSync {
     /// because only they place copies.
     fn own_status(&self, group: &GroupId, asker: &NodeId) -> OwnStatus {
         let deps = self.deps();
-        let held = deps.catalogue.totals().bytes;
+        let held = deps.catalogue.holdings.totals().bytes;
         let room = if deps.rest.is_spent() { 0 } else { deps.share.room(held) };
         let places = deps.groups.counts(group, asker);
-        let never = if places { deps.catalogue.refused(group).unwrap_or_default() } else { Vec::new() };
+        let never =
+            if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
         let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
         audits.retain(|word| deps.groups.counts(group, &word.node));
         audits.truncate(limits::AUDITS);

@@ -52,9 +52,12 @@ impl Mirror {
             let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok());
             let Some(id) = id.filter(|id| !busy.contains(id)) else { continue };
             let Some(video) = if_readable(self.deps.catalogue.video(&id))? else { continue };
-            let held =
-                video.manifest.map(|cid| self.deps.catalogue.holding(&cid)).transpose()?.unwrap_or_default();
-            if held.blobs > 0 && self.deps.catalogue.own_captures(&video)?.is_empty() {
+            let held = video
+                .manifest
+                .map(|cid| self.deps.catalogue.holdings.get(&cid))
+                .transpose()?
+                .unwrap_or_default();
+            if held.blobs > 0 && self.deps.catalogue.captures.own(&video)?.is_empty() {
                 copies.push((video, held.bytes));
             }
         }

@@ -45,7 +45,7 @@ struct Spare {
 impl Mirror {
     /// Deletes videos that are not needed here, if disk space is low.
     pub(super) async fn make_room(&self) -> Result<Search, DeleteError> {
-        let lacking = self.deps.share.lacking(self.deps.catalogue.totals().bytes);
+        let lacking = self.deps.share.lacking(self.deps.catalogue.holdings.totals().bytes);
         if lacking == 0 {
             return Ok(Search::default());
         }
@@ -85,7 +85,8 @@ impl Mirror {
         let (snapshot, busy, mut spare) = (self.snapshot(), self.deps.jobs.worked_on()?, Vec::new());
         for (key, holding) in self.deps.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
             let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| holding.blobs > 0) else { continue };
-            let made = self.deps.catalogue.manifest(&manifest)?.filter(|made| made.by != self.deps.me);
+            let made =
+                self.deps.catalogue.captures.manifest(&manifest)?.filter(|made| made.by != self.deps.me);
             let Some(video) = made.map(|made| self.deps.catalogue.video(&made.video)).transpose()?.flatten()
             else {
                 continue;
@@ -94,18 +95,18 @@ impl Mirror {
             let stays = busy.contains(&video.id)
                 || self.deps.jobs.gate().interest(&video.id)?.is_some()
                 || self.deps.store.get(&DROPPED, id)?.is_some();
-            if stays || !self.deps.catalogue.own_captures(&video)?.is_empty() {
+            if stays || !self.deps.catalogue.captures.own(&video)?.is_empty() {
                 continue;
             }
             let others = if holding.is_whole() { self.others_needed(&video, &snapshot)? } else { Some(1) };
             let Some(others) = others else { continue };
             // Every node must confirm its copy before the deletion. Skip the video if too few of them are connected.
-            let holders = self.deps.catalogue.keepers(&video)?;
+            let holders = self.deps.catalogue.holders(&video)?;
             if holders.iter().filter(|node| snapshot.connected.contains(node)).count() < others {
                 continue;
             }
             let mirrored = self.deps.store.get(&MIRRORED, id)?.is_some();
-            let order = (mirrored, self.deps.catalogue.here_since(&manifest));
+            let order = (mirrored, self.deps.catalogue.holdings.since(&manifest));
             spare.push(Spare { video, bytes: holding.bytes, others, order });
         }
         spare.sort_by_key(|one| one.order);
@@ -115,8 +116,9 @@ impl Mirror {
     /// Number of other nodes that must have a complete copy before this one may be deleted. `None` if this copy must
     /// stay.
     fn others_needed(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<Option<usize>, StoreError> {
-        let (holders, mut needed) = (self.deps.catalogue.keepers(video)?, 1);
-        let maker = video.capture.map(|capture| self.deps.catalogue.maker(&capture)).transpose()?.flatten();
+        let (holders, mut needed) = (self.deps.catalogue.holders(video)?, 1);
+        let maker =
+            video.capture.map(|capture| self.deps.catalogue.captures.maker(&capture)).transpose()?.flatten();
         for group in self.deps.catalogue.groups_of_video(video)? {
             let Some(view) = self.deps.groups.get(&group).filter(|view| self.keeps(view)) else { continue };
             let copies = self.deps.catalogue.copies_of(&view.group.rules, video)?;

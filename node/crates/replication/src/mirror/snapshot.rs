@@ -84,10 +84,13 @@ impl Lacking {
         snapshot: &Snapshot,
     ) -> Result<Self, StoreError> {
         let mut available = Vec::new();
-        for version in catalogue.versions(video)?.iter().filter(|version| version.groups.contains(group)) {
+        for version in
+            catalogue.captures.versions(video)?.iter().filter(|version| version.groups.contains(group))
+        {
             let mut holders = catalogue.reported_holders(version);
             // A copy that was taken down is not reported, and all nodes must count the same copies.
-            let counts_here = catalogue.is_stored(version)? && !catalogue.is_taken_down(&video.id)?;
+            let counts_here =
+                catalogue.holdings.is_stored(version)? && !catalogue.measures().is_taken_down(&video.id)?;
             holders.extend(counts_here.then(|| catalogue.me()));
             // A version that no available member has cannot be copied, and must not stop the others.
             if holders.iter().any(|node| snapshot.alive.contains(node)) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use horahora_ledger::catalogue::tags;
 use horahora_protocol::{
     VideoId,
     entry::Body,
@@ -43,7 +44,7 @@ impl Measures {
                 let (at, me) = (clock::now(), self.feeds.me());
                 let publish = self.feeds.publish(&groups, Body::Tags(said.clone()), |entry, batch| {
                     let at = entry.map_or(at, |entry| entry.at);
-                    written = self.catalogue.apply_tags((at, me), None, &said, batch);
+                    written = tags::apply(&self.catalogue, (at, me), None, &said, batch);
                 });
                 publish.await?;
                 written?;

@@ -109,7 +109,7 @@ impl Downloader {
         let wanted = video_row(&self.store, video)?.groups;
         for name in names.iter().filter(|name| *name != video) {
             let Some(other) = self.catalogue.video(name)? else { continue };
-            if self.catalogue.has_in_all(&other, &wanted)? {
+            if self.catalogue.captures.has_in_all(&other, &wanted)? {
                 let reason = format!("This is the same video as {name}, which is already archived.");
                 return Err(Failure::new(Code::Duplicate, reason));
             }

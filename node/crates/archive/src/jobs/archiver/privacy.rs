@@ -66,7 +66,7 @@ impl Privacy {
         let is_decided = chosen.contains(&home)
             || video.requests.is_empty()
             || !(groups.contains(&home) || groups.contains(&audience.local()))
-            || self.catalogue.has_in(&video, &home, &Batch::default())?;
+            || self.catalogue.captures.has_in(&video, &home, &Batch::default())?;
         if !is_decided
             && (!links.is_empty() || self.is_restricted(job, &info, groups.contains(&home), dir).await)
         {

@@ -77,12 +77,12 @@ impl PeerCopier {
         let row = video_row(&self.store, video)?;
         // If the video is only for this node's own group, the existing copies are enough: it can be watched and kept from
         // there.
-        let mut found = self.catalogue.others_captures(&row)?;
+        let mut found = self.catalogue.captures.of_others(&row)?;
         let lost = self.availability.is_lost(&row)?;
         if !found.is_empty() && row.groups == [self.feeds.home()] && !lost {
             return Ok(true);
         }
-        let private = row.groups.iter().any(|group| !self.catalogue.is_public_group(group));
+        let private = row.groups.iter().any(|group| !self.catalogue.groups().is_public(group));
         if self.adopt == Adopt::Never || private || self.has_begun(job)? {
             return Ok(false);
         }

@@ -44,10 +44,10 @@ impl Clips {
     pub(super) async fn separate(&self, video: &VideoId, whole_s: f64) -> Result<(), Failure> {
         let row = video_row(&self.store, video)?;
         // A separate video would escape the decision of the moderators.
-        if row.unseen.is_some() || self.catalogue.standings().of_video(&row)?.is_some() {
+        if row.unseen.is_some() || self.catalogue.measures().of_video(&row)?.is_some() {
             return Ok(());
         }
-        for (capture, made) in self.catalogue.own_captures(&row)? {
+        for (capture, made) in self.catalogue.captures.own(&row)? {
             if !self.availability.has_copy_of(&row, &capture)? {
                 continue;
             }

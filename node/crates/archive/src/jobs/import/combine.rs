@@ -58,7 +58,7 @@ impl Combiner {
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Manifest)> = Vec::new();
-        for (capture, row) in self.catalogue.without_clips(&video_row(&self.store, video)?)? {
+        for (capture, row) in self.catalogue.captures.without_clips(&video_row(&self.store, video)?)? {
             if row.by.is_none() {
                 all.push((capture, last_manifest(&self.blobs, &row).await?));
             }

@@ -118,7 +118,7 @@ pub(super) async fn separate_from(
         return Ok(Relation::Copy);
     };
     let mut longest = 0;
-    for (capture, row) in catalogue.captures(&row)? {
+    for (capture, row) in catalogue.captures.of(&row)? {
         let Some(latest) = row.revisions.last() else { continue };
         let stated = store.get(&TOLD, &told_key(&capture, latest))?;
         longest = longest.max(stated.map_or(0, |stated| stated.summary.duration_ms));

@@ -163,7 +163,7 @@ impl QuickCheck {
             if last.as_ref() == Some(&id) {
                 continue;
             }
-            let names = self.catalogue.creator_names("youtube", &id)?;
+            let names = self.catalogue.creators.names("youtube", &id)?;
             let is_same =
                 |url: &String| matches!(channel_of(url), Some(Channel::Name(known)) if known == name);
             if names.iter().filter_map(|known| known.url.as_ref()).any(is_same) {

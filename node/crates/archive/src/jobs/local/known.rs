@@ -146,7 +146,7 @@ impl KnownFiles {
         groups: &[GroupId],
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
-        for (capture, row) in self.catalogue.without_clips(video)? {
+        for (capture, row) in self.catalogue.captures.without_clips(video)? {
             let in_groups = row.by.is_none()
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));

@@ -118,7 +118,7 @@ impl Matcher {
                 let number = id.and_then(|id| new.get(&id)).or_else(|| new.get(&video.url)).copied();
                 if let Some(item) = number.and_then(|number| items.get_mut(number))
                     && video.manifest.is_some()
-                    && self.catalogue.has_in(&video, group, &batch)?
+                    && self.catalogue.captures.has_in(&video, group, &batch)?
                     && !self.availability.is_lost(&video)?
                 {
                     item.id = video.id;

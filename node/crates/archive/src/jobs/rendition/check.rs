@@ -87,7 +87,7 @@ impl RenditionChecker {
         dir: &Path,
         job: &JobRow,
     ) -> Result<Option<Rendition>, Failure> {
-        let row = self.catalogue.rendered(capture, &rung.id)?;
+        let row = self.catalogue.captures.rendered(capture, &rung.id)?;
         let Some(row) = row.filter(|row| !row.refused) else { return Ok(None) };
         let name = self.catalogue.name(&row.by)?.unwrap_or_else(|| row.by.to_string());
         let text = job.key.text();

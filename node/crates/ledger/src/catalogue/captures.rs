@@ -1,15 +1,18 @@
-//! Chooses the capture that is shown if a video has several. Nodes that know the same captures choose the same one.
+//! Captures of a video, and the choice of the one that is shown. Nodes that know the same captures choose the same one.
 
 use std::collections::BTreeSet;
 
-use horahora_protocol::{Cid, NodeId, group::GroupId, limits};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, limits};
 use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::{CAPTURES, CaptureRow, ManifestSummary, TOLD, VideoRow, told_key},
+    db::{Batch, Store, StoreError},
+    tables::{
+        CAPTURES, CaptureRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED, RenderedRow, TOLD, VIDEOS,
+        VideoRow, rung_prefix, told_key,
+    },
 };
 
-use super::{Catalogue, creators::describe};
-use crate::missing_parts;
+use super::{StoredCapture, Version, creators::describe, is_same_length};
+use crate::{approval::Approvals, groups::Groups, missing_parts};
 
 /// Capture with its latest manifest and the criteria for the choice.
 #[derive(Debug, Clone)]
@@ -43,11 +46,11 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
     let longest = among.iter().map(|one| one.told.summary.duration_ms).max().unwrap_or(0);
     let rank = |one: &Candidate| {
         let summary = &one.told.summary;
-        let is_whole = !is_excerpt(summary.duration_ms, longest);
+        let is_complete = !is_excerpt(summary.duration_ms, longest);
         let lowest = std::cmp::Reverse(one.capture.to_bytes());
         (
             agreeing(&one.told.original),
-            is_whole,
+            is_complete,
             summary.height,
             !one.lacks_formats,
             summary.bit_rate,
@@ -66,9 +69,58 @@ pub fn is_excerpt(duration_ms: u64, other_ms: u64) -> bool {
     duration_ms > 0 && (missing_ms > duration_ms || missing_ms > (other_ms / 10).max(2_000))
 }
 
-impl Catalogue {
+/// The id under which a capture becomes a separate video. It follows from the capture, so that every node recognises such
+/// videos without further data, also after a rebuild.
+#[must_use]
+pub fn id_of_clip(capture: &Cid) -> VideoId {
+    VideoId::new("upload", &blake3::hash(&capture.to_bytes()).to_hex()).expect("a hash is a valid id")
+}
+
+/// The captures of all nodes and their manifests.
+#[derive(Debug, Clone)]
+pub struct Captures {
+    pub(super) store: Store,
+    pub(super) groups: Groups,
+    pub(super) approvals: Approvals,
+    pub(super) me: NodeId,
+}
+
+impl Captures {
+    /// Author and capture of a manifest, or `None` if it is not in the catalogue.
+    pub fn manifest(&self, cid: &Cid) -> Result<Option<ManifestRow>, StoreError> {
+        self.store.get(&MANIFESTS, &cid.to_bytes())
+    }
+
+    /// Groups of a capture. Captures made by an earlier version have none and were all public.
+    pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map_or_else(Vec::new, |row| row.groups))
+    }
+
+    /// Groups of a manifest.
+    pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
+        self.manifest(manifest)?.map_or(Ok(Vec::new()), |made| self.groups_of(&made.capture))
+    }
+
+    /// Manifests of a capture, oldest first.
+    pub fn revisions(&self, capture: &Cid) -> Result<Vec<Cid>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map_or_else(Vec::new, |row| row.revisions))
+    }
+
+    /// Node that made a capture.
+    pub fn maker(&self, capture: &Cid) -> Result<Option<NodeId>, StoreError> {
+        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        Ok(row.map(|row| row.by.unwrap_or(self.me)))
+    }
+
+    /// Author and address of a rendition that the capture's manifest does not include yet.
+    pub fn rendered(&self, capture: &Cid, rung: &str) -> Result<Option<RenderedRow>, StoreError> {
+        self.store.get(&RENDERED, &rung_prefix(capture, rung))
+    }
+
     /// Known captures of a video that have a manifest.
-    fn captures_of(&self, video: &VideoRow, batch: &Batch) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+    fn after(&self, video: &VideoRow, batch: &Batch) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut found = Vec::new();
         for capture in video.all_captures() {
             let row: Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
@@ -95,7 +147,7 @@ impl Catalogue {
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
         let mut among = Vec::new();
-        for (capture, row) in self.captures_of(video, batch)? {
+        for (capture, row) in self.after(video, batch)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let told = self.store.get_after(batch, &TOLD, &told_key(&capture, &manifest))?;
             let public = row.groups.is_empty() || row.groups.iter().any(|group| self.groups.is_public(group));
@@ -125,7 +177,7 @@ impl Catalogue {
         by: &NodeId,
     ) -> Result<Option<Cid>, StoreError> {
         let mut theirs = self
-            .captures_of(video, &Batch::default())?
+            .after(video, &Batch::default())?
             .into_iter()
             .filter(|(_, row)| row.by.unwrap_or(self.me) == *by && row.groups.contains(group))
             .map(|(_, row)| row);
@@ -134,8 +186,10 @@ impl Catalogue {
 
     /// Whether a group has a capture of a video, as it will be once the batch is written.
     pub fn has_in(&self, video: &VideoRow, group: &GroupId, batch: &Batch) -> Result<bool, StoreError> {
-        let of = self.captures_of(video, batch)?;
-        Ok(of.iter().any(|(_, row)| !row.disputed && (row.groups.is_empty() || row.groups.contains(group))))
+        let captures = self.after(video, batch)?;
+        Ok(captures
+            .iter()
+            .any(|(_, row)| !row.disputed && (row.groups.is_empty() || row.groups.contains(group))))
     }
 
     /// Whether each of these groups has a capture of a video. Without groups, whether there is any capture.
@@ -150,23 +204,23 @@ impl Catalogue {
     }
 
     /// Authors and latest manifests of other nodes' captures of a video, the shown one first.
-    pub fn others_captures(&self, video: &VideoRow) -> Result<Vec<(NodeId, Cid)>, StoreError> {
+    pub fn of_others(&self, video: &VideoRow) -> Result<Vec<(NodeId, Cid)>, StoreError> {
         let made = |(_, row): (Cid, CaptureRow)| Some((row.by?, *row.revisions.last()?));
-        Ok(self.captures(video)?.into_iter().filter_map(made).filter(|(by, _)| *by != self.me).collect())
+        Ok(self.of(video)?.into_iter().filter_map(made).filter(|(by, _)| *by != self.me).collect())
     }
 
     /// Known captures of a video that have a manifest, the shown one first.
-    pub fn captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
-        let mut of = self.captures_of(video, &Batch::default())?;
+    pub fn of(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut captures = self.after(video, &Batch::default())?;
         of.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
-        Ok(of)
+        Ok(captures)
     }
 
     /// This node's own captures of a video.
-    pub fn own_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
-        let mut of = self.captures(video)?;
+    pub fn own(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut captures = self.of(video)?;
         of.retain(|(_, row)| row.by.is_none());
-        Ok(of)
+        Ok(captures)
     }
 
     /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed captures
@@ -190,8 +244,76 @@ impl Catalogue {
 
     /// Latest manifests of all known captures of a video, the shown one first.
     pub fn manifests_of(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
-        let of = self.captures(video)?;
-        Ok(of.iter().filter_map(|(_, row)| row.revisions.last().copied()).collect())
+        let captures = self.of(video)?;
+        Ok(captures.iter().filter_map(|(_, row)| row.revisions.last().copied()).collect())
+    }
+
+    /// The captures of a video without those that have become separate videos. The shown one is first.
+    pub fn without_clips(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut copies = Vec::new();
+        for (capture, row) in self.of(video)? {
+            if video.capture == Some(capture) || !self.is_separate(&capture, &row)? {
+                copies.push((capture, row));
+            }
+        }
+        Ok(copies)
+    }
+
+    fn is_separate(&self, capture: &Cid, row: &CaptureRow) -> Result<bool, StoreError> {
+        let Some(clip) = self.store.get(&VIDEOS, id_of_clip(capture).as_str().as_bytes())? else {
+            return Ok(false);
+        };
+        let original = |capture: &Cid, row: &CaptureRow| {
+            row.revisions.last().map(|last| self.original_of(capture, last)).transpose()
+        };
+        // Any member can publish a video with this id. It only counts if it has the same files.
+        let own = original(capture, row)?;
+        for (capture, row) in self.of(&clip)? {
+            if original(&capture, &row)? == own {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The versions of a video, the shown one first. Captures with only details are no version beside one with media.
+    pub fn versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
+        let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
+        for (id, row) in self.without_clips(video)? {
+            let Some(manifest) = row.revisions.last().copied() else { continue };
+            let told = self.store.get(&TOLD, &told_key(&id, &manifest))?;
+            let has_no_media = told.as_ref().is_some_and(|told| told.original.is_empty());
+            let told = told.unwrap_or_default();
+            let (author, bytes) = (row.by.unwrap_or(self.me), told.summary.bytes);
+            let capture =
+                StoredCapture { id, manifest, author, fetched_at: told.fetched_at.max(row.started), bytes };
+            // A file that was cut off has the same first blob as the complete one.
+            let same = versions.iter_mut().find(|known| {
+                !known.original.is_empty()
+                    && known.original == told.original
+                    && is_same_length(known.duration_ms, told.summary.duration_ms)
+            });
+            if let Some(known) = same {
+                known.captures.push(capture);
+                known.disputed &= row.disputed;
+                let more: Vec<_> =
+                    row.groups.into_iter().filter(|group| !known.groups.contains(group)).collect();
+                known.groups.extend(more);
+                continue;
+            }
+            let version = Version {
+                captures: vec![capture],
+                groups: row.groups,
+                duration_ms: told.summary.duration_ms,
+                height: told.summary.height.unwrap_or(0),
+                bytes,
+                disputed: row.disputed,
+                original: told.original,
+            };
+            if has_no_media { only_details.push(version) } else { versions.push(version) }
+        }
+        only_details.truncate(1);
+        Ok(if versions.is_empty() { only_details } else { versions })
     }
 }
 
@@ -205,13 +327,13 @@ mod tests {
         Cid::of(Codec::Raw, name.as_bytes())
     }
 
-    fn one(name: &str, maker: u8, original: &str, height: u32, bit_rate: u64) -> Candidate {
+    fn one(name: &str, author: u8, original: &str, height: u32, bit_rate: u64) -> Candidate {
         let original = if original.is_empty() { Vec::new() } else { vec![cid(original)] };
         let summary = Summary { height: Some(height), bit_rate: Some(bit_rate), ..Summary::default() };
         Candidate {
             capture: cid(name),
             manifest: cid(name),
-            by: NodeKey::from_secret(&[maker; 32]).node_id(),
+            by: NodeKey::from_secret(&[author; 32]).node_id(),
             public: true,
             disputed: false,
             lacks_formats: false,

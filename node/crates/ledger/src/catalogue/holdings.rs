@@ -2,19 +2,21 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use horahora_protocol::{Cid, group::GroupId, manifest::Manifest, message::Presence};
+use horahora_protocol::{Cid, group::GroupId, limits, manifest::Manifest, message::Presence};
 use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::{CAPTURES, CaptureRow, HOLDINGS, Holding},
+    blobs::Blobs,
+    db::{Batch, Store, StoreError},
+    tables::{DROPPED, HOLDINGS, Holding, VIDEOS, VideoRow},
 };
 
-use super::Catalogue;
+use super::{Announcer, Captures, Version};
+use crate::{copies::Copies, measures::EffectiveMeasures};
 
 /// Totals of this node for each group, and for everything under `None`.
-pub(super) type Sums = BTreeMap<Option<GroupId>, Totals>;
+type Sums = BTreeMap<Option<GroupId>, Totals>;
 
 /// Number and size of stored captures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -61,41 +63,63 @@ impl Totals {
     }
 }
 
-impl Catalogue {
+/// The parts of captures that this node stores.
+#[derive(Debug, Clone)]
+pub struct Holdings {
+    store: Store,
+    blobs: Blobs,
+    captures: Captures,
+    measures: EffectiveMeasures,
+    copies: Copies,
+    announcer: Announcer,
+    totals: Arc<Mutex<Sums>>,
+    /// Captures of videos that were taken down on this node, as far as they were found.
+    taken_down: Arc<Mutex<Vec<Cid>>>,
+}
+
+impl Holdings {
+    pub(super) fn new(announcer: Announcer, measures: EffectiveMeasures, copies: Copies) -> Self {
+        let Announcer { store, blobs, captures, .. } = announcer.clone();
+        let (totals, taken_down) = Default::default();
+        Self { store, blobs, captures, measures, copies, announcer, totals, taken_down }
+    }
+
     /// Recomputes all totals.
     pub fn recount(&self) -> Result<(), StoreError> {
         let mut totals = self.locked();
         totals.clear();
-        let (mut whole, mut replaced) = (Vec::new(), Batch::default());
+        let (mut complete, mut replaced) = (Vec::new(), Batch::default());
         for (key, row) in self.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
-            let made =
-                Cid::from_bytes(&key).ok().map(|manifest| self.manifest(&manifest)).transpose()?.flatten();
-            if let (Some(made), Ok(cid)) = (&made, Cid::from_bytes(&key))
+            let cid = Cid::from_bytes(&key).ok();
+            let made = cid.map(|cid| self.captures.manifest(&cid)).transpose()?.flatten();
+            if let (Some(made), Some(cid)) = (&made, cid)
                 && self.is_replaced(&cid, &made.capture)?
             {
                 replaced.remove(&HOLDINGS, &key);
                 continue;
             }
-            let groups =
-                made.as_ref().map(|made| self.groups_of(&made.capture)).transpose()?.unwrap_or_default();
+            let groups = made
+                .as_ref()
+                .map(|made| self.captures.groups_of(&made.capture))
+                .transpose()?
+                .unwrap_or_default();
             change(&mut totals, &groups, None, Some(row));
             if let Some(made) = made.filter(|_| row.is_whole())
-                && !self.is_taken_down(&made.video)?
+                && !self.measures.is_taken_down(&made.video)?
             {
-                whole.push((groups, made.capture));
+                complete.push((groups, made.capture));
             }
         }
         self.store.write(replaced)?;
-        self.copies.replace_own(&whole);
+        self.copies.replace_own(&complete);
         Ok(())
     }
 
     /// Whether a later revision is stored completely. Its count includes the blobs of this one.
     pub fn is_replaced(&self, cid: &Cid, capture: &Cid) -> Result<bool, StoreError> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-        let revisions = row.map_or_else(Vec::new, |row| row.revisions);
+        let revisions = self.captures.revisions(capture)?;
         let last = revisions.last().filter(|last| *last != cid && revisions.contains(cid));
-        last.map_or(Ok(false), |last| Ok(self.holding(last)?.is_whole()))
+        last.map_or(Ok(false), |last| Ok(self.get(last)?.is_whole()))
     }
 
     /// Totals of this node.
@@ -111,13 +135,13 @@ impl Catalogue {
     }
 
     /// Stored part of a manifest.
-    pub fn holding(&self, manifest: &Cid) -> Result<Holding, StoreError> {
+    pub fn get(&self, manifest: &Cid) -> Result<Holding, StoreError> {
         Ok(self.store.get(&HOLDINGS, &manifest.to_bytes())?.unwrap_or_default())
     }
 
     /// Time since which a part of a manifest is stored here, in seconds since 1970.
     #[must_use]
-    pub fn here_since(&self, manifest: &Cid) -> i64 {
+    pub fn since(&self, manifest: &Cid) -> i64 {
         self.blobs.since(manifest)
     }
 
@@ -134,11 +158,10 @@ impl Catalogue {
             }
         }
         if !row.is_whole() && self.blobs.is_disk_missing() {
-            return self.holding(&cid);
+            return self.get(&cid);
         }
         let mut batch = Batch::default();
-        let capture: Option<CaptureRow> = self.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
-        let revisions = capture.map_or_else(Vec::new, |row| row.revisions);
+        let revisions = self.captures.revisions(&manifest.capture)?;
         // The counts of older revisions stay until the new revision is published.
         let published = revisions.contains(&cid);
         let mut changes = vec![(self.store.get(&HOLDINGS, &cid.to_bytes())?, Some(row))];
@@ -149,22 +172,22 @@ impl Catalogue {
         }
         batch.put(&HOLDINGS, &cid.to_bytes(), &row);
         self.store.write(batch)?;
-        let groups = self.groups_of(&manifest.capture)?;
+        let groups = self.captures.groups_of(&manifest.capture)?;
         for (old, new) in changes {
             change(&mut totals, &groups, old, new);
         }
         // An unpublished revision is not the latest one yet.
         if published {
-            let whole = row.is_whole() && !self.is_taken_down(&manifest.video)?;
-            self.copies.set_own(&groups, &manifest.capture, whole);
+            let complete = row.is_whole() && !self.measures.is_taken_down(&manifest.video)?;
+            self.copies.set_own(&groups, &manifest.capture, complete);
         }
         drop(totals);
-        self.announce(cid, manifest, &row)?;
+        self.announcer.announce(cid, manifest, &row)?;
         Ok(row)
     }
 
     /// Updates the counts after one more blob of a manifest was stored.
-    pub fn gained(&self, manifest: &Cid, blob: &Cid, bytes: u64) -> Result<(), StoreError> {
+    pub fn add_blob(&self, manifest: &Cid, blob: &Cid, bytes: u64) -> Result<(), StoreError> {
         let mut totals = self.locked();
         let Some(old) = self.store.get(&HOLDINGS, &manifest.to_bytes())? else { return Ok(()) };
         let new = Holding {
@@ -175,23 +198,22 @@ impl Catalogue {
         let mut batch = Batch::default();
         batch.put(&HOLDINGS, &manifest.to_bytes(), &new);
         self.store.write(batch)?;
-        let groups = self.groups_of_manifest(manifest)?;
+        let groups = self.captures.groups_of_manifest(manifest)?;
         change(&mut totals, &groups, Some(old), Some(new));
         drop(totals);
-        if let Some(made) = self.manifest(manifest)? {
-            if new.is_whole() && !self.is_taken_down(&made.video)? {
+        if let Some(made) = self.captures.manifest(manifest)? {
+            if new.is_whole() && !self.measures.is_taken_down(&made.video)? {
                 self.copies.set_own(&groups, &made.capture, true);
             }
-            self.announce_video(&made.video, manifest)?;
+            self.announcer.announce_video(&made.video, manifest)?;
         }
-        self.announce_pieces(manifest, std::iter::once(*blob))
+        self.announcer.announce_pieces(manifest, std::iter::once(*blob))
     }
 
     /// Whether parts of an earlier revision are stored here.
-    pub fn holds_earlier(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-        for revision in row.iter().flat_map(|row| &row.revisions).filter(|revision| *revision != manifest) {
-            if self.holding(revision)?.blobs > 0 {
+    pub fn has_earlier(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
+        for revision in self.captures.revisions(capture)?.iter().filter(|revision| *revision != manifest) {
+            if self.get(revision)?.blobs > 0 {
                 return Ok(true);
             }
         }
@@ -207,11 +229,55 @@ impl Catalogue {
             let old = self.store.get(&HOLDINGS, &key)?;
             batch.remove(&HOLDINGS, &key);
             self.store.write(batch)?;
-            let groups = self.groups_of(&capture)?;
+            let groups = self.captures.groups_of(&capture)?;
             change(&mut totals, &groups, old, None);
             self.copies.set_own(&groups, &capture, false);
         }
         Ok(())
+    }
+
+    /// Whether this node has a complete copy of a version.
+    pub fn is_stored(&self, version: &Version) -> Result<bool, StoreError> {
+        for capture in &version.captures {
+            // The report of this node also covers the time until it has fetched a new revision.
+            if self.get(&capture.manifest)?.is_whole()
+                || !self.copies.holders(&capture.id, |_, node| *node == self.captures.me).is_empty()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Sets the captures that were taken down on this node.
+    pub fn set_taken_down(&self, captures: Vec<Cid>) {
+        let mut known = self.taken_down.lock().unwrap_or_else(PoisonError::into_inner);
+        if *known != captures {
+            *known = captures;
+            self.copies.announce();
+        }
+    }
+
+    /// Captures of a group that this node refuses to store: those taken down, then those deleted here, newest first.
+    pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
+        let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
+        rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
+        let mut captures = Vec::new();
+        let taken_down = self.taken_down.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for capture in taken_down {
+            if self.captures.groups_of(&capture)?.contains(group) {
+                captures.push(capture);
+            }
+        }
+        for (id, _) in rows.iter().take(limits::NEVER) {
+            let video: Option<VideoRow> = self.store.get(&VIDEOS, id)?;
+            for capture in video.iter().flat_map(VideoRow::all_captures) {
+                if self.captures.groups_of(&capture)?.contains(group) {
+                    captures.push(capture);
+                }
+            }
+        }
+        Ok(captures)
     }
 
     fn locked(&self) -> MutexGuard<'_, Sums> {
