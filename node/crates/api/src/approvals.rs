@@ -13,7 +13,7 @@ use horahora_http::{
     services::approvals::{self, ApprovalsQuery, Judgement, STANDING, exceptions},
     state::Shared,
 };
-use horahora_ledger::approval::VerdictRow;
+use horahora_ledger::{approval::VerdictRow, feeds::membership};
 use horahora_protocol::{
     approval::{Approve, Category, Ruling},
     community::Talk,
@@ -156,6 +156,6 @@ pub(crate) async fn set_rules(
     if !asked["off"].is_null() {
         rules.off = BTreeSet::<Talk>::deserialize(&asked["off"]).map_err(bad)?;
     }
-    state.feeds.set_rules(&view.id, rules.clone()).await?;
+    membership::set_rules(&state.feeds, &view.id, rules.clone()).await?;
     Ok(Json(rules.into()))
 }

@@ -13,7 +13,9 @@ use horahora_http::{
     services::memberships::TicketPreview,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
-use horahora_ledger::{events::Event, feeds::DEFAULT_EXTRA_COPIES, groups::View};
+use horahora_ledger::{events::Event, feeds::{DEFAULT_EXTRA_COPIES, membership},
+    groups::View,
+};
 use horahora_net::Joining;
 use horahora_protocol::{NodeId, group::Role, message::Copies};
 use serde::Deserialize;
@@ -66,7 +68,7 @@ pub(crate) async fn create(
     };
     let copies =
         copies.ok_or_else(|| ApiError::bad("bad-rules", "`copies` must be a whole number, 0 or more."))?;
-    let id = state.feeds.create(name, body["private"] == true, copies).await?;
+    let id = membership::create(&state.feeds, name, body["private"] == true, copies).await?;
     state.events.emit(Event::Nodes);
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))

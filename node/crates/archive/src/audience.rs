@@ -8,7 +8,7 @@ use std::sync::Arc;
 use horahora_ledger::{
     apply::{requests, withdrawal},
     catalogue::{Catalogue, Transaction},
-    feeds::{Feeds, FeedsError},
+    feeds::{Feeds, FeedsError, membership},
     in_progress::CapturesInProgress,
     withdrawals::Withdrawn,
 };
@@ -107,7 +107,7 @@ impl Audience {
         // Everybody who reads a group can read the links of its requests.
         if group == local || has_secret(url) {
             let chosen = chosen.filter(|group| *group != local);
-            return Ok(Placement { group: self.feeds.local_group().await?, chosen });
+            return Ok(Placement { group: membership::local_group(&self.feeds).await?, chosen });
         }
         Ok(Placement { group, chosen: chosen.filter(|group| *group == home) })
     }
@@ -206,7 +206,7 @@ impl Audience {
         videos: &[VideoId],
         requests: &[Cid],
     ) -> Result<(), FeedsError> {
-        self.feeds.local_group().await?;
+        membership::local_group(&self.feeds).await?;
         let _publishing = self.publishing.write().await;
         let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
         for page in videos.chunks(MAX_WITHDRAWN) {

@@ -227,7 +227,7 @@ impl Requests {
 
     /// Tells the group that this node also wants a request of another member, unless it did so before.
     async fn subscribe(&self, key: &[u8], row: &RequestRow) -> Result<(), RequestError> {
-        let me = self.feeds.node();
+        let me = self.feeds.me();
         let Some(group) = row.group.filter(|_| !row.is_wanted_by(&me) && row.by.is_some()) else {
             return Ok(());
         };

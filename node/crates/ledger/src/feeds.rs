@@ -11,29 +11,32 @@ use std::{
 };
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, NodeKey, Timestamp, Verified,
+    Cid, Codec, NodeId, NodeKey, Signed, Timestamp, Verified, codec,
     entry::{Body, BodyError, Entry, Profile},
     feed::{Feed, FeedId, Head},
     group::{Genesis, GroupId, Role},
+    limits,
     message::EntryBlocks,
 };
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 use tokio::sync::{Mutex, broadcast, watch};
 
-mod changes;
 mod key_use;
-mod membership;
+pub mod membership;
 mod remote;
 
 pub use key_use::KeyUse;
 pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
-pub use remote::{AcceptError, Followed};
+pub use remote::{AcceptError, apply_fork, drop_group, follow, reapply, unfollow};
 
 use horahora_storage::{
     blobs::{BlobError, Blobs},
     db::{Batch, RESTORED, RESTORED_KEY, Store, StoreError},
-    tables::{Block, ENTRIES, FEEDS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PEERS, entry_key, feed_key},
+    tables::{
+        Block, CHANGES, ENTRIES, FEEDS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PEERS, entry_key,
+        feed_key,
+    },
 };
 use horahora_system::clock;
 
@@ -106,12 +109,6 @@ pub enum FeedsError {
 }
 
 impl Feeds {
-    /// Id of this node, which writes the feeds.
-    #[must_use]
-    pub fn node(&self) -> NodeId {
-        self.key.node_id()
-    }
-
     /// Opens the node's feeds. The first start creates the node's own group and publishes its profile.
     pub async fn open(
         key: Arc<NodeKey>,
@@ -284,7 +281,7 @@ impl Feeds {
         }
         drop(own);
         for (group, fact) in facts {
-            self.apply_facts(&group, vec![fact])?;
+            remote::apply_facts(self, &group, vec![fact])?;
         }
         self.moved.send_replace(());
         let (body, node) = (Arc::new(body), self.key.node_id());
@@ -448,6 +445,45 @@ impl Feeds {
     async fn keep(&self, cid: Cid, block: Vec<u8>) -> Result<(), BlobError> {
         let kept = self.blobs.put(Codec::DagCbor, block.into(), None).await?;
         debug_assert_eq!(kept, cid, "the blob is kept under the address that the feed links");
+        Ok(())
+    }
+
+    /// Stores missing changes of this group as blobs, so that a rebuilt database knows the members.
+    async fn keep_changes(&self, group: &GroupId) -> Result<(), FeedsError> {
+        if !self.own.lock().await.contains_key(group) {
+            return Ok(());
+        }
+        for block in self.changes(group)? {
+            let cid = Cid::of(Codec::DagCbor, &block);
+            if !self.blobs.has(&cid) {
+                self.keep(cid, block).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Blocks of all entries that changed a group, with their bodies.
+    fn changes(&self, group: &GroupId) -> Result<Vec<Vec<u8>>, StoreError> {
+        let mut blocks = Vec::new();
+        for (key, Block(body)) in self.store.scan(&CHANGES, &group.to_bytes(), None, usize::MAX)? {
+            let entry = self.store.get(&ENTRIES, &key)?;
+            blocks.extend(entry.map(|row| row.entry.into_vec()));
+            blocks.push(body);
+        }
+        Ok(blocks)
+    }
+
+    /// Applies changes to groups before the feeds with these entries arrive again.
+    pub fn remember<'a>(&self, entries: impl Iterator<Item = &'a EntryBlocks>) -> Result<(), StoreError> {
+        for EntryBlocks { entry, body } in entries {
+            let signed = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES);
+            let (Ok(Ok(entry)), Some(body)) = (signed.map(Signed::verify), body) else { continue };
+            let Ok(Body::Group(said)) = Body::decode(&entry.kind, body) else { continue };
+            let mut batch = Batch::default();
+            let fact = Groups::note(&entry, &said.change, body, &mut batch);
+            self.store.write(batch)?;
+            remote::apply_facts(self, &entry.group, fact.into_iter().collect())?;
+        }
         Ok(())
     }
 }

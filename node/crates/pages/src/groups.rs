@@ -16,7 +16,7 @@ use horahora_http::{
 };
 use horahora_ledger::{
     events::Event,
-    feeds::DEFAULT_EXTRA_COPIES,
+    feeds::{DEFAULT_EXTRA_COPIES, membership},
     groups::{View, Visibility},
 };
 use horahora_net::Joining;
@@ -64,7 +64,13 @@ pub(crate) async fn create(
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
     let created = async {
         Ok::<_, ApiError>(
-            state.feeds.create(&make.name, private, extra_copies(make.total_copies.as_deref())?).await?,
+            membership::create(
+                &state.feeds,
+                &make.name,
+                private,
+                extra_copies(make.total_copies.as_deref())?,
+            )
+            .await?,
         )
     };
     match created.await {
@@ -133,7 +139,7 @@ pub(crate) struct ForgetJoinForm {
 pub(crate) async fn forget_join(State(state): Shared, Form(asked): Form<ForgetJoinForm>) -> PageResult {
     let unknown = || ApiError::not_found("unknown-ticket", "This ticket is not in the list any more.");
     let id: Cid = asked.join.parse().map_err(|_| unknown())?;
-    state.feeds.forget_join(&id).await?;
+    membership::forget_join(&state.feeds, &id).await?;
     Ok(changed(&state, "/nodes"))
 }
 
@@ -208,7 +214,8 @@ pub(crate) async fn copies(
 ) -> PageResult {
     let set = async {
         let (view, copies) = (state.memberships.group(&group)?, extra_copies(Some(&form.total_copies))?);
-        Ok(state.feeds.set_rules(&view.id, Rules { copies, ..view.group.rules.clone() }).await?)
+        Ok(membership::set_rules(&state.feeds, &view.id, Rules { copies, ..view.group.rules.clone() })
+            .await?)
     };
     let done = set.await;
     respond(&state, &headers, &group, done).await
@@ -400,7 +407,7 @@ pub(super) fn join_views(state: &AppState, viewer: Viewer) -> Result<Vec<JoinVie
     if !viewer.is(Rank::Admin) {
         return Ok(Vec::new());
     }
-    let joins = state.feeds.joins()?.into_iter().map(|(id, row)| JoinView {
+    let joins = membership::joins(&state.feeds)?.into_iter().map(|(id, row)| JoinView {
         id: id.to_string(),
         group: row.ticket.parse::<Ticket>().map(|ticket| ticket.name).unwrap_or_default(),
         since: ago(row.since.0),

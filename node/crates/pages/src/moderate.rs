@@ -18,7 +18,7 @@ use horahora_http::{
     services::approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
     state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
-use horahora_ledger::{apply, approval::VerdictRow, groups::View};
+use horahora_ledger::{apply, approval::VerdictRow, feeds::membership, groups::View};
 use horahora_protocol::{
     approval::{Approve, Category, Rules, Ruling, Step, Subject},
     community::Talk,
@@ -182,7 +182,7 @@ async fn keep_rules(
         off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
         ..view.group.rules.clone()
     };
-    state.feeds.set_rules(&view.id, rules).await?;
+    membership::set_rules(&state.feeds, &view.id, rules).await?;
     Ok(ActionText::new(|| tr("did-rules").with("group", &view.name)))
 }
 

@@ -19,7 +19,7 @@ use horahora_http::{
     format::translated,
     state::{AppState, Shared, frame::page_frame},
 };
-use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, Feeds, MembershipError};
+use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
 use horahora_net::Joining;
 use horahora_system::{
     disk::size,
@@ -152,7 +152,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
     let wish = typed.group.as_str();
     // A mistyped ticket can be corrected in the form, but only before the account exists.
     if wish == "ticket" {
-        Feeds::read_ticket(&typed.ticket)?;
+        membership::read_ticket(&typed.ticket)?;
     }
     let copies = if wish == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
     let settings = wanted(state, typed)?;
@@ -179,7 +179,9 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
         return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());
     }
     let group = match wish {
-        "new" => state.feeds.create(&typed.group_name, !typed.private.is_empty(), copies).await.map(|_| None),
+        "new" => membership::create(&state.feeds, &typed.group_name, !typed.private.is_empty(), copies)
+            .await
+            .map(|_| None),
         "ticket" => state.sync.join(&typed.ticket).await.map(|joining| match joining {
             Joining::Refused(why) => Some(translated(&why)),
             Joining::Joined(_) | Joining::Waiting(_) => None,

@@ -13,7 +13,7 @@ use horahora_archive::safety::Safety;
 use horahora_ledger::{
     catalogue::Catalogue,
     events::{Event, Events},
-    feeds::{Feeds, FeedsError, MembershipError},
+    feeds::{Feeds, FeedsError, MembershipError, membership},
     handovers::{self, MAX_HANDOVER_MS},
 };
 use horahora_net::{FeedSync, Net};
@@ -129,7 +129,7 @@ impl Handovers {
         let view = self.deps.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
         let me = self.deps.feeds.me();
         if node == me {
-            self.deps.feeds.check_may_leave(&group).await?;
+            membership::check_may_leave(&self.deps.feeds, &group).await?;
         }
         let has_others = view.group.members.keys().any(|other| *other != node && view.group.counts(other));
         let applies = hand_over && has_others && (node == me || view.group.may_rule(&me, &node));
@@ -271,9 +271,9 @@ impl Deps {
 
     async fn finish(&self, (group, node): Membership) -> Result<(), MembershipError> {
         if node == self.feeds.me() {
-            self.feeds.leave(&group).await
+            membership::leave(&self.feeds, &group).await
         } else {
-            self.feeds.rule(&group, &node, None).await
+            membership::rule(&self.feeds, &group, &node, None).await
         }
     }
 

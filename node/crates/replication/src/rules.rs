@@ -2,7 +2,7 @@
 //! all rules, and released nodes know no other form. So the admin whose entry lost publishes the merged rules.
 
 use horahora_ledger::{
-    feeds::{Feeds, MembershipError},
+    feeds::{Feeds, MembershipError, membership},
     groups::{Groups, View},
 };
 use horahora_storage::db::{Batch, Store, Table};
@@ -42,5 +42,5 @@ async fn merge(store: &Store, feeds: &Feeds, view: &View) -> Result<(), Membersh
     if merged != mine.merged(&base, &view.group.rules) {
         tracing::warn!(group = %view.id, "another admin changed the same rule at the same time; that change applies");
     }
-    if merged == view.group.rules { Ok(()) } else { feeds.set_rules(&view.id, merged).await }
+    if merged == view.group.rules { Ok(()) } else { membership::set_rules(feeds, &view.id, merged).await }
 }

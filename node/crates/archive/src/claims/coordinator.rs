@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use horahora_ledger::feeds::reapply;
 use horahora_net::claims::{Claims, Command};
 use horahora_protocol::{
     Timestamp,
@@ -147,7 +148,7 @@ impl Coordinator {
         for group in groups {
             let Some(view) = self.deps.groups.get(&group) else { continue };
             if !self.machines.groups.contains_key(&group) {
-                self.deps.feeds.reapply(&group).await?;
+                reapply(&self.deps.feeds, &group).await?;
                 let claims = self.machines.saved.open_group(group)?;
                 self.machines.groups.insert(group, claims);
             }

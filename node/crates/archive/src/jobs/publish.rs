@@ -6,7 +6,7 @@ use std::sync::Arc;
 use horahora_ledger::{
     apply,
     catalogue::{Captures, Catalogue, Transaction, describe},
-    feeds::Feeds,
+    feeds::{Feeds, membership},
     in_progress::CapturesInProgress,
 };
 use horahora_media::ladder::Plan;
@@ -288,7 +288,7 @@ impl Publisher {
     async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
         row.groups = self.audience.groups_for(&video_row(&self.store, &row.video)?, &row.groups, is_new)?;
         if row.groups.contains(&self.audience.local()) {
-            self.feeds.local_group().await.map_err(local_io)?;
+            membership::local_group(&self.feeds).await.map_err(local_io)?;
         }
         Ok(self.feeds.places(row.groups.clone(), false).await)
     }

@@ -118,7 +118,7 @@ impl CheckPlanner {
                 continue;
             }
             let alone = self.jobs.source_checks().members_for(row) <= 1;
-            let turn = if alone { 0 } else { turn_ms(interval, &self.feeds.node(), &name, view) };
+            let turn = if alone { 0 } else { turn_ms(interval, &self.feeds.me(), &name, view) };
             let is_due = next_check(row, job.as_ref(), interval).plus_ms(turn) <= now;
             if is_due && self.jobs.closed(&row.url).is_none() {
                 self.jobs.source_checks().check_source(row)?;

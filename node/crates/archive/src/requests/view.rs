@@ -175,7 +175,7 @@ impl Views {
             count: row.count,
             counts: Counts::default(),
             subscribers: row.wanted_by(),
-            subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.node()),
+            subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.me()),
             group: row.group.unwrap_or_else(|| self.feeds.home()).to_string(),
             stand: row.stand,
             checked_at: checks.last,

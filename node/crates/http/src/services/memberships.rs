@@ -8,7 +8,7 @@ use horahora_archive::sharing::{Added, Sharing};
 use horahora_ledger::{
     catalogue::Catalogue,
     events::{Event, Events},
-    feeds::{Feeds, MembershipError},
+    feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
     groups::{Groups, View},
 };
 use horahora_net::{FeedSync, Net};
@@ -165,7 +165,7 @@ impl Memberships {
             addresses.extend(named);
         }
         addresses.truncate(horahora_protocol::limits::ADDRESSES);
-        let ticket = self.feeds.invite(group, role, expires, uses, addresses)?;
+        let ticket = membership::invite(&self.feeds, group, role, expires, uses, addresses)?;
         Ok((ticket.to_string(), expires))
     }
 
@@ -199,12 +199,12 @@ impl Memberships {
     /// Sets the role of a node in a group.
     pub async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
         let (view, node) = (self.group(group)?, node_id(node)?);
-        Ok(self.feeds.rule(&view.id, &node, Some(role)).await?)
+        Ok(membership::rule(&self.feeds, &view.id, &node, Some(role)).await?)
     }
 
     /// Sets whether members can invite nodes.
     pub async fn set_policy(&self, group: &str, members_invite: bool) -> Result<(), ApiError> {
-        Ok(self.feeds.set_policy(&self.group(group)?.id, members_invite).await?)
+        Ok(membership::set_policy(&self.feeds, &self.group(group)?.id, members_invite).await?)
     }
 
     /// Removes a group that this node is not in.
@@ -214,7 +214,7 @@ impl Memberships {
             let message = "This node is a member of the group. Leave the group first.";
             return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
         }
-        self.feeds.drop_group(&view.id).await?;
+        drop_group(&self.feeds, &view.id).await?;
         self.events.emit(Event::Videos);
         Ok(())
     }
@@ -224,7 +224,7 @@ impl Memberships {
         let node: NodeId = node.parse().map_err(|_| unknown())?;
         self.net.book().get(&node).ok_or_else(unknown)?;
         self.net.forget(&node).await;
-        self.feeds.unfollow(&node).await?;
+        unfollow(&self.feeds, &node).await?;
         self.events.emit(Event::Nodes);
         self.events.emit(Event::Videos);
         Ok(())

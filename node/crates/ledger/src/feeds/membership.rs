@@ -4,7 +4,6 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp,
     approval::{Approve, Rules},
     entry::Body,
-    feed::FeedId,
     group::{
         Change, Genesis, GroupChange, GroupId, GroupKey, Invite, Role, Ticket, TicketError, invite::Admission,
     },
@@ -74,386 +73,383 @@ pub enum JoinRefusal {
     Failed,
 }
 
-impl Feeds {
-    /// Creates a group with this node as its founder. It keeps `copies` copies of each video in addition to the first one.
-    ///
-    /// # Errors
-    /// When the name is invalid or the disk fails.
-    pub async fn create(&self, name: &str, private: bool, copies: u32) -> Result<GroupId, MembershipError> {
-        let name = name.trim();
-        if name.is_empty() || name.len() > limits::NAME_BYTES || name.chars().any(char::is_control) {
-            return Err(MembershipError::BadName);
-        }
-        let genesis = new_genesis(&self.key, name, !private);
-        let own = own_feed(&genesis);
-        self.check_group_limit().await?;
-        self.enter(&own, &genesis, self.key.node_id()).await?;
-        if copies > 0 {
-            self.set_rules(&own.group, Rules { copies, ..Rules::default() }).await?;
-        }
-        if private {
-            self.say(&own.group, Change::Key(new_key(0))).await?;
-        }
-        self.publish(&[own.group], self.profile(), |_, _| ()).await?;
-        Ok(own.group)
+/// Creates a group with this node as its founder. It keeps `copies` copies of each video in addition to the first one.
+///
+/// # Errors
+/// When the name is invalid or the disk fails.
+pub async fn create(
+    feeds: &Feeds,
+    name: &str,
+    private: bool,
+    copies: u32,
+) -> Result<GroupId, MembershipError> {
+    let name = name.trim();
+    if name.is_empty() || name.len() > limits::NAME_BYTES || name.chars().any(char::is_control) {
+        return Err(MembershipError::BadName);
     }
+    let genesis = new_genesis(&feeds.key, name, !private);
+    let own = own_feed(&genesis);
+    check_group_limit(feeds).await?;
+    enter(feeds, &own, &genesis, feeds.key.node_id()).await?;
+    if copies > 0 {
+        set_rules(feeds, &own.group, Rules { copies, ..Rules::default() }).await?;
+    }
+    if private {
+        publish_change(feeds, &own.group, Change::Key(new_key(0))).await?;
+    }
+    feeds.publish(&[own.group], feeds.profile(), |_, _| ()).await?;
+    Ok(own.group)
+}
 
-    /// Returns the id of the local group, and creates the group if necessary.
-    pub async fn local_group(&self) -> Result<GroupId, FeedsError> {
-        let _one = self.accepting.lock().await;
-        let local = self.groups.local();
-        if !self.own.lock().await.contains_key(&local) {
-            let genesis = local_genesis(&self.key);
-            self.enter(&own_feed(&genesis), &genesis, self.key.node_id()).await?;
-            self.publish(&[local], self.profile(), |_, _| ()).await?;
+/// Returns the id of the local group, and creates the group if necessary.
+pub async fn local_group(feeds: &Feeds) -> Result<GroupId, FeedsError> {
+    let _one = feeds.accepting.lock().await;
+    let local = feeds.groups.local();
+    if !feeds.own.lock().await.contains_key(&local) {
+        let genesis = local_genesis(&feeds.key);
+        enter(feeds, &own_feed(&genesis), &genesis, feeds.key.node_id()).await?;
+        feeds.publish(&[local], feeds.profile(), |_, _| ()).await?;
+    }
+    Ok(local)
+}
+
+async fn check_group_limit(feeds: &Feeds) -> Result<(), MembershipError> {
+    let local = feeds.groups.local();
+    let joined = feeds.own.lock().await.keys().filter(|group| **group != local).count();
+    if joined < limits::GROUPS { Ok(()) } else { Err(MembershipError::TooMany) }
+}
+
+/// Records that this node now writes to a group.
+async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> Result<(), FeedsError> {
+    let mut owns = feeds.own.lock().await;
+    let row = GroupRow {
+        genesis: own.genesis.clone(),
+        name: genesis.name.clone(),
+        founder: genesis.founder,
+        since: clock::now(),
+        via,
+    };
+    let mut batch = Batch::default();
+    feeds.put_own(&mut batch, own);
+    batch.put(&GROUPS, &own.group.to_bytes(), &row);
+    feeds.store.write(batch)?;
+    feeds.store.durable().await?;
+    feeds.groups.add(&own.genesis.0)?;
+    owns.insert(own.group, own.clone());
+    drop(owns);
+    let genesis_block = own.genesis.0.clone();
+    feeds.keep(own.group, genesis_block).await?;
+    feeds.moved.send_replace(());
+    Ok(())
+}
+
+async fn publish_change(feeds: &Feeds, group: &GroupId, change: Change) -> Result<(), FeedsError> {
+    let body = Body::Group(GroupChange { v: 1, change });
+    feeds.publish(&[*group], body, |_, _| ()).await.map(|_| ())
+}
+
+fn view(feeds: &Feeds, group: &GroupId) -> Result<std::sync::Arc<View>, MembershipError> {
+    // The local group has no other members and no rules.
+    feeds
+        .groups
+        .get(group)
+        .filter(|view| view.id != feeds.groups.local())
+        .ok_or(MembershipError::UnknownGroup)
+}
+
+/// Creates a ticket.
+///
+/// # Errors
+/// When this node may not invite.
+pub fn invite(
+    feeds: &Feeds,
+    group: &GroupId,
+    role: Role,
+    expires: Timestamp,
+    uses: u32,
+    addresses: Vec<String>,
+) -> Result<Ticket, MembershipError> {
+    let view = view(feeds, group)?;
+    if !view.group.may_invite(&feeds.key.node_id()) {
+        return Err(MembershipError::NotAllowed(
+            "this node may not invite to that group: it is not a member, or only admins may invite",
+        ));
+    }
+    if role == Role::Admin || uses == 0 {
+        return Err(MembershipError::NotAllowed(
+            "a ticket is for members or followers, at least one; to add an admin, change a member's role afterwards",
+        ));
+    }
+    let secret = clock::random::<32>();
+    let holder = NodeKey::from_secret(&secret).node_id();
+    let issuer = feeds.key.node_id();
+    let invite = feeds.key.sign(Invite { v: 1, group: *group, issuer, holder, role, uses, expires });
+    Ok(Ticket {
+        v: 1,
+        invite: ByteBuf::from(invite.block().1),
+        secret: secret.to_vec(),
+        name: view.name.clone(),
+        addresses,
+    })
+}
+
+/// Admits a node that presents a ticket, and returns the group's genesis. The same redemption may be repeated.
+///
+/// # Errors
+/// See [`JoinRefusal`].
+pub async fn admit(
+    feeds: &Feeds,
+    from: &NodeId,
+    invite: &[u8],
+    redemption: &[u8],
+) -> Result<Vec<u8>, JoinRefusal> {
+    let unread = horahora_protocol::codec::decode::<horahora_protocol::Signed<Invite>>;
+    let read = unread(invite, limits::INVITE_BYTES).map_err(|_| JoinRefusal::Forged)?;
+    let group = read.verify().map_err(|_| JoinRefusal::Forged)?.group;
+    let shown = Admission::decode(&group, invite, redemption).ok_or(JoinRefusal::Forged)?;
+    if shown.redemption.node != *from {
+        return Err(JoinRefusal::Forged);
+    }
+    let view = feeds.groups.get(&group).ok_or(JoinRefusal::Unknown)?;
+    let me = feeds.key.node_id();
+    if view.group.role(&me) < Some(Role::Member) {
+        return Err(JoinRefusal::Unknown);
+    }
+    // An invitation by an outsider gets the same answer as one to an unknown group, so that it reveals nothing.
+    let issuer = &shown.invite.issuer;
+    if !view.group.members.contains_key(issuer) && !view.group.gone.contains_key(issuer) {
+        return Err(JoinRefusal::Unknown);
+    }
+    let (used, came) = view.used(&shown.invite.block().0, from);
+    let inside = view.group.members.contains_key(from);
+    if came && inside {
+        return Ok(view.genesis.clone());
+    }
+    if shown.invite.expires < clock::now() {
+        return Err(JoinRefusal::Expired);
+    }
+    if used >= shown.invite.uses as usize {
+        return Err(JoinRefusal::UsedUp);
+    }
+    let removed = view.group.gone.get(from) == Some(&horahora_protocol::group::fold::Gone::Removed);
+    if removed || !view.group.may_invite(&shown.invite.issuer) || !view.group.may_invite(&me) {
+        return Err(JoinRefusal::NotAllowed);
+    }
+    let change = Change::Admit { invite: ByteBuf::from(invite), redemption: ByteBuf::from(redemption) };
+    match publish_change(feeds, &group, change).await {
+        Ok(()) => Ok(view.genesis.clone()),
+        Err(error) => {
+            tracing::error!("could not admit a node to the group: {error}");
+            Err(JoinRefusal::Failed)
         }
-        Ok(local)
     }
+}
 
-    async fn check_group_limit(&self) -> Result<(), MembershipError> {
-        let local = self.groups.local();
-        let joined = self.own.lock().await.keys().filter(|group| **group != local).count();
-        if joined < limits::GROUPS { Ok(()) } else { Err(MembershipError::TooMany) }
+/// Reads a ticket without redeeming it.
+///
+/// # Errors
+/// If it is incomplete, invalid or expired.
+pub fn read_ticket(text: &str) -> Result<(Cid, Ticket), MembershipError> {
+    let ticket: Ticket = text.parse()?;
+    let invite = ticket.invite()?;
+    if invite.expires < clock::now() {
+        return Err(MembershipError::Expired);
     }
+    let id = invite.block().0;
+    Ok((id, ticket))
+}
 
-    /// Records that this node now writes to a group.
-    async fn enter(&self, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> Result<(), FeedsError> {
-        let mut owns = self.own.lock().await;
-        let row = GroupRow {
-            genesis: own.genesis.clone(),
-            name: genesis.name.clone(),
-            founder: genesis.founder,
-            since: clock::now(),
-            via,
+/// Stores a ticket for redemption. The node retries until it succeeds or the ticket becomes invalid.
+///
+/// # Errors
+/// When the text is not a valid ticket, the ticket has expired, or the disk fails.
+pub async fn redeem(feeds: &Feeds, text: &str) -> Result<(Cid, Ticket), MembershipError> {
+    let (id, ticket) = read_ticket(text)?;
+    let known: Option<JoinRow> = feeds.store.get(&JOINS, &id.to_bytes())?;
+    let Timestamp(incarnation) = clock::now();
+    let row = JoinRow {
+        ticket: text.trim().to_owned(),
+        incarnation: known.map_or(incarnation, |row| row.incarnation),
+        since: clock::now(),
+        reason: None,
+        ended: false,
+    };
+    let mut batch = Batch::default();
+    batch.put(&JOINS, &id.to_bytes(), &row);
+    feeds.store.write(batch)?;
+    feeds.store.durable().await?;
+    Ok((id, ticket))
+}
+
+/// Tickets that are being redeemed or have failed.
+pub fn joins(feeds: &Feeds) -> Result<Vec<(Cid, JoinRow)>, StoreError> {
+    let rows = feeds.store.scan(&JOINS, b"", None, usize::MAX)?;
+    Ok(rows.into_iter().filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect())
+}
+
+/// Records why a ticket was not redeemed yet. `ended` means that there will be no further attempt.
+pub fn not_joined(feeds: &Feeds, id: &Cid, reason: &str, ended: bool) -> Result<(), StoreError> {
+    let Some(row) = feeds.store.get(&JOINS, &id.to_bytes())? else { return Ok(()) };
+    let mut batch = Batch::default();
+    batch.put(&JOINS, &id.to_bytes(), &JoinRow { reason: Some(reason.to_owned()), ended, ..row });
+    feeds.store.write(batch)
+}
+
+/// Removes a ticket.
+pub async fn forget_join(feeds: &Feeds, id: &Cid) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    batch.remove(&JOINS, &id.to_bytes());
+    feeds.store.write(batch)?;
+    feeds.store.durable().await
+}
+
+/// Completes a join after a member admitted this node, which may now write to the group.
+///
+/// # Errors
+/// When the genesis does not match the ticket, or the disk fails.
+pub async fn joined(
+    feeds: &Feeds,
+    id: &Cid,
+    ticket: &Ticket,
+    genesis: &[u8],
+    via: NodeId,
+) -> Result<GroupId, MembershipError> {
+    let group = ticket.invite()?.group;
+    let fits = Cid::of(horahora_protocol::Codec::DagCbor, genesis) == group;
+    let read = Genesis::decode(genesis).ok().filter(|_| fits).ok_or(MembershipError::UnknownGroup)?;
+    let row: Option<JoinRow> = feeds.store.get(&JOINS, &id.to_bytes())?;
+    let Some(row) = row else { return Ok(group) };
+    let known = feeds.own.lock().await.get(&group).cloned();
+    if known.is_none_or(|own| own.left) {
+        let own = OwnFeed {
+            group,
+            genesis: Block(genesis.to_vec()),
+            group_name: read.name.clone(),
+            incarnation: row.incarnation,
+            head: None,
+            left: false,
         };
+        check_group_limit(feeds).await?;
+        enter(feeds, &own, &read, via).await?;
+    }
+    forget_join(feeds, id).await?;
+    Ok(group)
+}
+
+/// Publishes this node's profile in groups where it has not done so yet. This requires that its admission has
+/// arrived here.
+pub async fn introduce(feeds: &Feeds) {
+    let own = feeds.own.lock().await.clone();
+    for own in own.values().filter(|own| own.head.is_none() && !own.left) {
+        if feeds.groups.role(&own.group).is_some()
+            && let Err(error) = feeds.publish(&[own.group], feeds.profile(), |_, _| ()).await
+        {
+            tracing::error!("could not publish this node's profile: {error}");
+        }
+    }
+}
+
+/// Sets the role of a node, or removes the node from the group if `role` is `None`.
+///
+/// # Errors
+/// When this node may not do that.
+pub async fn rule(
+    feeds: &Feeds,
+    group: &GroupId,
+    node: &NodeId,
+    role: Option<Role>,
+) -> Result<(), MembershipError> {
+    let view = view(feeds, group)?;
+    if !view.group.may_rule(&feeds.key.node_id(), node) {
+        return Err(MembershipError::NotAllowed(
+            "only an admin who is closer to the group's founder than that node can change its role",
+        ));
+    }
+    let known = view.group.members.contains_key(node) || view.group.gone.contains_key(node);
+    if !known && role.is_none() {
+        return Err(MembershipError::NotAllowed("that node is not in the group"));
+    }
+    let heads = feeds.remote_heads(group)?.into_iter().filter(|(feed, _)| feed.node == *node);
+    let mut last: Vec<_> = heads.map(|(feed, head)| (feed.incarnation, head.seq)).collect();
+    last.sort_unstable_by(|a, b| b.cmp(a));
+    last.truncate(limits::LIVES);
+    publish_change(feeds, group, Change::Rule { node: *node, role, last }).await?;
+    if role.is_none() && !view.group.public {
+        let number = view.group.key.as_ref().map_or(0, |key| key.number);
+        publish_change(feeds, group, Change::Key(new_key(number))).await?;
+    }
+    Ok(())
+}
+
+/// Sets whether members without the admin role may invite.
+///
+/// # Errors
+/// When this node is not an admin of the group.
+pub async fn set_policy(feeds: &Feeds, group: &GroupId, members_invite: bool) -> Result<(), MembershipError> {
+    let view = view(feeds, group)?;
+    if view.group.role(&feeds.key.node_id()) != Some(Role::Admin) {
+        return Err(MembershipError::NotAllowed("only an admin can change who may invite"));
+    }
+    let number = view.group.policy.saturating_add(1);
+    let change = Change::Policy { number, members_invite, last: view.admissions() };
+    Ok(publish_change(feeds, group, change).await?)
+}
+
+/// Sets the rules of a group: approval, categories, permissions and copies.
+///
+/// # Errors
+/// When this node is not an admin of the group, a list is too long, or the disk fails.
+pub async fn set_rules(feeds: &Feeds, group: &GroupId, rules: Rules) -> Result<(), MembershipError> {
+    let view = view(feeds, group)?;
+    if view.group.role(&feeds.key.node_id()) != Some(Role::Admin) {
+        return Err(MembershipError::NotAllowed("only an admin can change the rules of the group"));
+    }
+    if !rules.is_bounded() {
+        return Err(MembershipError::NotAllowed(
+            "a group can have at most 64 categories with 64 keywords each",
+        ));
+    }
+    let show_since = match (view.group.rules.show, rules.show) {
+        (_, Approve::Never) => Timestamp::default(),
+        (Approve::Never, _) => clock::now(),
+        _ => view.group.rules.show_since,
+    };
+    let (number, rules) = (view.group.rules_number.saturating_add(1), Rules { show_since, ..rules });
+    Ok(publish_change(feeds, group, Change::Rules { number, rules }).await?)
+}
+
+/// Leaves a group. Its stored videos stay on this node.
+///
+/// # Errors
+/// When this node is not in the group, or the group is its own first one.
+pub async fn leave(feeds: &Feeds, group: &GroupId) -> Result<(), MembershipError> {
+    check_may_leave(feeds, group).await?;
+    publish_change(feeds, group, Change::Leave).await?;
+    let mut own = feeds.own.lock().await;
+    if let Some(known) = own.get(group).cloned() {
+        let next = OwnFeed { left: true, ..known };
         let mut batch = Batch::default();
-        self.put_own(&mut batch, own);
-        batch.put(&GROUPS, &own.group.to_bytes(), &row);
-        self.store.write(batch)?;
-        self.store.durable().await?;
-        self.groups.add(&own.genesis.0)?;
-        owns.insert(own.group, own.clone());
-        drop(owns);
-        let genesis_block = own.genesis.0.clone();
-        self.keep(own.group, genesis_block).await?;
-        self.moved.send_replace(());
-        Ok(())
+        feeds.put_own(&mut batch, &next);
+        feeds.store.write(batch)?;
+        feeds.store.durable().await?;
+        own.insert(*group, next);
     }
+    drop(own);
+    feeds.moved.send_replace(());
+    Ok(())
+}
 
-    async fn say(&self, group: &GroupId, change: Change) -> Result<(), FeedsError> {
-        let body = Body::Group(GroupChange { v: 1, change });
-        self.publish(&[*group], body, |_, _| ()).await.map(|_| ())
+/// Checks that this node can leave a group.
+///
+/// # Errors
+/// When this node is not in the group, or the group is its own first one.
+pub async fn check_may_leave(feeds: &Feeds, group: &GroupId) -> Result<(), MembershipError> {
+    if *group == feeds.home {
+        return Err(MembershipError::NotAllowed("a node cannot leave its own first group"));
     }
-
-    fn view(&self, group: &GroupId) -> Result<std::sync::Arc<View>, MembershipError> {
-        // The local group has no other members and no rules.
-        self.groups
-            .get(group)
-            .filter(|view| view.id != self.groups.local())
-            .ok_or(MembershipError::UnknownGroup)
-    }
-
-    /// Creates a ticket.
-    ///
-    /// # Errors
-    /// When this node may not invite.
-    pub fn invite(
-        &self,
-        group: &GroupId,
-        role: Role,
-        expires: Timestamp,
-        uses: u32,
-        addresses: Vec<String>,
-    ) -> Result<Ticket, MembershipError> {
-        let view = self.view(group)?;
-        if !view.group.may_invite(&self.key.node_id()) {
-            return Err(MembershipError::NotAllowed(
-                "this node may not invite to that group: it is not a member, or only admins may invite",
-            ));
-        }
-        if role == Role::Admin || uses == 0 {
-            return Err(MembershipError::NotAllowed(
-                "a ticket is for members or followers, at least one; to add an admin, change a member's role afterwards",
-            ));
-        }
-        let secret = clock::random::<32>();
-        let holder = NodeKey::from_secret(&secret).node_id();
-        let issuer = self.key.node_id();
-        let invite = self.key.sign(Invite { v: 1, group: *group, issuer, holder, role, uses, expires });
-        Ok(Ticket {
-            v: 1,
-            invite: ByteBuf::from(invite.block().1),
-            secret: secret.to_vec(),
-            name: view.name.clone(),
-            addresses,
-        })
-    }
-
-    /// Admits a node that presents a ticket, and returns the group's genesis. The same redemption may be repeated.
-    ///
-    /// # Errors
-    /// See [`JoinRefusal`].
-    pub async fn admit(
-        &self,
-        from: &NodeId,
-        invite: &[u8],
-        redemption: &[u8],
-    ) -> Result<Vec<u8>, JoinRefusal> {
-        let unread = horahora_protocol::codec::decode::<horahora_protocol::Signed<Invite>>;
-        let read = unread(invite, limits::INVITE_BYTES).map_err(|_| JoinRefusal::Forged)?;
-        let group = read.verify().map_err(|_| JoinRefusal::Forged)?.group;
-        let shown = Admission::decode(&group, invite, redemption).ok_or(JoinRefusal::Forged)?;
-        if shown.redemption.node != *from {
-            return Err(JoinRefusal::Forged);
-        }
-        let view = self.groups.get(&group).ok_or(JoinRefusal::Unknown)?;
-        let me = self.key.node_id();
-        if view.group.role(&me) < Some(Role::Member) {
-            return Err(JoinRefusal::Unknown);
-        }
-        // An invitation by an outsider gets the same answer as one to an unknown group, so that it reveals nothing.
-        let issuer = &shown.invite.issuer;
-        if !view.group.members.contains_key(issuer) && !view.group.gone.contains_key(issuer) {
-            return Err(JoinRefusal::Unknown);
-        }
-        let (used, came) = view.used(&shown.invite.block().0, from);
-        let inside = view.group.members.contains_key(from);
-        if came && inside {
-            return Ok(view.genesis.clone());
-        }
-        if shown.invite.expires < clock::now() {
-            return Err(JoinRefusal::Expired);
-        }
-        if used >= shown.invite.uses as usize {
-            return Err(JoinRefusal::UsedUp);
-        }
-        let removed = view.group.gone.get(from) == Some(&horahora_protocol::group::fold::Gone::Removed);
-        if removed || !view.group.may_invite(&shown.invite.issuer) || !view.group.may_invite(&me) {
-            return Err(JoinRefusal::NotAllowed);
-        }
-        let change = Change::Admit { invite: ByteBuf::from(invite), redemption: ByteBuf::from(redemption) };
-        match self.say(&group, change).await {
-            Ok(()) => Ok(view.genesis.clone()),
-            Err(error) => {
-                tracing::error!("could not admit a node to the group: {error}");
-                Err(JoinRefusal::Failed)
-            }
-        }
-    }
-
-    /// Reads a ticket without redeeming it.
-    ///
-    /// # Errors
-    /// If it is incomplete, invalid or expired.
-    pub fn read_ticket(text: &str) -> Result<(Cid, Ticket), MembershipError> {
-        let ticket: Ticket = text.parse()?;
-        let invite = ticket.invite()?;
-        if invite.expires < clock::now() {
-            return Err(MembershipError::Expired);
-        }
-        let id = invite.block().0;
-        Ok((id, ticket))
-    }
-
-    /// Stores a ticket for redemption. The node retries until it succeeds or the ticket becomes invalid.
-    ///
-    /// # Errors
-    /// When the text is not a valid ticket, the ticket has expired, or the disk fails.
-    pub async fn redeem(&self, text: &str) -> Result<(Cid, Ticket), MembershipError> {
-        let (id, ticket) = Self::read_ticket(text)?;
-        let known: Option<JoinRow> = self.store.get(&JOINS, &id.to_bytes())?;
-        let Timestamp(incarnation) = clock::now();
-        let row = JoinRow {
-            ticket: text.trim().to_owned(),
-            incarnation: known.map_or(incarnation, |row| row.incarnation),
-            since: clock::now(),
-            reason: None,
-            ended: false,
-        };
-        let mut batch = Batch::default();
-        batch.put(&JOINS, &id.to_bytes(), &row);
-        self.store.write(batch)?;
-        self.store.durable().await?;
-        Ok((id, ticket))
-    }
-
-    /// Tickets that are being redeemed or have failed.
-    pub fn joins(&self) -> Result<Vec<(Cid, JoinRow)>, StoreError> {
-        let rows = self.store.scan(&JOINS, b"", None, usize::MAX)?;
-        Ok(rows.into_iter().filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect())
-    }
-
-    /// Records why a ticket was not redeemed yet. `ended` means that there will be no further attempt.
-    pub fn not_joined(&self, id: &Cid, reason: &str, ended: bool) -> Result<(), StoreError> {
-        let Some(row) = self.store.get(&JOINS, &id.to_bytes())? else { return Ok(()) };
-        let mut batch = Batch::default();
-        batch.put(&JOINS, &id.to_bytes(), &JoinRow { reason: Some(reason.to_owned()), ended, ..row });
-        self.store.write(batch)
-    }
-
-    /// Removes a ticket.
-    pub async fn forget_join(&self, id: &Cid) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.remove(&JOINS, &id.to_bytes());
-        self.store.write(batch)?;
-        self.store.durable().await
-    }
-
-    /// Completes a join after a member admitted this node, which may now write to the group.
-    ///
-    /// # Errors
-    /// When the genesis does not match the ticket, or the disk fails.
-    pub async fn joined(
-        &self,
-        id: &Cid,
-        ticket: &Ticket,
-        genesis: &[u8],
-        via: NodeId,
-    ) -> Result<GroupId, MembershipError> {
-        let group = ticket.invite()?.group;
-        let fits = Cid::of(horahora_protocol::Codec::DagCbor, genesis) == group;
-        let read = Genesis::decode(genesis).ok().filter(|_| fits).ok_or(MembershipError::UnknownGroup)?;
-        let row: Option<JoinRow> = self.store.get(&JOINS, &id.to_bytes())?;
-        let Some(row) = row else { return Ok(group) };
-        let known = self.own.lock().await.get(&group).cloned();
-        if known.is_none_or(|own| own.left) {
-            let own = OwnFeed {
-                group,
-                genesis: Block(genesis.to_vec()),
-                group_name: read.name.clone(),
-                incarnation: row.incarnation,
-                head: None,
-                left: false,
-            };
-            self.check_group_limit().await?;
-            self.enter(&own, &read, via).await?;
-        }
-        self.forget_join(id).await?;
-        Ok(group)
-    }
-
-    /// Publishes this node's profile in groups where it has not done so yet. This requires that its admission has
-    /// arrived here.
-    pub async fn introduce(&self) {
-        let own = self.own.lock().await.clone();
-        for own in own.values().filter(|own| own.head.is_none() && !own.left) {
-            if self.groups.role(&own.group).is_some()
-                && let Err(error) = self.publish(&[own.group], self.profile(), |_, _| ()).await
-            {
-                tracing::error!("could not publish this node's profile: {error}");
-            }
-        }
-    }
-
-    /// Sets the role of a node, or removes the node from the group if `role` is `None`.
-    ///
-    /// # Errors
-    /// When this node may not do that.
-    pub async fn rule(
-        &self,
-        group: &GroupId,
-        node: &NodeId,
-        role: Option<Role>,
-    ) -> Result<(), MembershipError> {
-        let view = self.view(group)?;
-        if !view.group.may_rule(&self.key.node_id(), node) {
-            return Err(MembershipError::NotAllowed(
-                "only an admin who is closer to the group's founder than that node can change its role",
-            ));
-        }
-        let known = view.group.members.contains_key(node) || view.group.gone.contains_key(node);
-        if !known && role.is_none() {
-            return Err(MembershipError::NotAllowed("that node is not in the group"));
-        }
-        let heads = self.remote_heads(group)?.into_iter().filter(|(feed, _)| feed.node == *node);
-        let mut last: Vec<_> = heads.map(|(feed, head)| (feed.incarnation, head.seq)).collect();
-        last.sort_unstable_by(|a, b| b.cmp(a));
-        last.truncate(limits::LIVES);
-        self.say(group, Change::Rule { node: *node, role, last }).await?;
-        if role.is_none() && !view.group.public {
-            let number = view.group.key.as_ref().map_or(0, |key| key.number);
-            self.say(group, Change::Key(new_key(number))).await?;
-        }
-        Ok(())
-    }
-
-    /// Sets whether members without the admin role may invite.
-    ///
-    /// # Errors
-    /// When this node is not an admin of the group.
-    pub async fn set_policy(&self, group: &GroupId, members_invite: bool) -> Result<(), MembershipError> {
-        let view = self.view(group)?;
-        if view.group.role(&self.key.node_id()) != Some(Role::Admin) {
-            return Err(MembershipError::NotAllowed("only an admin can change who may invite"));
-        }
-        let number = view.group.policy.saturating_add(1);
-        let change = Change::Policy { number, members_invite, last: view.admissions() };
-        Ok(self.say(group, change).await?)
-    }
-
-    /// Sets the rules of a group: approval, categories, permissions and copies.
-    ///
-    /// # Errors
-    /// When this node is not an admin of the group, a list is too long, or the disk fails.
-    pub async fn set_rules(&self, group: &GroupId, rules: Rules) -> Result<(), MembershipError> {
-        let view = self.view(group)?;
-        if view.group.role(&self.key.node_id()) != Some(Role::Admin) {
-            return Err(MembershipError::NotAllowed("only an admin can change the rules of the group"));
-        }
-        if !rules.is_bounded() {
-            return Err(MembershipError::NotAllowed(
-                "a group can have at most 64 categories with 64 keywords each",
-            ));
-        }
-        let show_since = match (view.group.rules.show, rules.show) {
-            (_, Approve::Never) => Timestamp::default(),
-            (Approve::Never, _) => clock::now(),
-            _ => view.group.rules.show_since,
-        };
-        let (number, rules) = (view.group.rules_number.saturating_add(1), Rules { show_since, ..rules });
-        Ok(self.say(group, Change::Rules { number, rules }).await?)
-    }
-
-    /// Leaves a group. Its stored videos stay on this node.
-    ///
-    /// # Errors
-    /// When this node is not in the group, or the group is its own first one.
-    pub async fn leave(&self, group: &GroupId) -> Result<(), MembershipError> {
-        self.check_may_leave(group).await?;
-        self.say(group, Change::Leave).await?;
-        let mut own = self.own.lock().await;
-        if let Some(known) = own.get(group).cloned() {
-            let next = OwnFeed { left: true, ..known };
-            let mut batch = Batch::default();
-            self.put_own(&mut batch, &next);
-            self.store.write(batch)?;
-            self.store.durable().await?;
-            own.insert(*group, next);
-        }
-        drop(own);
-        self.moved.send_replace(());
-        Ok(())
-    }
-
-    /// Checks that this node can leave a group.
-    ///
-    /// # Errors
-    /// When this node is not in the group, or the group is its own first one.
-    pub async fn check_may_leave(&self, group: &GroupId) -> Result<(), MembershipError> {
-        if *group == self.home {
-            return Err(MembershipError::NotAllowed("a node cannot leave its own first group"));
-        }
-        let inside = self.own.lock().await.get(group).is_some_and(|own| !own.left);
-        let has_role = self.view(group)?.group.role(&self.me()).is_some();
-        if inside && has_role { Ok(()) } else { Err(MembershipError::UnknownGroup) }
-    }
-
-    /// This node's own feed in a group and its head, if it has entries.
-    pub async fn own_head_in(&self, group: &GroupId) -> Option<(FeedId, horahora_protocol::feed::Head)> {
-        let own = self.own.lock().await;
-        let own = own.get(group)?;
-        Some((super::feed_id(&self.key, own), own.head?))
-    }
+    let inside = feeds.own.lock().await.get(group).is_some_and(|own| !own.left);
+    let has_role = view(feeds, group)?.group.role(&feeds.me()).is_some();
+    if inside && has_role { Ok(()) } else { Err(MembershipError::UnknownGroup) }
 }
 
 fn new_key(last: u32) -> GroupKey {

@@ -1,6 +1,6 @@
 //! Answers requests of other nodes. A node without access gets the same answer as if the object did not exist.
 
-use horahora_ledger::feeds::JoinRefusal;
+use horahora_ledger::feeds::{JoinRefusal, membership};
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     group::GroupId,
@@ -124,7 +124,7 @@ impl FeedSync {
 
     async fn admit(&self, node: NodeId, invite: &[u8], redemption: &[u8]) -> Response {
         let net = &self.deps().net;
-        match self.deps().feeds.admit(&node, invite, redemption).await {
+        match membership::admit(&self.deps().feeds, &node, invite, redemption).await {
             Ok(genesis) => {
                 tracing::info!(%node, "admitted a node to a group by ticket");
                 Response::Joined { genesis: ByteBuf::from(genesis) }

@@ -1,6 +1,7 @@
 //! Exchange of feed heads and presences between nodes.
 
 use horahora_ledger::events::Event;
+use horahora_ledger::feeds::{follow, membership};
 use horahora_protocol::{
     Cid, Codec, NodeId, codec,
     feed::FeedId,
@@ -164,13 +165,13 @@ impl FeedSync {
                 .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
             if follow
                 && !ignored
-                && let Err(error) = deps.feeds.follow(&heads.genesis, node).await
+                && let Err(error) = follow(&deps.feeds, &heads.genesis, node).await
             {
                 tracing::error!("could not follow a group: {error}");
             }
             self.compare_group(node, heads).await;
         }
-        deps.feeds.introduce().await;
+        membership::introduce(&deps.feeds).await;
     }
 
     async fn compare_group(&self, node: NodeId, theirs: GroupHeads) {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use horahora_ledger::{
     events::Event,
-    feeds::{Feeds, MembershipError},
+    feeds::{MembershipError, membership},
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
@@ -47,7 +47,7 @@ impl FeedSync {
     /// # Errors
     /// When the text is not a valid ticket, the ticket has expired, or the disk fails.
     pub async fn join(&self, text: &str) -> Result<Joining, MembershipError> {
-        let (id, ticket) = self.deps().feeds.redeem(text).await?;
+        let (id, ticket) = membership::redeem(&self.deps().feeds, text).await?;
         self.try_join(&id, &ticket).await
     }
 
@@ -56,7 +56,7 @@ impl FeedSync {
     /// # Errors
     /// When the text is not a valid ticket, or the ticket has expired.
     pub async fn preview(&self, text: &str) -> Result<(Ticket, Option<GroupPreview>), MembershipError> {
-        let (_, ticket) = Feeds::read_ticket(text)?;
+        let (_, ticket) = membership::read_ticket(text)?;
         let request = PreviewRequest { invite: ticket.invite.clone() };
         for node in self.reach(&ticket).await? {
             if let Some(preview) = self.deps().net.previews().ask(&node, &request).await {
@@ -74,7 +74,7 @@ impl FeedSync {
                 _ = again.tick() => {}
                 Ok(()) = peers.changed() => {}
             }
-            let joins = self.deps().feeds.joins().unwrap_or_default();
+            let joins = membership::joins(&self.deps().feeds).unwrap_or_default();
             for (id, row) in joins.into_iter().filter(|(_, row)| !row.ended) {
                 if let Ok(ticket) = row.ticket.parse::<Ticket>()
                     && let Err(error) = self.try_join(&id, &ticket).await
@@ -89,7 +89,7 @@ impl FeedSync {
         let _one = self.0.joining.lock().await;
         let deps = self.deps();
         let (group, issuer) = ticket.invite().map(|invite| (invite.group, invite.issuer))?;
-        let joins = deps.feeds.joins()?;
+        let joins = membership::joins(&deps.feeds)?;
         let Some((_, row)) = joins.into_iter().find(|(known, _)| known == id) else {
             return Ok(Joining::Joined(group));
         };
@@ -102,7 +102,7 @@ impl FeedSync {
             };
             match self.ask(&node, request).await {
                 Some(Response::Joined { genesis }) => {
-                    let group = deps.feeds.joined(id, ticket, &genesis, node).await?;
+                    let group = membership::joined(&deps.feeds, id, ticket, &genesis, node).await?;
                     tracing::info!(%group, via = %node, "joined a group");
                     self.pull_admission(&node, &group).await;
                     deps.events.emit(Event::Nodes);
@@ -130,7 +130,7 @@ impl FeedSync {
                  one of them must be running and reachable.",
             ),
         };
-        deps.feeds.not_joined(id, why, ended)?;
+        membership::not_joined(&deps.feeds, id, why, ended)?;
         Ok(if ended { Joining::Refused(why.to_owned()) } else { Joining::Waiting(why.to_owned()) })
     }
 

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use horahora_ledger::{events::Event, feeds::AcceptError, in_progress::AppliedRecord};
+use horahora_ledger::{events::Event, feeds::{AcceptError, apply_fork},
+    in_progress::AppliedRecord,
+};
 use horahora_protocol::{
     Cid, NodeId, Verified,
     feed::{FeedError, FeedId, Head},
@@ -183,7 +185,7 @@ impl FeedSync {
 
     /// Applies the proof of a fork, and blocks the node that caused it.
     pub(super) async fn receive_fork(&self, group: &GroupId, proof: &[u8]) {
-        match self.deps().feeds.apply_fork(group, proof).await {
+        match apply_fork(&self.deps().feeds, group, proof).await {
             Ok(Some(liar)) => {
                 if liar != self.deps().key.node_id() {
                     // The node's admin may not know that its key is in use on two machines.

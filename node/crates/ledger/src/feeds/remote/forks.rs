@@ -9,51 +9,50 @@ use horahora_protocol::{
 };
 use horahora_storage::db::{Batch, StoreError};
 
+use super::revert::revert_excluded;
 use crate::feeds::{Feeds, feed_id};
 
-impl Feeds {
-    /// Applies the proof of a fork: entries from the fork on no longer count. Returns the node if the fork is new.
-    pub async fn apply_fork(&self, group: &GroupId, proof: &[u8]) -> Result<Option<NodeId>, StoreError> {
-        let _one = self.accepting.lock().await;
-        let mut batch = Batch::default();
-        let Some((_, after)) = self.groups.apply_fork(group, proof, &mut batch) else { return Ok(None) };
-        self.store.write(batch)?;
-        self.revert_excluded(&after)?;
-        self.moved.send_replace(());
-        self.store.durable().await?;
-        let fork = Fork::decode(proof);
-        let place = fork.as_ref().and_then(|fork| fork.proven(group));
-        let (feed, node) = (place.map(|(feed, _)| feed), place.map(|(feed, _)| feed.node));
-        if let (Some(fork), Some((feed, seq))) = (fork, place)
-            && feed.node == self.me()
-        {
-            self.check_key_use(&fork, &feed, seq)?;
-        }
-        let own = self.own.lock().await.get(group).map(|own| feed_id(&self.key, own));
-        // After a restored backup or a power cut, no node accepts more entries of this feed. Start a new one.
-        if own.is_some()
-            && own == feed
-            && let Err(error) = self.reincarnate(group).await
-        {
-            tracing::error!(%group, "could not start a new feed for this node: {error}");
-        }
-        if let Some(node) = node {
-            tracing::warn!(%node, %group, "node has a conflicting history: it signed two entries with the same number");
-        }
-        Ok(node)
+/// Applies the proof of a fork: entries from the fork on no longer count. Returns the node if the fork is new.
+pub async fn apply_fork(feeds: &Feeds, group: &GroupId, proof: &[u8]) -> Result<Option<NodeId>, StoreError> {
+    let _one = feeds.accepting.lock().await;
+    let mut batch = Batch::default();
+    let Some((_, after)) = feeds.groups.apply_fork(group, proof, &mut batch) else { return Ok(None) };
+    feeds.store.write(batch)?;
+    revert_excluded(feeds, &after)?;
+    feeds.moved.send_replace(());
+    feeds.store.durable().await?;
+    let fork = Fork::decode(proof);
+    let place = fork.as_ref().and_then(|fork| fork.proven(group));
+    let (feed, node) = (place.map(|(feed, _)| feed), place.map(|(feed, _)| feed.node));
+    if let (Some(fork), Some((feed, seq))) = (fork, place)
+        && feed.node == feeds.me()
+    {
+        check_key_use(feeds, &fork, &feed, seq)?;
     }
+    let own = feeds.own.lock().await.get(group).map(|own| feed_id(&feeds.key, own));
+    // After a restored backup or a power cut, no node accepts more entries of this feed. Start a new one.
+    if own.is_some()
+        && own == feed
+        && let Err(error) = feeds.reincarnate(group).await
+    {
+        tracing::error!(%group, "could not start a new feed for this node: {error}");
+    }
+    if let Some(node) = node {
+        tracing::warn!(%node, %group, "node has a conflicting history: it signed two entries with the same number");
+    }
+    Ok(node)
+}
 
-    /// Checks whether the fork of an own feed was caused by another machine with this node's key.
-    fn check_key_use(&self, fork: &Fork, feed: &FeedId, seq: u64) -> Result<(), StoreError> {
-        let ours = self.entry(feed, seq)?;
-        for block in [&fork.first, &fork.second] {
-            if ours.as_deref() != Some(block.as_slice())
-                && let Ok(entry) = codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES)
-                && let Ok(entry) = entry.verify()
-            {
-                self.key_use.check_entry_time(entry.at);
-            }
+/// Checks whether the fork of an own feed was caused by another machine with this node's key.
+fn check_key_use(feeds: &Feeds, fork: &Fork, feed: &FeedId, seq: u64) -> Result<(), StoreError> {
+    let ours = feeds.entry(feed, seq)?;
+    for block in [&fork.first, &fork.second] {
+        if ours.as_deref() != Some(block.as_slice())
+            && let Ok(entry) = codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES)
+            && let Ok(entry) = entry.verify()
+        {
+            feeds.key_use.check_entry_time(entry.at);
         }
-        Ok(())
     }
+    Ok(())
 }
