@@ -16,7 +16,7 @@ use horahora_http::{
 use horahora_ledger::{events::Event, feeds::{DEFAULT_EXTRA_COPIES, membership},
     groups::View,
 };
-use horahora_net::Joining;
+use horahora_net::{Joining, find_holders, join_group};
 use horahora_protocol::{NodeId, group::Role, message::Copies};
 use serde::Deserialize;
 
@@ -77,7 +77,7 @@ pub(crate) async fn create(
 /// `POST /api/v1/groups/join {"ticket"}`
 pub(crate) async fn join(State(state): Shared, body: Bytes) -> Result<Response, ApiError> {
     let ticket = read(&body)?["ticket"].as_str().unwrap_or_default().to_owned();
-    match state.sync.join(&ticket).await? {
+    match join_group(&state.sync, &ticket).await? {
         Joining::Joined(group) => {
             let name = state.groups.get(&group).map(|view| view.name.clone());
             Ok(Json(Joined { state: "joined".to_owned(), id: group.to_string(), name }).into_response())
@@ -210,7 +210,7 @@ pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Resu
     let id = video
         .parse()
         .map_err(|error: horahora_protocol::id::IdError| ApiError::bad("bad-video-id", error.to_string()))?;
-    let holders = state.sync.who(&id).await;
+    let holders = find_holders(&state.sync, &id).await;
     let one = |(node, copies): &(NodeId, Copies)| Has {
         node: node.to_string(),
         name: state.names.node(node),

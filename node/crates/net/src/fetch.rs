@@ -16,7 +16,7 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp,
     message::{Held, Request, Response},
 };
-use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_storage::blobs::{BlobError, Blobs, take_shared};
 use horahora_system::{clock, opaque::Opaque, tasks::Tasks};
 use thiserror::Error;
 use tokio::{
@@ -31,7 +31,8 @@ mod elsewhere;
 mod manifest;
 mod proofs;
 
-pub use arrivals::Arrival;
+pub use arrivals::{Arrival, Arrivals};
+pub use elsewhere::find_captures;
 pub use proofs::{Piece, Proofs};
 
 /// Maximum duration of a transfer. A node that sends nothing is dropped much sooner, but on a slow connection many
@@ -147,7 +148,7 @@ struct Inner {
     active: Mutex<BTreeMap<(Cid, bool), Outcome>>,
     paces: Mutex<BTreeMap<NodeId, Pace>>,
     holders: Mutex<Holders>,
-    arrivals: Mutex<Vec<Arrival>>,
+    arrivals: Arrivals,
     proving: tokio::sync::Mutex<()>,
 }
 
@@ -180,7 +181,7 @@ impl Fetch {
             active: Mutex::default(),
             paces: Mutex::default(),
             holders: Mutex::default(),
-            arrivals: Mutex::default(),
+            arrivals: Arrivals::default(),
             proving: tokio::sync::Mutex::default(),
         }))
     }
@@ -296,7 +297,7 @@ impl Fetch {
         source: Source,
         urgent: bool,
     ) -> Result<(), FetchError> {
-        if let Some(size) = self.0.blobs.take_shared(cid).await? {
+        if let Some(size) = take_shared(&self.0.blobs, cid).await? {
             self.holds_more(&source, cid, size);
             return Ok(());
         }
@@ -329,7 +330,7 @@ impl Fetch {
                         // A blob that replaces a damaged one was already counted.
                         let counted = self.0.blobs.has(&cid);
                         self.0.blobs.put_fetched(cid, blob.clone()).await?;
-                        self.arrived(node, &source, blob.len() as u64);
+                        self.0.arrivals.add(node, &source, blob.len() as u64);
                         if !counted {
                             self.holds_more(&source, cid, blob.len() as u64);
                         }
@@ -446,6 +447,11 @@ impl Fetch {
 
     fn holders_known(&self) -> MutexGuard<'_, Holders> {
         self.0.holders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    #[must_use]
+    pub fn arrivals(&self) -> &Arrivals {
+        &self.0.arrivals
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
@@ -15,7 +15,7 @@ use horahora_protocol::{
 use horahora_system::clock;
 use libp2p::{
     Multiaddr, PeerId, Swarm, autonat, dcutr, gossipsub, identify, kad, mdns, ping, relay,
-    request_response::{OutboundRequestId, ResponseChannel},
+    request_response::ResponseChannel,
     swarm::{ConnectionId, SwarmEvent},
 };
 use tokio::sync::{mpsc, oneshot, watch};
@@ -36,18 +36,18 @@ mod judge;
 mod lines;
 mod topics;
 
-use ask::{Reply, RequestQueue};
+use ask::Requests;
 use circuits::Circuits;
+use dht::Queries;
 pub(super) use dial::{named, reach};
 use home::RelayState;
 use lines::{Connection, Connections, through};
+use topics::Topics;
 
 /// Interval at which the task checks which nodes to contact again. `dial` has the delays between attempts.
 const REDIAL: Duration = Duration::from_secs(5);
 /// Interval between checks for unneeded relayed connections.
 const TEND: Duration = Duration::from_secs(1);
-/// Maximum number of simultaneous DHT queries.
-const QUERIES: usize = 64;
 
 /// Command from another module.
 #[derive(Debug)]
@@ -118,13 +118,11 @@ pub(super) struct SwarmTask {
     home: RelayState,
     /// Time of the next attempt and number of failed attempts, by node.
     redial: BTreeMap<NodeId, (Timestamp, u32)>,
-    topics: BTreeMap<gossipsub::TopicHash, GroupId>,
+    topics: Topics,
     buckets: BTreeMap<NodeId, Bucket>,
-    requests: BTreeMap<PeerId, RequestQueue>,
-    asked: HashMap<OutboundRequestId, Reply>,
+    requests: Requests,
     circuits: Circuits,
-    providing: HashMap<kad::QueryId, oneshot::Sender<bool>>,
-    looking: HashMap<kad::QueryId, mpsc::Sender<NodeId>>,
+    queries: Queries,
     inbox: mpsc::Receiver<Command>,
     news: mpsc::Sender<NetEvent>,
     tell_place: watch::Sender<Place>,
@@ -157,13 +155,11 @@ impl SwarmTask {
             lines: Connections::default(),
             home: RelayState::new(relays),
             redial: BTreeMap::new(),
-            topics: BTreeMap::new(),
+            topics: Topics::default(),
             buckets: BTreeMap::new(),
-            requests: BTreeMap::new(),
-            asked: HashMap::new(),
+            requests: Requests::default(),
             circuits: Circuits::default(),
-            providing: HashMap::new(),
-            looking: HashMap::new(),
+            queries: Queries::default(),
             inbox,
             news,
             tell_place,
@@ -194,7 +190,7 @@ impl SwarmTask {
 
     fn handle_command(&mut self, command: Command) {
         match command {
-            Command::Ask(peer, request, reply) => self.ask(peer, request, reply),
+            Command::Ask(peer, request, reply) => self.requests.ask(&mut self.swarm, peer, request, reply),
             Command::Answer(channel, response) => {
                 // The requesting node may have disconnected.
                 let _ = self.swarm.behaviour_mut().sync.send_response(channel, response);
@@ -205,24 +201,9 @@ impl SwarmTask {
                     tracing::trace!("could not publish gossip: {error}");
                 }
             }
-            Command::Subscribe(groups) => self.subscribe(&groups),
-            Command::Provide(key, reply) => {
-                let room = self.providing.len() < QUERIES;
-                match self.swarm.behaviour_mut().kad.start_providing(kad::RecordKey::new(&key)) {
-                    Ok(query) if room => _ = self.providing.insert(query, reply),
-                    Ok(_) => _ = reply.send(false),
-                    Err(error) => {
-                        tracing::debug!("could not announce a key in the DHT: {error}");
-                        let _ = reply.send(false);
-                    }
-                }
-            }
-            Command::Providers(key, tell) => {
-                if self.looking.len() < QUERIES {
-                    let query = self.swarm.behaviour_mut().kad.get_providers(kad::RecordKey::new(&key));
-                    self.looking.insert(query, tell);
-                }
-            }
+            Command::Subscribe(groups) => self.topics.subscribe(&mut self.swarm, &groups),
+            Command::Provide(key, reply) => self.queries.provide(&mut self.swarm, &key, reply),
+            Command::Providers(key, found) => self.queries.find_providers(&mut self.swarm, &key, found),
             Command::Forget(node) => {
                 self.near.remove(&peer_id(&node));
                 self.tell_peers.send_modify(|peers| {
@@ -312,14 +293,14 @@ impl SwarmTask {
                 }
             }
             BehaviourEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
-                if let Some(verdict) = self.judge(propagation_source, &message_id, &message) {
+                if let Some(verdict) = judge::judge(self, propagation_source, &message_id, &message) {
                     self.report_verdict(&Parcel { id: message_id, from: propagation_source }, verdict);
                 }
             }
             BehaviourEvent::Kad(kad::Event::OutboundQueryProgressed { id, result, stats, step }) => {
-                self.on_query_progress(id, result, &stats, step.last);
+                self.queries.on_progress(&mut self.swarm, id, result, &stats, step.last);
             }
-            BehaviourEvent::Sync(event) => self.handle_sync(event),
+            BehaviourEvent::Sync(event) => judge::handle_sync(self, event),
             BehaviourEvent::Ping(ping::Event { peer, connection, result: Err(failure) }) => {
                 self.close_unresponsive(peer, connection, &failure);
             }

@@ -48,7 +48,7 @@ mod join;
 mod publish;
 mod pull;
 
-pub use join::Joining;
+pub use join::{Joining, find_holders, join_group, preview_group};
 
 use publish::{KnownHeads, RelayedRecord};
 
@@ -144,8 +144,8 @@ impl FeedSync {
         }));
         let (events, publisher, joining) = (sync.clone(), sync.clone(), sync.clone());
         tasks.keep("sync", async move { events.event_loop(net_events).await });
-        tasks.keep("gossip", async move { publisher.publish_loop().await });
-        tasks.keep("join", async move { joining.keep_joining().await });
+        tasks.keep("gossip", async move { publish::publish_loop(&publisher).await });
+        tasks.keep("join", async move { join::keep_joining(&joining).await });
         sync
     }
 
@@ -195,9 +195,9 @@ impl FeedSync {
         loop {
             tokio::select! {
                 event = events.recv() => match event {
-                    Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { sync.compare_with(node).await }),
+                    Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { heads::compare_with(&sync, node).await }),
                     Some(NetEvent::Asked(node, request, channel)) => self.spawn(move |sync| async move {
-                        let response = sync.answer(node, request).await;
+                        let response = answer::answer(&sync, node, request).await;
                         sync.deps().net.send(Command::Answer(channel, response)).await;
                     }),
                     Some(NetEvent::Forked(group, proof)) => {
@@ -221,7 +221,7 @@ impl FeedSync {
                 },
                 _ = anti_entropy.tick() => {
                     if let Some(node) = self.random_peer() {
-                        self.spawn(move |sync| async move { sync.compare_with(node).await });
+                        self.spawn(move |sync| async move { heads::compare_with(&sync, node).await });
                     }
                     self.mark_abandoned_captures();
                     self.deps().net.want(self.deps().groups.fellows()).await;
@@ -330,7 +330,7 @@ impl FeedSync {
                 tokio::time::sleep(Duration::from_millis(ASK_BACK_MS)).await;
                 sync.asked().entry(node).or_default().again = false;
             }
-            sync.compare_changes(node).await;
+            heads::compare_changes(&sync, node).await;
         });
     }
 

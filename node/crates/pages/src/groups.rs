@@ -19,7 +19,7 @@ use horahora_ledger::{
     feeds::{DEFAULT_EXTRA_COPIES, membership},
     groups::{View, Visibility},
 };
-use horahora_net::Joining;
+use horahora_net::{Joining, join_group};
 use horahora_protocol::{
     Cid,
     approval::Rules,
@@ -116,7 +116,7 @@ pub(crate) async fn join(
             Ok(page) => return Ok(page.into_response()),
             Err(error) => Err(error),
         },
-        None => state.sync.join(&asked.ticket).await.map_err(ApiError::from),
+        None => join_group(&state.sync, &asked.ticket).await.map_err(ApiError::from),
     };
     let error = match joining {
         Ok(Joining::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),

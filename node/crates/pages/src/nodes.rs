@@ -190,7 +190,7 @@ fn encoder_words(state: &AppState) -> String {
 /// This node does not know which videos it sends, as the other node requests single pieces.
 fn moves(state: &AppState, node: &NodeId, flow: &Flow, viewer: Viewer) -> Result<Vec<MoveRow>, ApiError> {
     let mut rows = Vec::new();
-    for arrival in state.fetch.arrivals().into_iter().filter(|arrival| arrival.node == *node) {
+    for arrival in state.fetch.arrivals().recent().into_iter().filter(|arrival| arrival.node == *node) {
         let Some(made) = state.catalogue.captures.manifest(&arrival.manifest)? else { continue };
         let video: Option<VideoRow> = state.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
         if video.as_ref().map(|video| state.visibility.shows(viewer, video)).transpose()? == Some(false) {

@@ -20,7 +20,7 @@ use horahora_http::{
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
-use horahora_net::Joining;
+use horahora_net::{Joining, join_group};
 use horahora_system::{
     disk::size,
     settings::{Publish, written::gigabytes},
@@ -182,7 +182,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
         "new" => membership::create(&state.feeds, &typed.group_name, !typed.private.is_empty(), copies)
             .await
             .map(|_| None),
-        "ticket" => state.sync.join(&typed.ticket).await.map(|joining| match joining {
+        "ticket" => join_group(&state.sync, &typed.ticket).await.map(|joining| match joining {
             Joining::Refused(why) => Some(translated(&why)),
             Joining::Joined(_) | Joining::Waiting(_) => None,
         }),

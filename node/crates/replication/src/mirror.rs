@@ -37,7 +37,8 @@ mod outlook;
 mod scarce;
 mod snapshot;
 
-pub use outlook::{Outlook, Part};
+pub use make_way::make_way;
+pub use outlook::{Outlook, Part, outlook};
 use scarce::Search;
 use snapshot::{Lacking, Snapshot};
 
@@ -164,7 +165,7 @@ impl Mirror {
             let pause = Duration::from_millis(due.ms_since(clock::steady()));
             tokio::select! {
                 () = sleep(pause) => {
-                    let search = self.make_room().await.unwrap_or_else(|error| {
+                    let search = scarce::make_room(self, ).await.unwrap_or_else(|error| {
                         tracing::error!("could not free disk space: {error}");
                         Search::default()
                     });

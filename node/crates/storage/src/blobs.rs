@@ -28,6 +28,7 @@ mod write_out;
 
 pub use bucket::{Bucket, Standing};
 pub use buffer::Buffer;
+pub use delta::delta_compress;
 use horahora_system::{
     clock,
     disk::{self, Disk, DiskSpace},
@@ -37,6 +38,7 @@ use journal::Journal;
 pub use layout::is_in_folder;
 use open_files::OpenFiles;
 pub use read::Found;
+pub use shared::take_shared;
 
 use write_out::WriteOut;
 
@@ -281,7 +283,7 @@ impl Blobs {
     /// Removes a blob. Does nothing if it is absent.
     pub fn remove(&self, cid: &Cid) -> Result<(), BlobError> {
         let path = self.path(cid);
-        self.remove_folder(&delta::folder(&path))?;
+        delta::remove_folder(self, &delta::folder(&path))?;
         let removed = fs::remove_file(&path);
         self.open_files.forget(cid);
         match removed {
@@ -303,7 +305,7 @@ impl Blobs {
             aside(bucket::stub(&path))?;
         }
         // The folder only has hard links to the bases, so the bases themselves stay.
-        self.remove_folder(&delta::folder(&path))?;
+        delta::remove_folder(self, &delta::folder(&path))?;
         let renamed = aside(path.clone());
         self.open_files.forget(cid);
         Ok(renamed?)
@@ -353,7 +355,7 @@ impl Blobs {
 
     /// Writes a temporary file and renames it to the blob's path.
     fn place(&self, cid: &Cid, write: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
-        let (path, temporary) = (self.path(cid), self.temporary());
+        let (path, temporary) = (self.path(cid), delta::temporary(self));
         let written = write(&temporary).and_then(|()| file_system::move_file(&temporary, &path));
         self.open_files.forget(cid);
         // A damaged copy that was set aside is no longer needed. Usually there is none.
@@ -386,6 +388,12 @@ impl Blobs {
 
     fn path(&self, cid: &Cid) -> PathBuf {
         layout::path(&self.dir, cid)
+    }
+
+    /// Returns the same store, which also takes blobs from these folders.
+    #[must_use]
+    pub fn sharing(self, folders: Vec<PathBuf>) -> Self {
+        Self { shared: Arc::new(folders), ..self }
     }
 }
 

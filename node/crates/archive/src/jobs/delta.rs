@@ -8,7 +8,7 @@ use horahora_protocol::{
     Cid, VideoId, limits,
     manifest::{File, Manifest, Rendition},
 };
-use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_storage::blobs::{self, BlobError, Blobs};
 use horahora_system::tasks::Tasks;
 use tokio::sync::Mutex;
 
@@ -52,9 +52,8 @@ impl DeltaCompressor {
 
 /// Stores the files of a manifest as patches against its segments. Returns the number of bytes saved.
 pub async fn delta_compress(blobs: &Blobs, manifest: &Manifest) -> Result<u64, BlobError> {
-    blobs
-        .delta_compress(manifest.original.iter().flat_map(|file| bases(file, &manifest.renditions)).collect())
-        .await
+    let targets = manifest.original.iter().flat_map(|file| bases(file, &manifest.renditions)).collect();
+    blobs::delta_compress(blobs, targets).await
 }
 
 /// Returns the chunks of a file, each with the copied segments that may contain the same bytes, sorted by time.

@@ -16,7 +16,7 @@ use horahora_archive::{
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::Cid;
-use horahora_replication::mirror::Mirror;
+use horahora_replication::mirror::{Mirror, make_way};
 use horahora_storage::{
     db::Store,
     tables::{Code, VideoRow},
@@ -225,7 +225,7 @@ impl Cleaner {
         }
         // Files for downloads and conversions can be made again, so they go before any copy.
         let deleted = self.download_folder.delete_finished() + self.conversions.delete(|_| true);
-        if deleted == 0 && self.mirror.make_way().await? == 0 {
+        if deleted == 0 && make_way(&self.mirror).await? == 0 {
             return Ok(());
         }
         let measured = async {

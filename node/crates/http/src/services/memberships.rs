@@ -11,14 +11,14 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
     groups::{Groups, View},
 };
-use horahora_net::{FeedSync, Net};
+use horahora_net::{FeedSync, Net, preview_group};
 use horahora_protocol::{
     Cid, NodeId, NodeKey, Timestamp,
     group::{GroupId, Role, fold::Gone},
 };
 use horahora_replication::{
     handover::{Handovers, Membership, Progress, Stage},
-    mirror::{Mirror, Outlook},
+    mirror::{Mirror, Outlook, outlook},
 };
 use horahora_storage::{
     db::Store,
@@ -171,7 +171,7 @@ impl Memberships {
 
     /// The group of a ticket, without joining it.
     pub async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
-        let (ticket, preview) = self.sync.preview(ticket).await?;
+        let (ticket, preview) = preview_group(&self.sync, ticket).await?;
         let keeps_copies = ticket.invite().is_ok_and(|invite| invite.role >= Role::Member);
         let group = preview.map(|preview| GroupSize {
             private: preview.private,
@@ -187,7 +187,7 @@ impl Memberships {
 
     pub async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
         let (mirror, view) = (self.mirror.clone(), view.clone());
-        let looked = tokio::task::spawn_blocking(move || mirror.outlook(&view, copies)).await;
+        let looked = tokio::task::spawn_blocking(move || outlook(&mirror, &view, copies)).await;
         Ok(looked.map_err(ApiError::ours)??)
     }
 

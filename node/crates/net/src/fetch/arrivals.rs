@@ -1,9 +1,11 @@
 //! Recently received blobs and the nodes that sent them.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use horahora_protocol::{Cid, NodeId, Timestamp};
 use horahora_system::clock;
 
-use super::{Fetch, Source};
+use super::Source;
 
 /// Time after which a received blob is no longer recent.
 const LATELY_MS: u64 = 5_000;
@@ -23,14 +25,18 @@ pub struct Arrival {
     pub at: Timestamp,
 }
 
-impl Fetch {
+/// The recent arrivals from all nodes.
+#[derive(Debug, Default)]
+pub struct Arrivals(Mutex<Vec<Arrival>>);
+
+impl Arrivals {
     /// Blobs received in the last few seconds, by node and manifest.
     #[must_use]
-    pub fn arrivals(&self) -> Vec<Arrival> {
+    pub fn recent(&self) -> Vec<Arrival> {
         self.lately().clone()
     }
 
-    pub(super) fn arrived(&self, node: NodeId, source: &Source, bytes: u64) {
+    pub(super) fn add(&self, node: NodeId, source: &Source, bytes: u64) {
         let Some(manifest) = source.manifest else { return };
         let (at, mut arrivals) = (clock::now(), self.lately());
         match arrivals.iter_mut().find(|known| known.node == node && known.manifest == manifest) {
@@ -43,9 +49,9 @@ impl Fetch {
         }
     }
 
-    fn lately(&self) -> std::sync::MutexGuard<'_, Vec<Arrival>> {
-        let (now, all) = (clock::now(), &self.0.arrivals);
-        let mut arrivals = all.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+    fn lately(&self) -> MutexGuard<'_, Vec<Arrival>> {
+        let now = clock::now();
+        let mut arrivals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         arrivals.retain(|arrival| now.ms_since(arrival.at) < LATELY_MS);
         arrivals
     }

@@ -15,19 +15,17 @@ const LOOK_UP: Duration = Duration::from_secs(5);
 /// Time limit for a node's answer.
 const ANSWER: Duration = Duration::from_secs(5);
 
-impl Fetch {
-    /// Nodes that claim to have a complete capture of a video, with its manifest. Asks connected nodes and those listed
-    /// in the DHT. Only DHT names of public groups are used.
-    pub async fn elsewhere(&self, video: &VideoId) -> Vec<(NodeId, Cid)> {
-        let names = Names::public();
-        self.0.net.named(vec![names.video(video), names.shard(video)], LOOK_UP).await;
-        let request = Request::Captures { video: video.clone() };
-        let mut found = Vec::new();
-        for (node, answer) in self.0.net.ask_everyone(&request, ANSWER).await {
-            if let Response::Captures(manifests) = answer {
-                found.extend(manifests.into_iter().map(|manifest| (node, manifest)));
-            }
+/// Nodes that claim to have a complete capture of a video, with its manifest. Asks connected nodes and those listed
+/// in the DHT. Only DHT names of public groups are used.
+pub async fn find_captures(fetch: &Fetch, video: &VideoId) -> Vec<(NodeId, Cid)> {
+    let names = Names::public();
+    fetch.0.net.named(vec![names.video(video), names.shard(video)], LOOK_UP).await;
+    let request = Request::Captures { video: video.clone() };
+    let mut found = Vec::new();
+    for (node, answer) in fetch.0.net.ask_everyone(&request, ANSWER).await {
+        if let Response::Captures(manifests) = answer {
+            found.extend(manifests.into_iter().map(|manifest| (node, manifest)));
         }
-        found
     }
+    found
 }

@@ -3,14 +3,13 @@
 //! At nodes of the first release, one connection has room for 16 requests, counting both sides. Further ones are
 //! dropped without an answer, and the sender waits until the timeout.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use horahora_protocol::message::{Request, Response};
-use libp2p::{PeerId, request_response::OutboundRequestId};
+use libp2p::{PeerId, Swarm, request_response::OutboundRequestId};
 use tokio::sync::oneshot;
 
-use super::SwarmTask;
-use crate::AskError;
+use crate::{AskError, behaviour::Behaviour};
 
 /// Maximum number of simultaneous requests to one node: half of the 16 that nodes of the first release accept.
 const PARALLEL: usize = 8;
@@ -19,11 +18,11 @@ const PARALLEL: usize = 8;
 const WAITING: usize = 1_000;
 
 /// Channel for the answer to a request.
-pub(super) type Reply = oneshot::Sender<Result<Response, AskError>>;
+type Reply = oneshot::Sender<Result<Response, AskError>>;
 
 /// Requests to one node.
 #[derive(Debug, Default)]
-pub(super) struct RequestQueue {
+struct RequestQueue {
     under_way: usize,
     waiting: VecDeque<(Request, Reply)>,
 }
@@ -42,47 +41,55 @@ impl RequestQueue {
     }
 }
 
-impl SwarmTask {
+/// Queued and unanswered requests to all nodes.
+#[derive(Debug, Default)]
+pub(super) struct Requests {
+    queues: BTreeMap<PeerId, RequestQueue>,
+    sent: HashMap<OutboundRequestId, Reply>,
+}
+
+impl Requests {
     /// Queues a request to a node.
-    pub(super) fn ask(&mut self, peer: PeerId, request: Request, reply: Reply) {
-        let requests = self.requests.entry(peer).or_default();
+    pub(super) fn ask(&mut self, swarm: &mut Swarm<Behaviour>, peer: PeerId, request: Request, reply: Reply) {
+        let requests = self.queues.entry(peer).or_default();
         if requests.waiting.len() >= WAITING {
             let _ = reply.send(Err(AskError::Gone));
             return;
         }
         requests.waiting.push_back((request, reply));
-        self.ask_next(peer);
+        self.ask_next(swarm, peer);
     }
 
     /// Delivers an answer to its caller and sends the next request.
     pub(super) fn answered(
         &mut self,
+        swarm: &mut Swarm<Behaviour>,
         peer: PeerId,
         id: OutboundRequestId,
         answer: Result<Response, AskError>,
     ) {
-        let Some(reply) = self.asked.remove(&id) else { return };
+        let Some(reply) = self.sent.remove(&id) else { return };
         let _ = reply.send(answer);
-        if let Some(requests) = self.requests.get_mut(&peer) {
+        if let Some(requests) = self.queues.get_mut(&peer) {
             requests.under_way = requests.under_way.saturating_sub(1);
         }
-        self.ask_next(peer);
+        self.ask_next(swarm, peer);
     }
 
-    fn ask_next(&mut self, peer: PeerId) {
-        let is_connected = self.swarm.is_connected(&peer);
-        let Some(requests) = self.requests.get_mut(&peer) else { return };
+    fn ask_next(&mut self, swarm: &mut Swarm<Behaviour>, peer: PeerId) {
+        let is_connected = swarm.is_connected(&peer);
+        let Some(requests) = self.queues.get_mut(&peer) else { return };
         while let Some((request, reply)) = requests.next() {
             if is_connected {
-                let id = self.swarm.behaviour_mut().sync.send_request(&peer, request);
-                self.asked.insert(id, reply);
+                let id = swarm.behaviour_mut().sync.send_request(&peer, request);
+                self.sent.insert(id, reply);
             } else {
                 requests.under_way -= 1;
                 let _ = reply.send(Err(AskError::Gone));
             }
         }
         if requests.under_way == 0 {
-            self.requests.remove(&peer);
+            self.queues.remove(&peer);
         }
     }
 }

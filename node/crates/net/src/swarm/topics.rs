@@ -3,18 +3,25 @@
 use std::collections::BTreeMap;
 
 use horahora_protocol::{group::GroupId, message};
-use libp2p::gossipsub;
+use libp2p::{Swarm, gossipsub};
 
-use super::SwarmTask;
-use crate::behaviour::topic_score;
+use crate::behaviour::{Behaviour, topic_score};
 
 /// Maximum number of public groups with a gossip subscription. A new connection starts with one message that lists them
 /// all, and the library ignores it if it exceeds 16 KiB. Changes in other groups are found when feeds are compared.
 const MAX_TOPICS: usize = 180;
 
-impl SwarmTask {
+/// The subscribed groups by topic.
+#[derive(Debug, Default)]
+pub(super) struct Topics(BTreeMap<gossipsub::TopicHash, GroupId>);
+
+impl Topics {
+    pub(super) fn group(&self, topic: &gossipsub::TopicHash) -> Option<GroupId> {
+        self.0.get(topic).copied()
+    }
+
     /// Subscribes to exactly these groups, up to the limit.
-    pub(super) fn subscribe(&mut self, groups: &[GroupId]) {
+    pub(super) fn subscribe(&mut self, swarm: &mut Swarm<Behaviour>, groups: &[GroupId]) {
         if let Some(more) = groups.len().checked_sub(MAX_TOPICS).filter(|more| *more > 0) {
             tracing::info!(
                 "updates of some groups ({more}) arrive with a delay, because this node follows more than {MAX_TOPICS}"
@@ -26,8 +33,8 @@ impl SwarmTask {
             .map(|group| (gossipsub::IdentTopic::new(message::topic(group)), *group))
             .map(|(topic, group)| (topic.hash(), (topic, group)))
             .collect();
-        let gossip = &mut self.swarm.behaviour_mut().gossip;
-        for old in self.topics.values() {
+        let gossip = &mut swarm.behaviour_mut().gossip;
+        for old in self.0.values() {
             let topic = gossipsub::IdentTopic::new(message::topic(old));
             if !wanted.contains_key(&topic.hash()) {
                 gossip.unsubscribe(&topic);
@@ -41,6 +48,6 @@ impl SwarmTask {
                 tracing::warn!("could not set the scoring of a group's gossip: {error}");
             }
         }
-        self.topics = wanted.into_iter().map(|(hash, (_, group))| (hash, group)).collect();
+        self.0 = wanted.into_iter().map(|(hash, (_, group))| (hash, group)).collect();
     }
 }

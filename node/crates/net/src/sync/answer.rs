@@ -10,159 +10,156 @@ use horahora_protocol::{
 use horahora_storage::tables::{Holding, VideoRow};
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, deposits};
+use super::{FeedSync, deposits, heads::answer_heads, holdings::answer_holdings};
 use crate::{Offence, news::News};
 
-impl FeedSync {
-    pub(super) async fn answer(&self, node: NodeId, request: Request) -> Response {
-        let unknown = Response::Refused(Refusal::Unknown);
-        let deps = self.deps();
-        match request {
-            Request::Heads(theirs) => self.answer_heads(node, theirs).await.map_or(unknown, Response::Heads),
-            Request::Entries { feed, from } => {
-                if !deps.groups.may_read(&feed.group, &node) {
-                    deps.net.refuse(&node, Offence::Outsider).await;
-                }
-                let feeds = deps.feeds.clone();
-                let read = tokio::task::spawn_blocking(move || feeds.entries(&node, &feed, from)).await;
-                read.ok().and_then(Result::ok).map_or(unknown, Response::Entries)
+pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> Response {
+    let unknown = Response::Refused(Refusal::Unknown);
+    let deps = sync.deps();
+    match request {
+        Request::Heads(theirs) => answer_heads(sync, node, theirs).await.map_or(unknown, Response::Heads),
+        Request::Entries { feed, from } => {
+            if !deps.groups.may_read(&feed.group, &node) {
+                deps.net.refuse(&node, Offence::Outsider).await;
             }
-            Request::Growing { capture, run, have } => {
-                let groups = deps.growing.groups(&capture).unwrap_or_default();
-                let readable = groups.iter().find(|group| deps.groups.may_read(group, &node));
-                let records = readable.map(|group| deps.growing.records(&capture, *group, run, &have));
-                let records = records.unwrap_or_default();
-                Response::Growing(records.into_iter().map(ByteBuf::from).collect())
-            }
-            Request::Holding { manifests } => {
-                let held = |manifest: &Cid| {
-                    let row = self.held(&node, manifest).unwrap_or_default();
-                    Held { blobs: row.blobs, bytes: row.bytes }
-                };
-                Response::Holding(manifests.iter().map(held).collect())
-            }
-            Request::Videos { videos } => {
-                Response::Videos(videos.iter().map(|video| self.copies(Some(&node), video)).collect())
-            }
-            Request::Captures { video } => Response::Captures(self.whole(&node, &video)),
-            Request::Kept { group, known } => self.answer_holdings(&node, &group, &known).unwrap_or(unknown),
-            Request::Prove { nonce, blobs } if deps.catalogue.trusts(&node) => {
-                let proofs = deps.net.blob_provider().prove(&node, &nonce, &blobs).await;
-                proofs.map_or(Response::Refused(Refusal::Busy), Response::Proofs)
-            }
-            Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {
-                deps.net.blob_provider().keep_back(node, from, blobs);
-                Response::Heard
-            }
-            Request::Deposit { bytes, .. } if deps.share.space.check(bytes.len() as u64).is_err() => {
-                Response::Refused(Refusal::Busy)
-            }
-            Request::Deposit { at, part, of, bytes } if deps.groups.is_fellow(&node) => {
-                match deposits::take(&deps.dir, &node, at, part, of, &bytes) {
-                    Ok(()) => Response::Heard,
-                    Err(error) => {
-                        tracing::error!("could not store the backup of a member: {error}");
-                        Response::Refused(Refusal::Busy)
-                    }
+            let feeds = deps.feeds.clone();
+            let read = tokio::task::spawn_blocking(move || feeds.entries(&node, &feed, from)).await;
+            read.ok().and_then(Result::ok).map_or(unknown, Response::Entries)
+        }
+        Request::Growing { capture, run, have } => {
+            let groups = deps.growing.groups(&capture).unwrap_or_default();
+            let readable = groups.iter().find(|group| deps.groups.may_read(group, &node));
+            let records = readable.map(|group| deps.growing.records(&capture, *group, run, &have));
+            let records = records.unwrap_or_default();
+            Response::Growing(records.into_iter().map(ByteBuf::from).collect())
+        }
+        Request::Holding { manifests } => {
+            let held = |manifest: &Cid| {
+                let row = held(sync, &node, manifest).unwrap_or_default();
+                Held { blobs: row.blobs, bytes: row.bytes }
+            };
+            Response::Holding(manifests.iter().map(held).collect())
+        }
+        Request::Videos { videos } => {
+            Response::Videos(videos.iter().map(|video| copies(sync, Some(&node), video)).collect())
+        }
+        Request::Captures { video } => Response::Captures(whole(sync, &node, &video)),
+        Request::Kept { group, known } => answer_holdings(sync, &node, &group, &known).unwrap_or(unknown),
+        Request::Prove { nonce, blobs } if deps.catalogue.trusts(&node) => {
+            let proofs = deps.net.blob_provider().prove(&node, &nonce, &blobs).await;
+            proofs.map_or(Response::Refused(Refusal::Busy), Response::Proofs)
+        }
+        Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {
+            deps.net.blob_provider().keep_back(node, from, blobs);
+            Response::Heard
+        }
+        Request::Deposit { bytes, .. } if deps.share.space.check(bytes.len() as u64).is_err() => {
+            Response::Refused(Refusal::Busy)
+        }
+        Request::Deposit { at, part, of, bytes } if deps.groups.is_fellow(&node) => {
+            match deposits::take(&deps.dir, &node, at, part, of, &bytes) {
+                Ok(()) => Response::Heard,
+                Err(error) => {
+                    tracing::error!("could not store the backup of a member: {error}");
+                    Response::Refused(Refusal::Busy)
                 }
             }
-            // These requests are only for members.
-            Request::Prove { .. } | Request::KeepBack { .. } | Request::Deposit { .. } => unknown,
-            Request::Withdraw { part } => match deposits::give(&deps.dir, &node, part) {
-                Some((at, of, bytes)) => Response::Deposit { at, of, bytes: ByteBuf::from(bytes) },
-                None => unknown,
-            },
-            Request::Join { invite, redemption } => self.admit(node, &invite, &redemption).await,
-            Request::Claim { claim } => self.answer_claim(&node, &claim).await.unwrap_or(unknown),
-            Request::Claims { group, claims } => {
-                self.answer_claims(&node, group, claims).await.unwrap_or(unknown)
-            }
-            Request::News { group, gossip } => self.receive_news(node, group, gossip).await,
+        }
+        // These requests are only for members.
+        Request::Prove { .. } | Request::KeepBack { .. } | Request::Deposit { .. } => unknown,
+        Request::Withdraw { part } => match deposits::give(&deps.dir, &node, part) {
+            Some((at, of, bytes)) => Response::Deposit { at, of, bytes: ByteBuf::from(bytes) },
+            None => unknown,
+        },
+        Request::Join { invite, redemption } => admit(sync, node, &invite, &redemption).await,
+        Request::Claim { claim } => sync.answer_claim(&node, &claim).await.unwrap_or(unknown),
+        Request::Claims { group, claims } => {
+            sync.answer_claims(&node, group, claims).await.unwrap_or(unknown)
+        }
+        Request::News { group, gossip } => receive_news(sync, node, group, gossip).await,
+    }
+}
+
+fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
+    let catalogue = &sync.deps().catalogue;
+    let groups = catalogue.captures.groups_of_manifest(manifest).ok()?;
+    let made = catalogue.captures.manifest(manifest).ok()?;
+    if made.as_ref().is_some_and(|made| sync.deps().net.blob_provider().is_going(&made.capture)) {
+        return None;
+    }
+    let taken_down = made.is_some_and(|made| catalogue.measures().is_taken_down(&made.video).unwrap_or(true));
+    if taken_down || !catalogue.may_have(&groups, node) {
+        return None;
+    }
+    catalogue.holdings.get(manifest).ok()
+}
+
+/// Manifests of a video's captures that are complete on this node, as far as `node` may have them.
+fn whole(sync: &FeedSync, node: &NodeId, video: &VideoId) -> Vec<Cid> {
+    let whole = |manifest: &Cid| held(sync, node, manifest).is_some_and(|held| held.is_whole());
+    manifests_of(sync, video).into_iter().filter(whole).take(limits::COPIES).collect()
+}
+
+fn manifests_of(sync: &FeedSync, video: &VideoId) -> Vec<Cid> {
+    let catalogue = &sync.deps().catalogue;
+    let row: Option<VideoRow> = catalogue.video(video).ok().flatten();
+    row.and_then(|row| catalogue.captures.manifests_of(&row).ok()).unwrap_or_default()
+}
+
+/// The part of a video that is stored here, as far as `node` may know. `None` stands for this node itself.
+pub(super) fn copies(sync: &FeedSync, node: Option<&NodeId>, video: &VideoId) -> Copies {
+    let held = manifests_of(sync, video).into_iter().filter_map(|manifest| match node {
+        Some(node) => held(sync, node, &manifest),
+        None => sync.deps().catalogue.holdings.get(&manifest).ok(),
+    });
+    let copies = held.map(|held| match held {
+        held if held.is_whole() => Copies::Whole,
+        held if held.blobs > 0 => Copies::Part,
+        _ => Copies::None,
+    });
+    copies.max().unwrap_or(Copies::None)
+}
+
+async fn admit(sync: &FeedSync, node: NodeId, invite: &[u8], redemption: &[u8]) -> Response {
+    let net = &sync.deps().net;
+    match membership::admit(&sync.deps().feeds, &node, invite, redemption).await {
+        Ok(genesis) => {
+            tracing::info!(%node, "admitted a node to a group by ticket");
+            Response::Joined { genesis: ByteBuf::from(genesis) }
+        }
+        Err(refusal) => {
+            let (reason, said) = match refusal {
+                JoinRefusal::Expired => (Offence::StaleTicket, Refusal::Expired),
+                JoinRefusal::UsedUp => (Offence::StaleTicket, Refusal::UsedUp),
+                JoinRefusal::NotAllowed => (Offence::StaleTicket, Refusal::NotAllowed),
+                JoinRefusal::Unknown => (Offence::Outsider, Refusal::Unknown),
+                JoinRefusal::Forged => (Offence::BadSignature, Refusal::Unknown),
+                JoinRefusal::Failed => return Response::Refused(Refusal::Busy),
+            };
+            net.refuse(&node, reason).await;
+            Response::Refused(said)
         }
     }
+}
 
-    fn held(&self, node: &NodeId, manifest: &Cid) -> Option<Holding> {
-        let catalogue = &self.deps().catalogue;
-        let groups = catalogue.captures.groups_of_manifest(manifest).ok()?;
-        let made = catalogue.captures.manifest(manifest).ok()?;
-        if made.as_ref().is_some_and(|made| self.deps().net.blob_provider().is_going(&made.capture)) {
-            return None;
+async fn receive_news(sync: &FeedSync, node: NodeId, group: GroupId, gossip: Gossip) -> Response {
+    let deps = sync.deps();
+    let known = deps
+        .groups
+        .get(&group)
+        .is_some_and(|view| !view.group.public && view.group.members.contains_key(&node));
+    if !known {
+        deps.net.refuse(&node, Offence::Outsider).await;
+        return Response::Refused(Refusal::Unknown);
+    }
+    match News::read(&group, gossip) {
+        Ok(news) => {
+            sync.spawn(move |sync| async move { sync.receive_gossip(node, node, group, news).await });
+            Response::Heard
         }
-        let taken_down =
-            made.is_some_and(|made| catalogue.measures().is_taken_down(&made.video).unwrap_or(true));
-        if taken_down || !catalogue.may_have(&groups, node) {
-            return None;
-        }
-        catalogue.holdings.get(manifest).ok()
-    }
-
-    /// Manifests of a video's captures that are complete on this node, as far as `node` may have them.
-    fn whole(&self, node: &NodeId, video: &VideoId) -> Vec<Cid> {
-        let whole = |manifest: &Cid| self.held(node, manifest).is_some_and(|held| held.is_whole());
-        self.manifests_of(video).into_iter().filter(whole).take(limits::COPIES).collect()
-    }
-
-    fn manifests_of(&self, video: &VideoId) -> Vec<Cid> {
-        let catalogue = &self.deps().catalogue;
-        let row: Option<VideoRow> = catalogue.video(video).ok().flatten();
-        row.and_then(|row| catalogue.captures.manifests_of(&row).ok()).unwrap_or_default()
-    }
-
-    /// The part of a video that is stored here, as far as `node` may know. `None` stands for this node itself.
-    pub(super) fn copies(&self, node: Option<&NodeId>, video: &VideoId) -> Copies {
-        let held = self.manifests_of(video).into_iter().filter_map(|manifest| match node {
-            Some(node) => self.held(node, &manifest),
-            None => self.deps().catalogue.holdings.get(&manifest).ok(),
-        });
-        let copies = held.map(|held| match held {
-            held if held.is_whole() => Copies::Whole,
-            held if held.blobs > 0 => Copies::Part,
-            _ => Copies::None,
-        });
-        copies.max().unwrap_or(Copies::None)
-    }
-
-    async fn admit(&self, node: NodeId, invite: &[u8], redemption: &[u8]) -> Response {
-        let net = &self.deps().net;
-        match membership::admit(&self.deps().feeds, &node, invite, redemption).await {
-            Ok(genesis) => {
-                tracing::info!(%node, "admitted a node to a group by ticket");
-                Response::Joined { genesis: ByteBuf::from(genesis) }
-            }
-            Err(refusal) => {
-                let (reason, said) = match refusal {
-                    JoinRefusal::Expired => (Offence::StaleTicket, Refusal::Expired),
-                    JoinRefusal::UsedUp => (Offence::StaleTicket, Refusal::UsedUp),
-                    JoinRefusal::NotAllowed => (Offence::StaleTicket, Refusal::NotAllowed),
-                    JoinRefusal::Unknown => (Offence::Outsider, Refusal::Unknown),
-                    JoinRefusal::Forged => (Offence::BadSignature, Refusal::Unknown),
-                    JoinRefusal::Failed => return Response::Refused(Refusal::Busy),
-                };
-                net.refuse(&node, reason).await;
-                Response::Refused(said)
-            }
-        }
-    }
-
-    async fn receive_news(&self, node: NodeId, group: GroupId, gossip: Gossip) -> Response {
-        let deps = self.deps();
-        let known = deps
-            .groups
-            .get(&group)
-            .is_some_and(|view| !view.group.public && view.group.members.contains_key(&node));
-        if !known {
-            deps.net.refuse(&node, Offence::Outsider).await;
-            return Response::Refused(Refusal::Unknown);
-        }
-        match News::read(&group, gossip) {
-            Ok(news) => {
-                self.spawn(move |sync| async move { sync.receive_gossip(node, node, group, news).await });
-                Response::Heard
-            }
-            Err(reason) => {
-                deps.net.refuse(&node, reason).await;
-                Response::Refused(Refusal::Unknown)
-            }
+        Err(reason) => {
+            deps.net.refuse(&node, reason).await;
+            Response::Refused(Refusal::Unknown)
         }
     }
 }

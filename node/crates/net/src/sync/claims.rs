@@ -13,7 +13,7 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 use tokio::{sync::watch, time::timeout};
 
-use super::{ANTI_ENTROPY, FeedSync};
+use super::{ANTI_ENTROPY, FeedSync, heads::compare_with, publish::send_to_members};
 use crate::{Offence, misbehaviour::of_message, swarm::Command};
 
 /// Time limit for connecting to a witness.
@@ -30,7 +30,7 @@ impl FeedSync {
         if self.deps().groups.is_public(&group) {
             self.spawn(move |sync| async move { sync.deps().net.publish(group, gossip.encode()).await });
         } else {
-            self.send_to_members(group, &gossip);
+            send_to_members(self, group, &gossip);
         }
     }
 
@@ -70,7 +70,7 @@ impl FeedSync {
     /// Starts a comparison with a node, unless there was one a moment ago.
     pub fn compare_soon(&self, node: NodeId) {
         if self.note_asked(&node) {
-            self.spawn(move |sync| async move { sync.compare_with(node).await });
+            self.spawn(move |sync| async move { compare_with(&sync, node).await });
         }
     }
 

@@ -12,7 +12,10 @@ use horahora_protocol::{
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, KnownPresence, PRESENCES};
+use super::{
+    FeedSync, KnownPresence, PRESENCES,
+    holdings::{compare_holdings, has_holdings},
+};
 use crate::{Offence, misbehaviour::of_message};
 
 /// Maximum number of passes over a group's feeds. The entries of one member may admit the next one.
@@ -24,267 +27,264 @@ const PRESENCE_MS: u64 = 10_000;
 /// Maximum number of own addresses in a presence.
 const ADDRESSES: usize = 8;
 
-impl FeedSync {
-    /// Compares everything with a node: feeds, claims and copies.
-    pub(super) async fn compare_with(&self, node: NodeId) {
-        if self.compare_feeds(node).await {
-            self.compare_claims(node).await;
-            self.compare_holdings(node).await;
+/// Compares everything with a node: feeds, claims and copies.
+pub(super) async fn compare_with(sync: &FeedSync, node: NodeId) {
+    if compare_feeds(sync, node).await {
+        sync.compare_claims(node).await;
+        compare_holdings(sync, node).await;
+    }
+}
+
+/// Compares feeds with a node that has other entries. While a group is busy this happens all the time, so claims and
+/// copies are only compared where that has not succeeded yet. Their changes are announced separately.
+pub(super) async fn compare_changes(sync: &FeedSync, node: NodeId) {
+    if compare_feeds(sync, node).await {
+        if !sync.has_compared_claims(&node) {
+            sync.compare_claims(node).await;
+        }
+        if !has_holdings(sync, &node) {
+            compare_holdings(sync, node).await;
         }
     }
+}
 
-    /// Compares feeds with a node that has other entries. While a group is busy this happens all the time, so claims and
-    /// copies are only compared where that has not succeeded yet. Their changes are announced separately.
-    pub(super) async fn compare_changes(&self, node: NodeId) {
-        if self.compare_feeds(node).await {
-            if !self.has_compared_claims(&node) {
-                self.compare_claims(node).await;
-            }
-            if !self.has_holdings(&node) {
-                self.compare_holdings(node).await;
-            }
+/// Sends digests of the known groups to a node, and fetches what it has in addition. Returns whether it answered.
+async fn compare_feeds(sync: &FeedSync, node: NodeId) -> bool {
+    sync.note_asked(&node);
+    let Some(ours) = heads_for(sync, &node, &[]).await else { return false };
+    let groups = ours.groups.iter().map(|group| (genesis_id(group), digest(group))).collect();
+    let ask = Ask { v: 2, presence: ours.presence, groups };
+    match sync.ask(&node, Request::Heads(ask)).await {
+        Some(Response::Heads(theirs)) => {
+            pull_newer(sync, node, theirs).await;
+            return true;
         }
+        Some(Response::Refused(_)) | None => {}
+        Some(_) => sync.deps().net.refuse(&node, Offence::Malformed).await,
     }
+    false
+}
 
-    /// Sends digests of the known groups to a node, and fetches what it has in addition. Returns whether it answered.
-    async fn compare_feeds(&self, node: NodeId) -> bool {
-        self.note_asked(&node);
-        let Some(ours) = self.heads_for(&node, &[]).await else { return false };
-        let groups = ours.groups.iter().map(|group| (genesis_id(group), digest(group))).collect();
-        let ask = Ask { v: 2, presence: ours.presence, groups };
-        match self.ask(&node, Request::Heads(ask)).await {
-            Some(Response::Heads(theirs)) => {
-                self.pull_newer(node, theirs).await;
-                return true;
-            }
-            Some(Response::Refused(_)) | None => {}
-            Some(_) => self.deps().net.refuse(&node, Offence::Malformed).await,
-        }
-        false
+/// Answers a comparison by another node. Starts one in return if the digests differ.
+pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> Option<Heads> {
+    if !check_presence(sync, &node, &theirs.presence).await {
+        return None;
     }
-
-    /// Answers a comparison by another node. Starts one in return if the digests differ.
-    pub(super) async fn answer_heads(&self, node: NodeId, theirs: Ask) -> Option<Heads> {
-        if !self.check_presence(&node, &theirs.presence).await {
-            return None;
+    let asked: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
+    let mut ours = heads_for(sync, &node, &asked).await?;
+    // If the other node knows too many groups for one message, it requests the others later.
+    let has_all = asked.len() < MAX_ASKED;
+    let mut differ = false;
+    for group in &mut ours.groups {
+        let id = genesis_id(group);
+        let same = theirs.groups.iter().any(|(known, short)| *known == id && *short == digest(group));
+        if same {
+            group.feeds = None;
+            group.forks = Vec::new();
         }
-        let asked: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
-        let mut ours = self.heads_for(&node, &asked).await?;
-        // If the other node knows too many groups for one message, it requests the others later.
-        let has_all = asked.len() < MAX_ASKED;
-        let mut differ = false;
-        for group in &mut ours.groups {
-            let id = genesis_id(group);
-            let same = theirs.groups.iter().any(|(known, short)| *known == id && *short == digest(group));
-            if same {
-                group.feeds = None;
-                group.forks = Vec::new();
-            }
-            differ |= !same && (has_all || asked.contains(&id));
-        }
-        differ |=
-            theirs.groups.iter().any(|(id, _)| ours.groups.iter().all(|group| genesis_id(group) != *id));
-        if differ {
-            self.ask_back(node, blake3::hash(&codec::encode(&theirs.groups)));
-        }
-        Some(ours)
+        differ |= !same && (has_all || asked.contains(&id));
     }
-
-    /// Heads that a node may read. If there are too many groups for one message, those in the request come first, and
-    /// the others take turns.
-    async fn heads_for(&self, node: &NodeId, asked: &[GroupId]) -> Option<Heads> {
-        let deps = self.deps();
-        let known = deps.feeds.heads(node).await;
-        let known = known.inspect_err(|error| tracing::error!("could not read the feeds: {error}")).ok()?;
-        let presence = self.own_presence(deps.feeds.home());
-        let mut groups = Vec::new();
-        let turn = usize::from(u16::from_le_bytes(clock::random()));
-        // An answer has room for one more group: the own one of the answering node.
-        let most = if asked.is_empty() { MAX_ASKED } else { limits::GROUPS };
-        let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !asked.contains(id));
-        for (id, mut heads) in select_groups(known, place, turn, most) {
-            heads.presences = self.presences_of(&id);
-            groups.push(heads);
-        }
-        Some(Heads { v: 2, presence: ByteBuf::from(presence), groups })
+    differ |= theirs.groups.iter().any(|(id, _)| ours.groups.iter().all(|group| genesis_id(group) != *id));
+    if differ {
+        sync.ask_back(node, blake3::hash(&codec::encode(&theirs.groups)));
     }
+    Some(ours)
+}
 
-    fn presences_of(&self, group: &GroupId) -> Vec<ByteBuf> {
-        let mut said: Vec<_> = {
-            let presences = self.presences();
-            let first = (*group, NodeId::from_public_key([0; 32]));
-            let last = (*group, NodeId::from_public_key([255; 32]));
-            presences.range(first..=last).map(|(_, said)| said.clone()).collect()
-        };
-        said.sort_by_key(|said| std::cmp::Reverse(said.presence.at));
-        let me = self.deps().key.node_id();
-        let own = self.deps().groups.role(group).map(|_| self.own_presence(*group));
-        let others = said.into_iter().filter(|said| said.presence.node != me).map(|said| said.block);
-        own.into_iter().chain(others).take(limits::PRESENCES).map(ByteBuf::from).collect()
+/// Heads that a node may read. If there are too many groups for one message, those in the request come first, and
+/// the others take turns.
+async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<Heads> {
+    let deps = sync.deps();
+    let known = deps.feeds.heads(node).await;
+    let known = known.inspect_err(|error| tracing::error!("could not read the feeds: {error}")).ok()?;
+    let presence = own_presence(sync, deps.feeds.home());
+    let mut groups = Vec::new();
+    let turn = usize::from(u16::from_le_bytes(clock::random()));
+    // An answer has room for one more group: the own one of the answering node.
+    let most = if asked.is_empty() { MAX_ASKED } else { limits::GROUPS };
+    let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !asked.contains(id));
+    for (id, mut heads) in select_groups(known, place, turn, most) {
+        heads.presences = presences_of(sync, &id);
+        groups.push(heads);
     }
+    Some(Heads { v: 2, presence: ByteBuf::from(presence), groups })
+}
 
-    /// Signed presence of this node in a group. It is reused for a while, so that others need not verify it again.
-    fn own_presence(&self, group: GroupId) -> Vec<u8> {
-        let deps = self.deps();
-        let (now, me) = (clock::now(), deps.key.node_id());
-        if let Some(said) = self.presences().get(&(group, me))
-            && now.ms_since(said.presence.at) < PRESENCE_MS
+fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
+    let mut said: Vec<_> = {
+        let presences = sync.presences();
+        let first = (*group, NodeId::from_public_key([0; 32]));
+        let last = (*group, NodeId::from_public_key([255; 32]));
+        presences.range(first..=last).map(|(_, said)| said.clone()).collect()
+    };
+    said.sort_by_key(|said| std::cmp::Reverse(said.presence.at));
+    let me = sync.deps().key.node_id();
+    let own = sync.deps().groups.role(group).map(|_| own_presence(sync, *group));
+    let others = said.into_iter().filter(|said| said.presence.node != me).map(|said| said.block);
+    own.into_iter().chain(others).take(limits::PRESENCES).map(ByteBuf::from).collect()
+}
+
+/// Signed presence of this node in a group. It is reused for a while, so that others need not verify it again.
+fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
+    let deps = sync.deps();
+    let (now, me) = (clock::now(), deps.key.node_id());
+    if let Some(said) = sync.presences().get(&(group, me))
+        && now.ms_since(said.presence.at) < PRESENCE_MS
+    {
+        return said.block.clone();
+    }
+    let totals = deps.catalogue.holdings.totals_in(&group);
+    let presence = deps.key.sign(Presence {
+        v: 2,
+        node: me,
+        group,
+        at: now,
+        name: deps.name.clone(),
+        software: concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned(),
+        videos: totals.whole,
+        parts: totals.part,
+        bytes: totals.bytes,
+        free: sync.free(),
+        addresses: deps.net.addresses().into_iter().take(ADDRESSES).collect(),
+    });
+    let block = presence.block().1;
+    deps.feeds.key_use().record_own(now);
+    sync.presences()
+        .insert((group, me), KnownPresence { presence: (*presence).clone(), block: block.clone() });
+    block
+}
+
+/// Fetches the entries that this node lacks, and follows the node's groups if the node should be followed.
+async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
+    if !check_presence(sync, &node, &theirs.presence).await {
+        return;
+    }
+    let deps = sync.deps();
+    let follow = deps.net.peers().get(&node).is_some_and(|peer| peer.follow);
+    for heads in theirs.groups {
+        let ignored = Genesis::decode(&heads.genesis)
+            .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
+        if follow
+            && !ignored
+            && let Err(error) = follow(&deps.feeds, &heads.genesis, node).await
         {
-            return said.block.clone();
+            tracing::error!("could not follow a group: {error}");
         }
-        let totals = deps.catalogue.holdings.totals_in(&group);
-        let presence = deps.key.sign(Presence {
-            v: 2,
-            node: me,
-            group,
-            at: now,
-            name: deps.name.clone(),
-            software: concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned(),
-            videos: totals.whole,
-            parts: totals.part,
-            bytes: totals.bytes,
-            free: self.free(),
-            addresses: deps.net.addresses().into_iter().take(ADDRESSES).collect(),
-        });
-        let block = presence.block().1;
-        deps.feeds.key_use().record_own(now);
-        self.presences()
-            .insert((group, me), KnownPresence { presence: (*presence).clone(), block: block.clone() });
-        block
+        compare_group(sync, node, heads).await;
     }
+    membership::introduce(&deps.feeds).await;
+}
 
-    /// Fetches the entries that this node lacks, and follows the node's groups if the node should be followed.
-    async fn pull_newer(&self, node: NodeId, theirs: Heads) {
-        if !self.check_presence(&node, &theirs.presence).await {
-            return;
-        }
-        let deps = self.deps();
-        let follow = deps.net.peers().get(&node).is_some_and(|peer| peer.follow);
-        for heads in theirs.groups {
-            let ignored = Genesis::decode(&heads.genesis)
-                .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
-            if follow
-                && !ignored
-                && let Err(error) = follow(&deps.feeds, &heads.genesis, node).await
-            {
-                tracing::error!("could not follow a group: {error}");
-            }
-            self.compare_group(node, heads).await;
-        }
-        membership::introduce(&deps.feeds).await;
+async fn compare_group(sync: &FeedSync, node: NodeId, theirs: GroupHeads) {
+    let (deps, group) = (sync.deps(), genesis_id(&theirs));
+    if deps.groups.get(&group).is_none() {
+        return;
     }
-
-    async fn compare_group(&self, node: NodeId, theirs: GroupHeads) {
-        let (deps, group) = (self.deps(), genesis_id(&theirs));
-        if deps.groups.get(&group).is_none() {
-            return;
-        }
-        for proof in &theirs.forks {
-            self.receive_fork(&group, proof).await;
-        }
-        let own = deps.feeds.own_head_in(&group).await;
-        match &theirs.feeds {
-            None => self.vouched(&group, None).await,
-            Some(feeds) => {
-                for _ in 0..ROUNDS {
-                    let mut more = false;
-                    for (writer, incarnation, head) in feeds {
-                        let feed = FeedId { group, node: *writer, incarnation: *incarnation };
-                        if own.is_some_and(|(own, _)| own == feed) {
-                            continue;
-                        }
-                        more |= self.pull(node, feed, *head).await.is_more();
-                    }
-                    if !more {
-                        break;
-                    }
-                }
+    for proof in &theirs.forks {
+        sync.receive_fork(&group, proof).await;
+    }
+    let own = deps.feeds.own_head_in(&group).await;
+    match &theirs.feeds {
+        None => vouched(sync, &group, None).await,
+        Some(feeds) => {
+            for _ in 0..ROUNDS {
+                let mut more = false;
                 for (writer, incarnation, head) in feeds {
                     let feed = FeedId { group, node: *writer, incarnation: *incarnation };
                     if own.is_some_and(|(own, _)| own == feed) {
-                        self.vouched(&group, Some(*head)).await;
+                        continue;
                     }
+                    more |= sync.pull(node, feed, *head).await.is_more();
+                }
+                if !more {
+                    break;
+                }
+            }
+            for (writer, incarnation, head) in feeds {
+                let feed = FeedId { group, node: *writer, incarnation: *incarnation };
+                if own.is_some_and(|(own, _)| own == feed) {
+                    vouched(sync, &group, Some(*head)).await;
                 }
             }
         }
-        for block in &theirs.presences {
-            self.note_presence(&group, block, &node).await;
-        }
     }
-
-    async fn vouched(&self, group: &GroupId, theirs: Option<horahora_protocol::feed::Head>) {
-        if let Err(error) = self.deps().feeds.vouched(group, theirs).await {
-            tracing::error!("could not check the head of this node's own feed: {error}");
-        }
+    for block in &theirs.presences {
+        note_presence(sync, &group, block, &node).await;
     }
+}
 
-    /// Checks that a presence was signed by the node that sent it.
-    async fn check_presence(&self, node: &NodeId, block: &[u8]) -> bool {
-        if self.presences().iter().any(|((_, of), said)| of == node && said.block == block) {
+async fn vouched(sync: &FeedSync, group: &GroupId, theirs: Option<horahora_protocol::feed::Head>) {
+    if let Err(error) = sync.deps().feeds.vouched(group, theirs).await {
+        tracing::error!("could not check the head of this node's own feed: {error}");
+    }
+}
+
+/// Checks that a presence was signed by the node that sent it.
+async fn check_presence(sync: &FeedSync, node: &NodeId, block: &[u8]) -> bool {
+    if sync.presences().iter().any(|((_, of), said)| of == node && said.block == block) {
+        return true;
+    }
+    let reason = match Presence::decode(block) {
+        Ok(presence) if presence.node == *node => {
+            keep_presence(sync, &presence, block);
+            let net = &sync.deps().net;
+            let follow = net.peers().get(node).is_some_and(|peer| peer.follow);
+            if follow && !net.book().get(node).is_some_and(|row| row.followed) {
+                net.book().follow(node, &[]);
+                net.book().durable().await;
+            }
             return true;
         }
-        let reason = match Presence::decode(block) {
-            Ok(presence) if presence.node == *node => {
-                self.keep_presence(&presence, block);
-                let net = &self.deps().net;
-                let follow = net.peers().get(node).is_some_and(|peer| peer.follow);
-                if follow && !net.book().get(node).is_some_and(|row| row.followed) {
-                    net.book().follow(node, &[]);
-                    net.book().durable().await;
-                }
-                return true;
-            }
-            Ok(_) => Offence::Forged,
-            Err(error) => of_message(&error),
-        };
-        self.deps().net.refuse(node, reason).await;
-        false
-    }
+        Ok(_) => Offence::Forged,
+        Err(error) => of_message(&error),
+    };
+    sync.deps().net.refuse(node, reason).await;
+    false
+}
 
-    async fn note_presence(&self, group: &GroupId, block: &[u8], from: &NodeId) {
-        let known = self.presences().iter().any(|((of, _), said)| of == group && said.block == block);
-        if known {
-            return;
-        }
-        match Presence::decode(block) {
-            Ok(presence) if presence.node == self.deps().key.node_id() => {
-                self.deps().feeds.key_use().check_presence_time(presence.at);
-            }
-            Ok(presence) if presence.group == *group => {
-                let view = self.deps().groups.get(group);
-                let member = view.is_some_and(|view| view.group.members.contains_key(&presence.node));
-                if member {
-                    self.keep_presence(&presence, block);
-                }
-            }
-            Ok(_) => self.deps().net.refuse(from, Offence::Forged).await,
-            Err(error) => self.deps().net.refuse(from, of_message(&error)).await,
-        }
+async fn note_presence(sync: &FeedSync, group: &GroupId, block: &[u8], from: &NodeId) {
+    let known = sync.presences().iter().any(|((of, _), said)| of == group && said.block == block);
+    if known {
+        return;
     }
+    match Presence::decode(block) {
+        Ok(presence) if presence.node == sync.deps().key.node_id() => {
+            sync.deps().feeds.key_use().check_presence_time(presence.at);
+        }
+        Ok(presence) if presence.group == *group => {
+            let view = sync.deps().groups.get(group);
+            let member = view.is_some_and(|view| view.group.members.contains_key(&presence.node));
+            if member {
+                keep_presence(sync, &presence, block);
+            }
+        }
+        Ok(_) => sync.deps().net.refuse(from, Offence::Forged).await,
+        Err(error) => sync.deps().net.refuse(from, of_message(&error)).await,
+    }
+}
 
-    fn keep_presence(&self, presence: &Presence, block: &[u8]) {
-        let mut presences = self.presences();
-        if presences.len() >= PRESENCES {
-            presences.clear();
-        }
-        let key = (presence.group, presence.node);
-        let old = presences.get(&key).map(|said| said.presence.clone());
-        if old.as_ref().is_some_and(|old| old.at >= presence.at) {
-            return;
-        }
-        presences.insert(key, KnownPresence { presence: presence.clone(), block: block.to_vec() });
-        drop(presences);
-        let deps = self.deps();
-        let usable = deps.net.usable(&presence.addresses);
-        deps.net.book().at(&presence.node, &usable);
-        let same = old.is_some_and(|old| {
-            (old.videos, old.parts, old.bytes, &old.name)
-                == (presence.videos, presence.parts, presence.bytes, &presence.name)
-        });
-        if !same {
-            deps.net.book().name(&presence.node, &presence.name);
-            deps.events.emit(Event::Node(presence.node));
-        }
+fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
+    let mut presences = sync.presences();
+    if presences.len() >= PRESENCES {
+        presences.clear();
+    }
+    let key = (presence.group, presence.node);
+    let old = presences.get(&key).map(|said| said.presence.clone());
+    if old.as_ref().is_some_and(|old| old.at >= presence.at) {
+        return;
+    }
+    presences.insert(key, KnownPresence { presence: presence.clone(), block: block.to_vec() });
+    drop(presences);
+    let deps = sync.deps();
+    let usable = deps.net.usable(&presence.addresses);
+    deps.net.book().at(&presence.node, &usable);
+    let same = old.is_some_and(|old| {
+        (old.videos, old.parts, old.bytes, &old.name)
+            == (presence.videos, presence.parts, presence.bytes, &presence.name)
+    });
+    if !same {
+        deps.net.book().name(&presence.node, &presence.name);
+        deps.events.emit(Event::Node(presence.node));
     }
 }
 

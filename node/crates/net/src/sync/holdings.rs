@@ -1,9 +1,7 @@
 //! Exchange of reports of complete copies. Each node reports only its own.
 
-use horahora_ledger::{
-    copies::{CopiesUpdate, OwnStatus},
-    events::Event,
-};
+use horahora_ledger::events::Event;
+use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
 use horahora_protocol::{
     NodeId,
     group::GroupId,
@@ -22,102 +20,98 @@ const ASK_BACK_MS: u64 = 3_000;
 /// Maximum number of answers about one group. This is enough for a million captures.
 const ROUNDS: usize = 8;
 
-impl FeedSync {
-    /// Requests a node's copies in each group in which they count.
-    pub(super) async fn compare_holdings(&self, node: NodeId) {
-        self.asked().entry(node).or_default().kept = clock::now();
-        let mut reports = 0;
-        for group in self.groups_with(&node) {
-            for round in 0..ROUNDS {
-                let is_more = self.pull_holdings(node, group).await;
-                reports += usize::from(round == 0 && is_more.is_some());
-                if is_more != Some(true) {
-                    break;
-                }
+/// Requests a node's copies in each group in which they count.
+pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {
+    sync.asked().entry(node).or_default().kept = clock::now();
+    let mut reports = 0;
+    for group in groups_with(sync, &node) {
+        for round in 0..ROUNDS {
+            let is_more = pull_holdings(sync, node, group).await;
+            reports += usize::from(round == 0 && is_more.is_some());
+            if is_more != Some(true) {
+                break;
             }
         }
-        self.asked().entry(node).or_default().reports = reports;
     }
+    sync.asked().entry(node).or_default().reports = reports;
+}
 
-    /// Whether a node has reported its copies a moment ago in all groups in which they count.
-    pub(super) fn has_holdings(&self, node: &NodeId) -> bool {
-        let wanted = self.groups_with(node).len();
-        let asked = self.asked();
-        asked.get(node).is_some_and(|asked| {
-            asked.reports == wanted && clock::now().ms_since(asked.kept) < limits::COMPARE_MS
-        })
-    }
+/// Whether a node has reported its copies a moment ago in all groups in which they count.
+pub(super) fn has_holdings(sync: &FeedSync, node: &NodeId) -> bool {
+    let wanted = groups_with(sync, node).len();
+    let asked = sync.asked();
+    asked.get(node).is_some_and(|asked| {
+        asked.reports == wanted && clock::now().ms_since(asked.kept) < limits::COMPARE_MS
+    })
+}
 
-    /// Groups in which a node's copies count.
-    fn groups_with(&self, node: &NodeId) -> Vec<GroupId> {
-        let groups = self.deps().groups.all();
-        groups.into_iter().filter(|view| view.group.counts(node)).map(|view| view.id).collect()
-    }
+/// Groups in which a node's copies count.
+fn groups_with(sync: &FeedSync, node: &NodeId) -> Vec<GroupId> {
+    let groups = sync.deps().groups.all();
+    groups.into_iter().filter(|view| view.group.counts(node)).map(|view| view.id).collect()
+}
 
-    /// Requests one part of the report. Returns whether there is more, or `None` if the node sent no valid report.
-    async fn pull_holdings(&self, node: NodeId, group: GroupId) -> Option<bool> {
-        let deps = self.deps();
-        let copies = deps.catalogue.copies();
-        let known = ByteBuf::from(copies.known(&group, &node));
-        let Some(Response::Kept { record, shelves }) = self.ask(&node, Request::Kept { group, known }).await
-        else {
-            return None;
-        };
-        let reason = match Holdings::decode(&record) {
-            Ok(said) if said.node == node && said.group == group => match copies.apply(&said, &shelves) {
-                Ok(CopiesUpdate::Forged) => Offence::Forged,
-                Ok(update) => {
-                    if !shelves.is_empty() {
-                        deps.events.emit(Event::Copies(Some(node)));
-                    }
-                    return Some(update == CopiesUpdate::Partial);
+/// Requests one part of the report. Returns whether there is more, or `None` if the node sent no valid report.
+async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<bool> {
+    let deps = sync.deps();
+    let copies = deps.catalogue.copies();
+    let known = ByteBuf::from(copies.known(&group, &node));
+    let Some(Response::Kept { record, shelves }) = sync.ask(&node, Request::Kept { group, known }).await
+    else {
+        return None;
+    };
+    let reason = match Holdings::decode(&record) {
+        Ok(said) if said.node == node && said.group == group => match copies.apply(&said, &shelves) {
+            Ok(CopiesUpdate::Forged) => Offence::Forged,
+            Ok(update) => {
+                if !shelves.is_empty() {
+                    deps.events.emit(Event::Copies(Some(node)));
                 }
-                Err(error) => {
-                    tracing::error!("could not store the report of a node's copies: {error}");
-                    return None;
-                }
-            },
-            Ok(_) => Offence::Forged,
-            Err(error) => of_message(&error),
-        };
-        deps.net.refuse(&node, reason).await;
-        None
-    }
+                return Some(update == CopiesUpdate::Partial);
+            }
+            Err(error) => {
+                tracing::error!("could not store the report of a node's copies: {error}");
+                return None;
+            }
+        },
+        Ok(_) => Offence::Forged,
+        Err(error) => of_message(&error),
+    };
+    deps.net.refuse(&node, reason).await;
+    None
+}
 
-    pub(super) fn answer_holdings(&self, node: &NodeId, group: &GroupId, known: &[u8]) -> Option<Response> {
-        let deps = self.deps();
-        if !deps.groups.may_read(group, node) {
-            return None;
-        }
-        // The requesting node may have changes of its own.
-        let asked = self.asked().get(node).map(|asked| asked.kept).unwrap_or_default();
-        if clock::now().ms_since(asked) > ASK_BACK_MS {
-            let node = *node;
-            self.spawn(move |sync| async move { sync.compare_holdings(node).await });
-        }
-        let (record, shelves) =
-            deps.catalogue.copies().answer(&deps.key, group, self.own_status(group, node), known);
-        Some(Response::Kept { record: ByteBuf::from(record), shelves })
+pub(super) fn answer_holdings(
+    sync: &FeedSync,
+    node: &NodeId,
+    group: &GroupId,
+    known: &[u8],
+) -> Option<Response> {
+    let deps = sync.deps();
+    if !deps.groups.may_read(group, node) {
+        return None;
     }
+    // The requesting node may have changes of its own.
+    let asked = sync.asked().get(node).map(|asked| asked.kept).unwrap_or_default();
+    if clock::now().ms_since(asked) > ASK_BACK_MS {
+        let node = *node;
+        sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
+    }
+    let (record, shelves) =
+        deps.catalogue.copies().answer(&deps.key, group, own_status(sync, group, node), known);
+    Some(Response::Kept { record: ByteBuf::from(record), shelves })
+}
 
-    /// Status of this node for its report. Refused captures and results of storage checks are only sent to members,
-    /// because only they place copies.
-    fn own_status(&self, group: &GroupId, asker: &NodeId) -> OwnStatus {
-        let deps = self.deps();
-        let held = deps.catalogue.holdings.totals().bytes;
-        let room = if deps.rest.is_spent() { 0 } else { deps.share.room(held) };
-        let places = deps.groups.counts(group, asker);
-        let never =
-            if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
-        let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
-        audits.retain(|word| deps.groups.counts(group, &word.node));
-        audits.truncate(limits::AUDITS);
-        OwnStatus {
-            capacity: deps.share.capacity(held),
-            room,
-            domain: deps.share.domain.clone(),
-            never,
-            audits,
-        }
-    }
+/// Status of this node for its report. Refused captures and results of storage checks are only sent to members,
+/// because only they place copies.
+fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
+    let deps = sync.deps();
+    let held = deps.catalogue.holdings.totals().bytes;
+    let room = if deps.rest.is_spent() { 0 } else { deps.share.room(held) };
+    let places = deps.groups.counts(group, asker);
+    let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
+    let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
+    audits.retain(|word| deps.groups.counts(group, &word.node));
+    audits.truncate(limits::AUDITS);
+    OwnStatus { capacity: deps.share.capacity(held), room, domain: deps.share.domain.clone(), never, audits }
 }

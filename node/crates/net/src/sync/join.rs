@@ -1,11 +1,9 @@
 //! Redeems tickets, and finds the nodes that have a video.
 
+use horahora_ledger::events::Event;
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_ledger::{
-    events::Event,
-    feeds::{MembershipError, membership},
-};
+use horahora_ledger::feeds::{MembershipError, membership};
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     group::{GroupId, Ticket},
@@ -15,7 +13,7 @@ use horahora_protocol::{
 use horahora_system::clock::{self, DAY_MS};
 use tokio::time::{interval, timeout};
 
-use super::FeedSync;
+use super::{FeedSync, answer::copies, heads::compare_with};
 use crate::REQUEST_LIMIT;
 
 /// Interval between attempts to redeem a ticket.
@@ -41,154 +39,154 @@ pub enum Joining {
     Refused(String),
 }
 
-impl FeedSync {
-    /// Redeems a ticket. If no node is reachable, the attempt is repeated automatically, even after a restart.
-    ///
-    /// # Errors
-    /// When the text is not a valid ticket, the ticket has expired, or the disk fails.
-    pub async fn join(&self, text: &str) -> Result<Joining, MembershipError> {
-        let (id, ticket) = membership::redeem(&self.deps().feeds, text).await?;
-        self.try_join(&id, &ticket).await
-    }
+/// Redeems a ticket. If no node is reachable, the attempt is repeated automatically, even after a restart.
+///
+/// # Errors
+/// When the text is not a valid ticket, the ticket has expired, or the disk fails.
+pub async fn join_group(sync: &FeedSync, text: &str) -> Result<Joining, MembershipError> {
+    let (id, ticket) = membership::redeem(&sync.deps().feeds, text).await?;
+    try_join(sync, &id, &ticket).await
+}
 
-    /// Asks the nodes in a ticket for the figures of its group, without joining. They are `None` if no node provides them.
-    ///
-    /// # Errors
-    /// When the text is not a valid ticket, or the ticket has expired.
-    pub async fn preview(&self, text: &str) -> Result<(Ticket, Option<GroupPreview>), MembershipError> {
-        let (_, ticket) = membership::read_ticket(text)?;
-        let request = PreviewRequest { invite: ticket.invite.clone() };
-        for node in self.reach(&ticket).await? {
-            if let Some(preview) = self.deps().net.previews().ask(&node, &request).await {
-                return Ok((ticket, Some(preview)));
-            }
-        }
-        Ok((ticket, None))
-    }
-
-    pub(super) async fn keep_joining(&self) {
-        let mut again = interval(RETRY_INTERVAL);
-        let mut peers = self.deps().net.peers_changed();
-        loop {
-            tokio::select! {
-                _ = again.tick() => {}
-                Ok(()) = peers.changed() => {}
-            }
-            let joins = membership::joins(&self.deps().feeds).unwrap_or_default();
-            for (id, row) in joins.into_iter().filter(|(_, row)| !row.ended) {
-                if let Ok(ticket) = row.ticket.parse::<Ticket>()
-                    && let Err(error) = self.try_join(&id, &ticket).await
-                {
-                    tracing::error!("could not redeem a ticket: {error}");
-                }
-            }
+/// Asks the nodes in a ticket for the figures of its group, without joining. They are `None` if no node provides them.
+///
+/// # Errors
+/// When the text is not a valid ticket, or the ticket has expired.
+pub async fn preview_group(
+    sync: &FeedSync,
+    text: &str,
+) -> Result<(Ticket, Option<GroupPreview>), MembershipError> {
+    let (_, ticket) = membership::read_ticket(text)?;
+    let request = PreviewRequest { invite: ticket.invite.clone() };
+    for node in reach(sync, &ticket).await? {
+        if let Some(preview) = sync.deps().net.previews().ask(&node, &request).await {
+            return Ok((ticket, Some(preview)));
         }
     }
+    Ok((ticket, None))
+}
 
-    async fn try_join(&self, id: &Cid, ticket: &Ticket) -> Result<Joining, MembershipError> {
-        let _one = self.0.joining.lock().await;
-        let deps = self.deps();
-        let (group, issuer) = ticket.invite().map(|invite| (invite.group, invite.issuer))?;
-        let joins = membership::joins(&deps.feeds)?;
-        let Some((_, row)) = joins.into_iter().find(|(known, _)| known == id) else {
-            return Ok(Joining::Joined(group));
+pub(super) async fn keep_joining(sync: &FeedSync) {
+    let mut again = interval(RETRY_INTERVAL);
+    let mut peers = sync.deps().net.peers_changed();
+    loop {
+        tokio::select! {
+            _ = again.tick() => {}
+            Ok(()) = peers.changed() => {}
+        }
+        let joins = membership::joins(&sync.deps().feeds).unwrap_or_default();
+        for (id, row) in joins.into_iter().filter(|(_, row)| !row.ended) {
+            if let Ok(ticket) = row.ticket.parse::<Ticket>()
+                && let Err(error) = try_join(sync, &id, &ticket).await
+            {
+                tracing::error!("could not redeem a ticket: {error}");
+            }
+        }
+    }
+}
+
+async fn try_join(sync: &FeedSync, id: &Cid, ticket: &Ticket) -> Result<Joining, MembershipError> {
+    let _one = sync.0.joining.lock().await;
+    let deps = sync.deps();
+    let (group, issuer) = ticket.invite().map(|invite| (invite.group, invite.issuer))?;
+    let joins = membership::joins(&deps.feeds)?;
+    let Some((_, row)) = joins.into_iter().find(|(known, _)| known == id) else {
+        return Ok(Joining::Joined(group));
+    };
+    let redemption = ticket.redeem(&deps.key, row.incarnation)?.block().1;
+    let mut last = None;
+    for node in reach(sync, ticket).await? {
+        let request = Request::Join {
+            invite: ticket.invite.clone(),
+            redemption: serde_bytes::ByteBuf::from(redemption.clone()),
         };
-        let redemption = ticket.redeem(&deps.key, row.incarnation)?.block().1;
-        let mut last = None;
-        for node in self.reach(ticket).await? {
-            let request = Request::Join {
-                invite: ticket.invite.clone(),
-                redemption: serde_bytes::ByteBuf::from(redemption.clone()),
-            };
-            match self.ask(&node, request).await {
-                Some(Response::Joined { genesis }) => {
-                    let group = membership::joined(&deps.feeds, id, ticket, &genesis, node).await?;
-                    tracing::info!(%group, via = %node, "joined a group");
-                    self.pull_admission(&node, &group).await;
-                    deps.events.emit(Event::Nodes);
-                    return Ok(Joining::Joined(group));
-                }
-                // A member that does not know the issuer or has old information about it cannot decide this.
-                Some(Response::Refused(Refusal::NotAllowed)) if node != issuer => {}
-                Some(Response::Refused(refusal)) => last = Some(refusal),
-                _ => {}
+        match sync.ask(&node, request).await {
+            Some(Response::Joined { genesis }) => {
+                let group = membership::joined(&deps.feeds, id, ticket, &genesis, node).await?;
+                tracing::info!(%group, via = %node, "joined a group");
+                pull_admission(sync, &node, &group).await;
+                deps.events.emit(Event::Nodes);
+                return Ok(Joining::Joined(group));
             }
+            // A member that does not know the issuer or has old information about it cannot decide this.
+            Some(Response::Refused(Refusal::NotAllowed)) if node != issuer => {}
+            Some(Response::Refused(refusal)) => last = Some(refusal),
+            _ => {}
         }
-        let expired = ticket.invite()?.expires.plus_ms(DAY_MS) < clock::now();
-        let (ended, why) = match last {
-            Some(Refusal::Expired) => (true, EXPIRED),
-            // A member that had already admitted this node would confirm it again, but none did.
-            Some(Refusal::Unknown | Refusal::Busy) | None if expired => (true, EXPIRED),
-            Some(Refusal::UsedUp) => (true, "The ticket has already been used; ask for a new one."),
-            Some(Refusal::NotAllowed) => (
-                true,
-                "The node that created the ticket may no longer invite, or this node was removed from the group.",
-            ),
-            Some(Refusal::Unknown | Refusal::Busy) | None => (
-                false,
-                "None of the nodes named in the ticket could admit this node yet. The node retries automatically; \
-                 one of them must be running and reachable.",
-            ),
-        };
-        membership::not_joined(&deps.feeds, id, why, ended)?;
-        Ok(if ended { Joining::Refused(why.to_owned()) } else { Joining::Waiting(why.to_owned()) })
     }
+    let expired = ticket.invite()?.expires.plus_ms(DAY_MS) < clock::now();
+    let (ended, why) = match last {
+        Some(Refusal::Expired) => (true, EXPIRED),
+        // A member that had already admitted this node would confirm it again, but none did.
+        Some(Refusal::Unknown | Refusal::Busy) | None if expired => (true, EXPIRED),
+        Some(Refusal::UsedUp) => (true, "The ticket has already been used; ask for a new one."),
+        Some(Refusal::NotAllowed) => (
+            true,
+            "The node that created the ticket may no longer invite, or this node was removed from the group.",
+        ),
+        Some(Refusal::Unknown | Refusal::Busy) | None => (
+            false,
+            "None of the nodes named in the ticket could admit this node yet. The node retries automatically; \
+             one of them must be running and reachable.",
+        ),
+    };
+    membership::not_joined(&deps.feeds, id, why, ended)?;
+    Ok(if ended { Joining::Refused(why.to_owned()) } else { Joining::Waiting(why.to_owned()) })
+}
 
-    /// Fetches feeds until this node's admission has arrived. Only then may it write and invite.
-    async fn pull_admission(&self, node: &NodeId, group: &GroupId) {
-        let mut moved = self.deps().feeds.moved();
-        for _ in 0..ROUNDS {
-            self.compare_with(*node).await;
-            if self.deps().groups.role(group).is_some() {
-                return;
-            }
-            // Another task may be fetching the same feed.
-            let _ = timeout(ROUND, moved.changed()).await;
+/// Fetches feeds until this node's admission has arrived. Only then may it write and invite.
+async fn pull_admission(sync: &FeedSync, node: &NodeId, group: &GroupId) {
+    let mut moved = sync.deps().feeds.moved();
+    for _ in 0..ROUNDS {
+        compare_with(sync, *node).await;
+        if sync.deps().groups.role(group).is_some() {
+            return;
         }
+        // Another task may be fetching the same feed.
+        let _ = timeout(ROUND, moved.changed()).await;
     }
+}
 
-    /// Connects to the nodes named in a ticket. Returns the reachable ones, the issuer first.
-    async fn reach(&self, ticket: &Ticket) -> Result<Vec<NodeId>, MembershipError> {
-        let net = &self.deps().net;
-        let issuer = ticket.invite()?.issuer;
-        let mut named: BTreeMap<NodeId, Vec<String>> = BTreeMap::from([(issuer, Vec::new())]);
-        for address in &ticket.addresses {
-            if let Some(node) = crate::node_of(address).filter(|node| *node != net.me()) {
-                named.entry(node).or_default().push(address.clone());
-            }
+/// Connects to the nodes named in a ticket. Returns the reachable ones, the issuer first.
+async fn reach(sync: &FeedSync, ticket: &Ticket) -> Result<Vec<NodeId>, MembershipError> {
+    let net = &sync.deps().net;
+    let issuer = ticket.invite()?.issuer;
+    let mut named: BTreeMap<NodeId, Vec<String>> = BTreeMap::from([(issuer, Vec::new())]);
+    for address in &ticket.addresses {
+        if let Some(node) = crate::node_of(address).filter(|node| *node != net.me()) {
+            named.entry(node).or_default().push(address.clone());
         }
-        for (node, addresses) in &named {
-            net.call(node, addresses).await;
-        }
-        let mut peers = net.peers_changed();
-        let speaks =
-            |peers: &crate::Peers, node: &NodeId| peers.get(node).is_some_and(|peer| peer.is_compatible);
-        let any = peers.wait_for(|peers| named.keys().any(|node| speaks(peers, node)));
-        let _ = timeout(REACH, any).await;
-        let connected = net.peers();
-        let mut reached: Vec<_> = named.into_keys().filter(|node| speaks(&connected, node)).collect();
-        reached.sort_by_key(|node| *node != issuer);
-        Ok(reached)
     }
+    for (node, addresses) in &named {
+        net.call(node, addresses).await;
+    }
+    let mut peers = net.peers_changed();
+    let speaks = |peers: &crate::Peers, node: &NodeId| peers.get(node).is_some_and(|peer| peer.is_compatible);
+    let any = peers.wait_for(|peers| named.keys().any(|node| speaks(peers, node)));
+    let _ = timeout(REACH, any).await;
+    let connected = net.peers();
+    let mut reached: Vec<_> = named.into_keys().filter(|node| speaks(&connected, node)).collect();
+    reached.sort_by_key(|node| *node != issuer);
+    Ok(reached)
+}
 
-    /// Nodes that have a video, including this one. Asks connected nodes and those listed in the DHT.
-    pub async fn who(&self, video: &VideoId) -> Vec<(NodeId, Copies)> {
-        let deps = self.deps();
-        let mut keys = vec![Names::public().video(video), Names::public().shard(video)];
-        for view in deps.groups.all().iter().filter(|view| !view.group.public) {
-            if let Some(names) = view.names() {
-                keys.extend([names.video(video), names.shard(video)]);
-            }
+/// Nodes that have a video, including this one. Asks connected nodes and those listed in the DHT.
+pub async fn find_holders(sync: &FeedSync, video: &VideoId) -> Vec<(NodeId, Copies)> {
+    let deps = sync.deps();
+    let mut keys = vec![Names::public().video(video), Names::public().shard(video)];
+    for view in deps.groups.all().iter().filter(|view| !view.group.public) {
+        if let Some(names) = view.names() {
+            keys.extend([names.video(video), names.shard(video)]);
         }
-        deps.net.named(keys, LOOK_UP).await;
-        let request = Request::Videos { videos: vec![video.clone()] };
-        let mut holders = vec![(deps.net.me(), self.copies(None, video))];
-        for (node, answer) in deps.net.ask_everyone(&request, REQUEST_LIMIT).await {
-            if let Response::Videos(copies) = answer {
-                holders.extend(copies.first().map(|copies| (node, *copies)));
-            }
-        }
-        holders.retain(|(_, copies)| *copies != Copies::None);
-        holders
     }
+    deps.net.named(keys, LOOK_UP).await;
+    let request = Request::Videos { videos: vec![video.clone()] };
+    let mut holders = vec![(deps.net.me(), copies(sync, None, video))];
+    for (node, answer) in deps.net.ask_everyone(&request, REQUEST_LIMIT).await {
+        if let Response::Videos(copies) = answer {
+            holders.extend(copies.first().map(|copies| (node, *copies)));
+        }
+    }
+    holders.retain(|(_, copies)| *copies != Copies::None);
+    holders
 }

@@ -2,12 +2,12 @@
 //!
 //! In private groups, every member forwards new entries to the members that have not announced them themselves.
 
+use horahora_ledger::events::Event;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use horahora_ledger::events::Event;
 use horahora_protocol::{
     NodeId, Timestamp,
     feed::{FeedId, Head},
@@ -19,7 +19,7 @@ use horahora_system::clock;
 use serde_bytes::ByteBuf;
 use tokio::time::{interval, sleep};
 
-use super::{FeedSync, PRESENCES};
+use super::{FeedSync, PRESENCES, heads::compare_with, holdings::compare_holdings};
 use crate::traffic;
 
 /// Interval for collecting changes before they are announced.
@@ -72,144 +72,142 @@ struct Changes {
     records: Vec<(Vec<u8>, BTreeSet<NodeId>)>,
 }
 
-impl FeedSync {
-    /// Collects changes on this node and announces them to the groups.
-    pub(super) async fn publish_loop(&self) {
-        let deps = self.deps();
-        let (mut gather, mut tick) = (interval(GATHER), interval(traffic::TICK));
-        let mut moved = deps.feeds.moved();
-        let mut told = BTreeMap::new();
-        let mut groups = BTreeSet::new();
-        let mut compare_groups = None::<Timestamp>;
-        let mut copies_changed = deps.catalogue.copies().own_changed();
-        let mut announce_copies = None::<Timestamp>;
-        self.subscribe(&mut groups).await;
-        loop {
-            tokio::select! {
-                _ = gather.tick() => {
-                    self.publish_news(&mut told).await;
-                    let now = clock::steady();
-                    if announce_copies.is_none_or(|at| at <= now) {
-                        let changed = copies_changed.has_changed().unwrap_or(false);
-                        copies_changed.mark_unchanged();
-                        if changed || announce_copies.is_some() {
-                            self.compare_holdings_with_all();
-                        }
-                        announce_copies = changed.then(|| now.plus_ms(ANNOUNCE_COPIES_MS));
+/// Collects changes on this node and announces them to the groups.
+pub(super) async fn publish_loop(sync: &FeedSync) {
+    let deps = sync.deps();
+    let (mut gather, mut tick) = (interval(GATHER), interval(traffic::TICK));
+    let mut moved = deps.feeds.moved();
+    let mut told = BTreeMap::new();
+    let mut groups = BTreeSet::new();
+    let mut compare_groups = None::<Timestamp>;
+    let mut copies_changed = deps.catalogue.copies().own_changed();
+    let mut announce_copies = None::<Timestamp>;
+    subscribe(sync, &mut groups).await;
+    loop {
+        tokio::select! {
+            _ = gather.tick() => {
+                publish_news(sync, &mut told).await;
+                let now = clock::steady();
+                if announce_copies.is_none_or(|at| at <= now) {
+                    let changed = copies_changed.has_changed().unwrap_or(false);
+                    copies_changed.mark_unchanged();
+                    if changed || announce_copies.is_some() {
+                        compare_holdings_with_all(sync, );
                     }
+                    announce_copies = changed.then(|| now.plus_ms(ANNOUNCE_COPIES_MS));
                 }
-                _ = tick.tick() => {
-                    if deps.net.traffic().tick() {
-                        deps.events.emit(Event::Nodes);
-                    }
-                }
-                Ok(()) = moved.changed() => {
-                    // The Nodes page shows members and feed heads.
+            }
+            _ = tick.tick() => {
+                if deps.net.traffic().tick() {
                     deps.events.emit(Event::Nodes);
-                    if self.subscribe(&mut groups).await {
-                        deps.net.want(deps.groups.fellows()).await;
-                        compare_groups.get_or_insert_with(|| clock::steady().plus_ms(NEW_GROUPS_MS));
-                    }
-                }
-                () = sleep(until(compare_groups)), if compare_groups.is_some() => {
-                    compare_groups = None;
-                    self.compare_with_all();
                 }
             }
-        }
-    }
-
-    async fn publish_news(&self, told: &mut BTreeMap<FeedId, Head>) {
-        let deps = self.deps();
-        let mut heads = deps.feeds.own_heads().await;
-        let private: Vec<_> = deps.groups.all().into_iter().filter(|view| !view.group.public).collect();
-        for view in &private {
-            heads.extend(deps.feeds.remote_heads(&view.id).unwrap_or_default());
-        }
-        let mut news: BTreeMap<GroupId, Changes> = BTreeMap::new();
-        for (feed, head) in heads {
-            if told.insert(feed, head) != Some(head) {
-                news.entry(feed.group).or_default().heads.push((feed, head));
-            }
-        }
-        for (group, record) in deps.growing.news() {
-            news.entry(group).or_default().records.push((record, BTreeSet::new()));
-        }
-        for record in std::mem::take(&mut *self.relayed()) {
-            news.entry(record.group).or_default().records.push((record.block, record.known));
-        }
-        for (group, changes) in news {
-            if deps.groups.is_public(&group) {
-                let records = changes.records.into_iter().map(|(block, _)| block).collect();
-                for gossip in batches(changes.heads, records) {
-                    deps.net.publish(group, gossip.encode()).await;
+            Ok(()) = moved.changed() => {
+                // The Nodes page shows members and feed heads.
+                deps.events.emit(Event::Nodes);
+                if subscribe(sync, &mut groups).await {
+                    deps.net.want(deps.groups.fellows()).await;
+                    compare_groups.get_or_insert_with(|| clock::steady().plus_ms(NEW_GROUPS_MS));
                 }
-            } else {
-                self.send_changes(group, &changes);
+            }
+            () = sleep(until(compare_groups)), if compare_groups.is_some() => {
+                compare_groups = None;
+                compare_with_all(sync, );
             }
         }
     }
+}
 
-    /// Sends each connected member of a private group the changes that it does not have yet.
-    fn send_changes(&self, group: GroupId, changes: &Changes) {
-        for node in self.connected_members(&group) {
-            let heads: Vec<_> = {
-                let known = self.known_heads();
-                let heads = changes.heads.iter().filter(|(feed, head)| !known.has(&node, feed, head));
-                heads.copied().collect()
-            };
-            let records = changes.records.iter().filter(|(_, known)| !known.contains(&node));
-            for gossip in batches(heads, records.map(|(block, _)| block.clone()).collect()) {
-                self.send_gossip(node, group, gossip);
+async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
+    let deps = sync.deps();
+    let mut heads = deps.feeds.own_heads().await;
+    let private: Vec<_> = deps.groups.all().into_iter().filter(|view| !view.group.public).collect();
+    for view in &private {
+        heads.extend(deps.feeds.remote_heads(&view.id).unwrap_or_default());
+    }
+    let mut news: BTreeMap<GroupId, Changes> = BTreeMap::new();
+    for (feed, head) in heads {
+        if told.insert(feed, head) != Some(head) {
+            news.entry(feed.group).or_default().heads.push((feed, head));
+        }
+    }
+    for (group, record) in deps.growing.news() {
+        news.entry(group).or_default().records.push((record, BTreeSet::new()));
+    }
+    for record in std::mem::take(&mut *sync.relayed()) {
+        news.entry(record.group).or_default().records.push((record.block, record.known));
+    }
+    for (group, changes) in news {
+        if deps.groups.is_public(&group) {
+            let records = changes.records.into_iter().map(|(block, _)| block).collect();
+            for gossip in batches(changes.heads, records) {
+                deps.net.publish(group, gossip.encode()).await;
             }
+        } else {
+            send_changes(sync, group, &changes);
         }
     }
+}
 
-    /// Sends gossip to all connected members of a private group.
-    pub(super) fn send_to_members(&self, group: GroupId, gossip: &Gossip) {
-        for node in self.connected_members(&group) {
-            self.send_gossip(node, group, gossip.clone());
+/// Sends each connected member of a private group the changes that it does not have yet.
+fn send_changes(sync: &FeedSync, group: GroupId, changes: &Changes) {
+    for node in connected_members(sync, &group) {
+        let heads: Vec<_> = {
+            let known = sync.known_heads();
+            let heads = changes.heads.iter().filter(|(feed, head)| !known.has(&node, feed, head));
+            heads.copied().collect()
+        };
+        let records = changes.records.iter().filter(|(_, known)| !known.contains(&node));
+        for gossip in batches(heads, records.map(|(block, _)| block.clone()).collect()) {
+            send_gossip(sync, node, group, gossip);
         }
     }
+}
 
-    fn connected_members(&self, group: &GroupId) -> Vec<NodeId> {
-        let Some(view) = self.deps().groups.get(group) else { return Vec::new() };
-        let peers = self.deps().net.peers();
-        view.group.members.keys().filter(|node| peers.contains_key(node)).copied().collect()
+/// Sends gossip to all connected members of a private group.
+pub(super) fn send_to_members(sync: &FeedSync, group: GroupId, gossip: &Gossip) {
+    for node in connected_members(sync, &group) {
+        send_gossip(sync, node, group, gossip.clone());
     }
+}
 
-    fn send_gossip(&self, node: NodeId, group: GroupId, gossip: Gossip) {
-        self.spawn(move |sync| async move { _ = sync.ask(&node, Request::News { group, gossip }).await });
+fn connected_members(sync: &FeedSync, group: &GroupId) -> Vec<NodeId> {
+    let Some(view) = sync.deps().groups.get(group) else { return Vec::new() };
+    let peers = sync.deps().net.peers();
+    view.group.members.keys().filter(|node| peers.contains_key(node)).copied().collect()
+}
+
+fn send_gossip(sync: &FeedSync, node: NodeId, group: GroupId, gossip: Gossip) {
+    sync.spawn(move |sync| async move { _ = sync.ask(&node, Request::News { group, gossip }).await });
+}
+
+/// Exchanges reports of copies with all nodes after a change here. The requested nodes also request the report of
+/// this one.
+fn compare_holdings_with_all(sync: &FeedSync) {
+    for (node, _) in sync.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
+        sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
     }
+}
 
-    /// Exchanges reports of copies with all nodes after a change here. The requested nodes also request the report of
-    /// this one.
-    fn compare_holdings_with_all(&self) {
-        for (node, _) in self.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
-            self.spawn(move |sync| async move { sync.compare_holdings(node).await });
-        }
+/// Subscribes to all known public groups. Returns whether a group was added or removed.
+async fn subscribe(sync: &FeedSync, known: &mut BTreeSet<GroupId>) -> bool {
+    let all = sync.deps().groups.all();
+    let now: BTreeSet<_> = all.iter().map(|view| view.id).collect();
+    if now == *known {
+        return false;
     }
+    *known = now;
+    let mut public: Vec<_> = all.iter().filter(|view| view.group.public).collect();
+    // Own groups come first, because the number of subscriptions is limited: see `swarm/topics`.
+    public.sort_by_key(|view| !sync.deps().groups.takes_part(view));
+    sync.deps().net.subscribe(public.into_iter().map(|view| view.id).collect()).await;
+    true
+}
 
-    /// Subscribes to all known public groups. Returns whether a group was added or removed.
-    async fn subscribe(&self, known: &mut BTreeSet<GroupId>) -> bool {
-        let all = self.deps().groups.all();
-        let now: BTreeSet<_> = all.iter().map(|view| view.id).collect();
-        if now == *known {
-            return false;
-        }
-        *known = now;
-        let mut public: Vec<_> = all.iter().filter(|view| view.group.public).collect();
-        // Own groups come first, because the number of subscriptions is limited: see `swarm/topics`.
-        public.sort_by_key(|view| !self.deps().groups.takes_part(view));
-        self.deps().net.subscribe(public.into_iter().map(|view| view.id).collect()).await;
-        true
-    }
-
-    /// Compares feeds with all connected nodes after a group was added.
-    fn compare_with_all(&self) {
-        for (node, _) in self.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
-            self.spawn(move |sync| async move { sync.compare_with(node).await });
-        }
+/// Compares feeds with all connected nodes after a group was added.
+fn compare_with_all(sync: &FeedSync) {
+    for (node, _) in sync.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
+        sync.spawn(move |sync| async move { compare_with(&sync, node).await });
     }
 }
 

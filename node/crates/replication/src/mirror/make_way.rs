@@ -13,54 +13,52 @@ use super::Mirror;
 /// Maximum number of videos deleted at once. Each deletion has to read all manifests on this node.
 const BATCH: usize = 100;
 
-impl Mirror {
-    /// Deletes copies that this node keeps for groups, the oldest first, if a download needs their space. Does nothing if they are
-    /// not enough. Returns the number of bytes freed.
-    ///
-    /// # Errors
-    /// See [`DeleteError`].
-    pub async fn make_way(&self) -> Result<u64, DeleteError> {
-        let lacking = self.deps.share.needed_for_downloads();
-        if lacking == 0 {
-            return Ok(0);
-        }
-        let (mut going, mut bytes) = (Vec::new(), 0);
-        for (video, size) in self.copies_for_groups()? {
-            if bytes >= lacking || going.len() >= BATCH {
-                break;
-            }
-            if let Ok(clearance) = self.deps.jobs.gate().clear(&video.id, Cause::Space(1)).await {
-                bytes += size;
-                going.push(clearance);
-            }
-        }
-        if bytes < lacking {
-            return Ok(0);
-        }
-        let videos = going.len();
-        let freed = self.deps.jobs.delete_copies(going).await?;
-        tracing::info!(videos, freed, "deleted copies for groups, because a download needs the space");
-        Ok(freed)
+/// Deletes copies that this node keeps for groups, the oldest first, if a download needs their space. Does nothing if they are
+/// not enough. Returns the number of bytes freed.
+///
+/// # Errors
+/// See [`DeleteError`].
+pub async fn make_way(mirror: &Mirror) -> Result<u64, DeleteError> {
+    let lacking = mirror.deps.share.needed_for_downloads();
+    if lacking == 0 {
+        return Ok(0);
     }
+    let (mut going, mut bytes) = (Vec::new(), 0);
+    for (video, size) in copies_for_groups(mirror)? {
+        if bytes >= lacking || going.len() >= BATCH {
+            break;
+        }
+        if let Ok(clearance) = mirror.deps.jobs.gate().clear(&video.id, Cause::Space(1)).await {
+            bytes += size;
+            going.push(clearance);
+        }
+    }
+    if bytes < lacking {
+        return Ok(0);
+    }
+    let videos = going.len();
+    let freed = mirror.deps.jobs.delete_copies(going).await?;
+    tracing::info!(videos, freed, "deleted copies for groups, because a download needs the space");
+    Ok(freed)
+}
 
-    /// Videos that this node stores only for its groups, with their sizes here, longest here first.
-    fn copies_for_groups(&self) -> Result<Vec<(VideoRow, u64)>, StoreError> {
-        let (busy, mut copies) = (self.deps.jobs.worked_on()?, Vec::new());
-        let mut mirrored = self.deps.store.scan(&MIRRORED, b"", None, usize::MAX)?;
-        mirrored.sort_by_key(|(_, since)| *since);
-        for (key, _) in mirrored {
-            let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok());
-            let Some(id) = id.filter(|id| !busy.contains(id)) else { continue };
-            let Some(video) = if_readable(self.deps.catalogue.video(&id))? else { continue };
-            let held = video
-                .manifest
-                .map(|cid| self.deps.catalogue.holdings.get(&cid))
-                .transpose()?
-                .unwrap_or_default();
-            if held.blobs > 0 && self.deps.catalogue.captures.own(&video)?.is_empty() {
-                copies.push((video, held.bytes));
-            }
+/// Videos that this node stores only for its groups, with their sizes here, longest here first.
+fn copies_for_groups(mirror: &Mirror) -> Result<Vec<(VideoRow, u64)>, StoreError> {
+    let (busy, mut copies) = (mirror.deps.jobs.worked_on()?, Vec::new());
+    let mut mirrored = mirror.deps.store.scan(&MIRRORED, b"", None, usize::MAX)?;
+    mirrored.sort_by_key(|(_, since)| *since);
+    for (key, _) in mirrored {
+        let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok());
+        let Some(id) = id.filter(|id| !busy.contains(id)) else { continue };
+        let Some(video) = if_readable(mirror.deps.catalogue.video(&id))? else { continue };
+        let held = video
+            .manifest
+            .map(|cid| mirror.deps.catalogue.holdings.get(&cid))
+            .transpose()?
+            .unwrap_or_default();
+        if held.blobs > 0 && mirror.deps.catalogue.captures.own(&video)?.is_empty() {
+            copies.push((video, held.bytes));
         }
-        Ok(copies)
     }
+    Ok(copies)
 }

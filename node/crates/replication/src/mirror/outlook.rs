@@ -38,41 +38,38 @@ pub struct Part {
     pub bytes: u64,
 }
 
-impl Mirror {
-    /// Forecast for a group that wants `copies` in addition to the first one. It assumes the current state. In reality
-    /// members decide one video after the other, while nodes come and go.
-    pub fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, StoreError> {
-        let rules = Rules { copies, ..view.group.rules.clone() };
-        let (snapshot, mut outlook, mut after) = (self.snapshot(), Outlook::default(), None::<Vec<u8>>);
-        let mut members = snapshot.members(&view.id).to_vec();
-        let mut fetched = BTreeMap::<NodeId, Part>::new();
-        loop {
-            let page: Vec<(_, VideoRow)> = self.deps.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            for (_, video) in page {
-                if video.manifest.is_none()
-                    || !self.deps.catalogue.groups_of_video(&video)?.contains(&view.id)
-                {
-                    continue;
-                }
-                let copies = self.deps.catalogue.copies_of(&rules, &video)?;
-                let places =
-                    self.places(view, &video, copies, &snapshot, |placing| take(&mut members, placing))?;
-                outlook.videos += 1;
-                outlook.lacking += u64::from(places.there + places.chosen.len() < places.wanted);
-                let spare = places.there.saturating_sub(places.wanted) as u64;
-                outlook.spare += spare;
-                outlook.spare_bytes += spare * places.size;
-                for node in places.chosen {
-                    let part = fetched.entry(node).or_insert(Part { node, videos: 0, bytes: 0 });
-                    part.videos += 1;
-                    part.bytes += places.size;
-                }
+/// Forecast for a group that wants `copies` in addition to the first one. It assumes the current state. In reality
+/// members decide one video after the other, while nodes come and go.
+pub fn outlook(mirror: &Mirror, view: &View, copies: u32) -> Result<Outlook, StoreError> {
+    let rules = Rules { copies, ..view.group.rules.clone() };
+    let (snapshot, mut outlook, mut after) = (mirror.snapshot(), Outlook::default(), None::<Vec<u8>>);
+    let mut members = snapshot.members(&view.id).to_vec();
+    let mut fetched = BTreeMap::<NodeId, Part>::new();
+    loop {
+        let page: Vec<(_, VideoRow)> = mirror.deps.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+        let Some((last, _)) = page.last() else { break };
+        after = Some(last.clone());
+        for (_, video) in page {
+            if video.manifest.is_none() || !mirror.deps.catalogue.groups_of_video(&video)?.contains(&view.id)
+            {
+                continue;
+            }
+            let copies = mirror.deps.catalogue.copies_of(&rules, &video)?;
+            let places =
+                mirror.places(view, &video, copies, &snapshot, |placing| take(&mut members, placing))?;
+            outlook.videos += 1;
+            outlook.lacking += u64::from(places.there + places.chosen.len() < places.wanted);
+            let spare = places.there.saturating_sub(places.wanted) as u64;
+            outlook.spare += spare;
+            outlook.spare_bytes += spare * places.size;
+            for node in places.chosen {
+                let part = fetched.entry(node).or_insert(Part { node, videos: 0, bytes: 0 });
+                part.videos += 1;
+                part.bytes += places.size;
             }
         }
-        outlook.fetched = fetched.into_values().collect();
-        outlook.fetched.sort_by_key(|part| std::cmp::Reverse(part.bytes));
-        Ok(outlook)
     }
+    outlook.fetched = fetched.into_values().collect();
+    outlook.fetched.sort_by_key(|part| std::cmp::Reverse(part.bytes));
+    Ok(outlook)
 }

@@ -42,104 +42,106 @@ struct Spare {
     order: (bool, i64),
 }
 
-impl Mirror {
-    /// Deletes videos that are not needed here, if disk space is low.
-    pub(super) async fn make_room(&self) -> Result<Search, DeleteError> {
-        let lacking = self.deps.share.lacking(self.deps.catalogue.holdings.totals().bytes);
-        if lacking == 0 {
-            return Ok(Search::default());
-        }
-        let (mirror, begun) = (self.clone(), clock::steady());
-        let found = tokio::task::spawn_blocking(move || mirror.spare()).await;
-        let Ok(spare) = found else { return Ok(Search::default()) };
-        let mut search = Search { took: clock::steady().ms_since(begun), unproven: false };
-        let (mut going, mut bytes) = (Vec::new(), 0);
-        let mut spare = spare?;
-        // Start after the videos for which no node answered last time.
-        let passed = self.passed.load(Ordering::Relaxed) % spare.len().max(1);
-        spare.rotate_left(passed);
-        for one in spare.into_iter().take(BATCH) {
-            if bytes >= lacking {
-                break;
-            }
-            match self.deps.jobs.gate().clear(&one.video.id, Cause::Space(one.others)).await {
-                Ok(clearance) => {
-                    bytes += one.bytes;
-                    going.push(clearance);
-                }
-                Err(DeleteError::Last(_)) => search.unproven = true,
-                Err(DeleteError::Wanted(_) | DeleteError::Busy) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        self.passed.store(if going.is_empty() { passed + BATCH } else { 0 }, Ordering::Relaxed);
-        if !going.is_empty() {
-            let videos = going.len();
-            let freed = self.deps.jobs.delete_copies(going).await?;
-            tracing::info!(videos, freed, "deleted videos to free disk space; other nodes have copies");
-        }
-        Ok(search)
+/// Deletes videos that are not needed here, if disk space is low.
+pub(super) async fn make_room(mirror: &Mirror) -> Result<Search, DeleteError> {
+    let lacking = mirror.deps.share.lacking(mirror.deps.catalogue.holdings.totals().bytes);
+    if lacking == 0 {
+        return Ok(Search::default());
     }
+    let (mirror, begun) = (mirror.clone(), clock::steady());
+    let found = tokio::task::spawn_blocking(move || mirror.spare()).await;
+    let Ok(spare) = found else { return Ok(Search::default()) };
+    let mut search = Search { took: clock::steady().ms_since(begun), unproven: false };
+    let (mut going, mut bytes) = (Vec::new(), 0);
+    let mut spare = spare?;
+    // Start after the videos for which no node answered last time.
+    let passed = mirror.passed.load(Ordering::Relaxed) % spare.len().max(1);
+    spare.rotate_left(passed);
+    for one in spare.into_iter().take(BATCH) {
+        if bytes >= lacking {
+            break;
+        }
+        match mirror.deps.jobs.gate().clear(&one.video.id, Cause::Space(one.others)).await {
+            Ok(clearance) => {
+                bytes += one.bytes;
+                going.push(clearance);
+            }
+            Err(DeleteError::Last(_)) => search.unproven = true,
+            Err(DeleteError::Wanted(_) | DeleteError::Busy) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    mirror.passed.store(if going.is_empty() { passed + BATCH } else { 0 }, Ordering::Relaxed);
+    if !going.is_empty() {
+        let videos = going.len();
+        let freed = mirror.deps.jobs.delete_copies(going).await?;
+        tracing::info!(videos, freed, "deleted videos to free disk space; other nodes have copies");
+    }
+    Ok(search)
+}
 
-    fn spare(&self) -> Result<Vec<Spare>, StoreError> {
-        let (snapshot, busy, mut spare) = (self.snapshot(), self.deps.jobs.worked_on()?, Vec::new());
-        for (key, holding) in self.deps.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
-            let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| holding.blobs > 0) else { continue };
-            let made =
-                self.deps.catalogue.captures.manifest(&manifest)?.filter(|made| made.by != self.deps.me);
-            let Some(video) = made.map(|made| self.deps.catalogue.video(&made.video)).transpose()?.flatten()
-            else {
-                continue;
-            };
-            let id = video.id.as_str().as_bytes();
-            let stays = busy.contains(&video.id)
-                || self.deps.jobs.gate().interest(&video.id)?.is_some()
-                || self.deps.store.get(&DROPPED, id)?.is_some();
-            if stays || !self.deps.catalogue.captures.own(&video)?.is_empty() {
-                continue;
-            }
-            let others = if holding.is_whole() { self.others_needed(&video, &snapshot)? } else { Some(1) };
-            let Some(others) = others else { continue };
-            // Every node must confirm its copy before the deletion. Skip the video if too few of them are connected.
-            let holders = self.deps.catalogue.holders(&video)?;
-            if holders.iter().filter(|node| snapshot.connected.contains(node)).count() < others {
-                continue;
-            }
-            let mirrored = self.deps.store.get(&MIRRORED, id)?.is_some();
-            let order = (mirrored, self.deps.catalogue.holdings.since(&manifest));
-            spare.push(Spare { video, bytes: holding.bytes, others, order });
+fn spare(mirror: &Mirror) -> Result<Vec<Spare>, StoreError> {
+    let (snapshot, busy, mut spare) = (mirror.snapshot(), mirror.deps.jobs.worked_on()?, Vec::new());
+    for (key, holding) in mirror.deps.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
+        let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| holding.blobs > 0) else { continue };
+        let made =
+            mirror.deps.catalogue.captures.manifest(&manifest)?.filter(|made| made.by != mirror.deps.me);
+        let Some(video) = made.map(|made| mirror.deps.catalogue.video(&made.video)).transpose()?.flatten()
+        else {
+            continue;
+        };
+        let id = video.id.as_str().as_bytes();
+        let stays = busy.contains(&video.id)
+            || mirror.deps.jobs.gate().interest(&video.id)?.is_some()
+            || mirror.deps.store.get(&DROPPED, id)?.is_some();
+        if stays || !mirror.deps.catalogue.captures.own(&video)?.is_empty() {
+            continue;
         }
-        spare.sort_by_key(|one| one.order);
-        Ok(spare)
+        let others = if holding.is_whole() { others_needed(mirror, &video, &snapshot)? } else { Some(1) };
+        let Some(others) = others else { continue };
+        // Every node must confirm its copy before the deletion. Skip the video if too few of them are connected.
+        let holders = mirror.deps.catalogue.holders(&video)?;
+        if holders.iter().filter(|node| snapshot.connected.contains(node)).count() < others {
+            continue;
+        }
+        let mirrored = mirror.deps.store.get(&MIRRORED, id)?.is_some();
+        let order = (mirrored, mirror.deps.catalogue.holdings.since(&manifest));
+        spare.push(Spare { video, bytes: holding.bytes, others, order });
     }
+    spare.sort_by_key(|one| one.order);
+    Ok(spare)
+}
 
-    /// Number of other nodes that must have a complete copy before this one may be deleted. `None` if this copy must
-    /// stay.
-    fn others_needed(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<Option<usize>, StoreError> {
-        let (holders, mut needed) = (self.deps.catalogue.holders(video)?, 1);
-        let maker =
-            video.capture.map(|capture| self.deps.catalogue.captures.maker(&capture)).transpose()?.flatten();
-        for group in self.deps.catalogue.groups_of_video(video)? {
-            let Some(view) = self.deps.groups.get(&group).filter(|view| self.keeps(view)) else { continue };
-            let copies = self.deps.catalogue.copies_of(&view.group.rules, video)?;
-            let wanted = usize::try_from(copies).unwrap_or(usize::MAX).saturating_add(1);
-            let (first, others): (Vec<_>, Vec<_>) = holders
-                .iter()
-                .filter(|node| snapshot.alive.contains(node))
-                .map(|node| match snapshot.member(&group, node) {
-                    Some(member) => member.keeper(),
-                    None => Keeper { node: *node, weight: 1, domain: String::new() },
-                })
-                .partition(|keeper| Some(keeper.node) == maker);
-            // The node that archived the video keeps its copy.
-            let covered: BTreeSet<_> = first.iter().map(|keeper| keeper.domain.clone()).collect();
-            let subject = Subject::named(video.id.as_str());
-            let stay = placed(&others, subject, wanted.saturating_sub(first.len()), &covered);
-            if stay.iter().any(|keeper| keeper.node == self.deps.me) {
-                return Ok(None);
-            }
-            needed = needed.max(wanted);
+/// Number of other nodes that must have a complete copy before this one may be deleted. `None` if this copy must
+/// stay.
+fn others_needed(
+    mirror: &Mirror,
+    video: &VideoRow,
+    snapshot: &Snapshot,
+) -> Result<Option<usize>, StoreError> {
+    let (holders, mut needed) = (mirror.deps.catalogue.holders(video)?, 1);
+    let maker =
+        video.capture.map(|capture| mirror.deps.catalogue.captures.maker(&capture)).transpose()?.flatten();
+    for group in mirror.deps.catalogue.groups_of_video(video)? {
+        let Some(view) = mirror.deps.groups.get(&group).filter(|view| mirror.keeps(view)) else { continue };
+        let copies = mirror.deps.catalogue.copies_of(&view.group.rules, video)?;
+        let wanted = usize::try_from(copies).unwrap_or(usize::MAX).saturating_add(1);
+        let (first, others): (Vec<_>, Vec<_>) = holders
+            .iter()
+            .filter(|node| snapshot.alive.contains(node))
+            .map(|node| match snapshot.member(&group, node) {
+                Some(member) => member.keeper(),
+                None => Keeper { node: *node, weight: 1, domain: String::new() },
+            })
+            .partition(|keeper| Some(keeper.node) == maker);
+        // The node that archived the video keeps its copy.
+        let covered: BTreeSet<_> = first.iter().map(|keeper| keeper.domain.clone()).collect();
+        let subject = Subject::named(video.id.as_str());
+        let stay = placed(&others, subject, wanted.saturating_sub(first.len()), &covered);
+        if stay.iter().any(|keeper| keeper.node == mirror.deps.me) {
+            return Ok(None);
         }
-        Ok(Some(needed))
+        needed = needed.max(wanted);
     }
+    Ok(Some(needed))
 }

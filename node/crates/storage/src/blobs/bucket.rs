@@ -27,7 +27,7 @@ use object_store::{ObjectStore, ObjectStoreExt, path::Path as Key};
 use rustix::fs::{Timespec, Timestamps, futimens};
 use tokio::{sync::Notify, time::sleep};
 
-use super::{BlobError, Blobs, blocking, write_synced};
+use super::{BlobError, Blobs, blocking, delta, write_synced};
 
 mod service;
 
@@ -229,7 +229,7 @@ impl Bucket {
             }
         }
         let stays = cid.codec() == Codec::DagCbor;
-        blobs.store_whole(&cid)?;
+        delta::store_whole(&blobs, &cid)?;
         match (path.exists(), stub.exists()) {
             (true, true) if stays => Ok(0),
             (true, _) => {
@@ -335,7 +335,7 @@ impl Blobs {
             let open = match path.extension() {
                 None => !stub(&path).exists(),
                 Some(ending) if ending == STUB => stays && !path.with_extension("").exists(),
-                Some(_) if super::delta::is_folder(&path) => true,
+                Some(_) if delta::is_folder(&path) => true,
                 Some(ending) => ending == TO_DELETE,
             };
             open.then_some(cid)

@@ -42,142 +42,140 @@ pub(super) struct Restored {
     restoring: tokio::sync::Mutex<()>,
 }
 
-impl Blobs {
-    /// Replaces each of these blobs by a patch against the listed bases, if that saves at least half of its bytes.
-    /// Returns the bytes saved.
-    ///
-    /// # Errors
-    /// When the disk fails. No blob is lost.
-    pub async fn delta_compress(&self, blobs: Vec<(Cid, Vec<Cid>)>) -> Result<u64, BlobError> {
-        // A bucket stores every blob as a complete object.
-        if self.bucket.is_some() {
-            return Ok(0);
-        }
-        let (mut compressed, mut saved) = (Vec::new(), 0);
-        for (cid, bases) in blobs {
-            let here = self.clone();
-            if let Some(bytes) = blocking(move || here.delta_compress_one(&cid, &bases)).await? {
-                compressed.push(cid);
-                saved += bytes;
-            }
-        }
-        if !compressed.is_empty() {
-            self.sync().await?;
-            let here = self.clone();
-            blocking(move || Ok(compressed.iter().try_for_each(|cid| here.remove_whole_file(cid))?)).await?;
-        }
-        Ok(saved)
+/// Replaces each of these blobs by a patch against the listed bases, if that saves at least half of its bytes.
+/// Returns the bytes saved.
+///
+/// # Errors
+/// When the disk fails. No blob is lost.
+pub async fn delta_compress(blobs: &Blobs, targets: Vec<(Cid, Vec<Cid>)>) -> Result<u64, BlobError> {
+    // A bucket stores every blob as a complete object.
+    if blobs.bucket.is_some() {
+        return Ok(0);
     }
+    let (mut compressed, mut saved) = (Vec::new(), 0);
+    for (cid, bases) in targets {
+        let blobs = blobs.clone();
+        if let Some(bytes) = blocking(move || delta_compress_one(&blobs, &cid, &bases)).await? {
+            compressed.push(cid);
+            saved += bytes;
+        }
+    }
+    if !compressed.is_empty() {
+        blobs.sync().await?;
+        let blobs = blobs.clone();
+        blocking(move || Ok(compressed.iter().try_for_each(|cid| remove_whole_file(&blobs, cid))?)).await?;
+    }
+    Ok(saved)
+}
 
-    /// Creates the folder with the patch of a blob and leaves its file in place. Returns the bytes saved once the file
-    /// is removed, or `None` if no folder was created.
-    fn delta_compress_one(&self, cid: &Cid, bases: &[Cid]) -> Result<Option<u64>, BlobError> {
-        let path = self.path(cid);
-        if bases.is_empty() || bases.contains(cid) {
+/// Creates the folder with the patch of a blob and leaves its file in place. Returns the bytes saved once the file
+/// is removed, or `None` if no folder was created.
+fn delta_compress_one(blobs: &Blobs, cid: &Cid, bases: &[Cid]) -> Result<Option<u64>, BlobError> {
+    let path = blobs.path(cid);
+    if bases.is_empty() || bases.contains(cid) {
+        return Ok(None);
+    }
+    // Start from the complete blob if there are more bases now than when it was compressed.
+    if !path.exists() && !folder(&path).join((bases.len() - 1).to_string()).exists() {
+        store_whole(blobs, cid)?;
+    }
+    let blob = match fs::read(&path) {
+        Ok(blob) if cid.matches(&blob) => blob,
+        Ok(_) => return Ok(None),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(error.into()),
+    };
+    let temporary = temporary(blobs);
+    let bases: Vec<_> = bases.iter().map(|base| blobs.path(base)).collect();
+    let made = make(&temporary, &blob, &bases);
+    let marked = blobs.marked();
+    let patch = match made {
+        Ok(Some(patch)) if path.exists() && !marked.contains(cid) => patch,
+        made => {
+            fs::remove_dir_all(&temporary)?;
+            if let Err(error) = made {
+                // A base is missing, or the file system has no hard links.
+                tracing::debug!(%cid, "blob not compressed: {error}");
+            }
             return Ok(None);
         }
-        // Start from the complete blob if there are more bases now than when it was compressed.
-        if !path.exists() && !folder(&path).join((bases.len() - 1).to_string()).exists() {
-            self.store_whole(cid)?;
+    };
+    remove_folder(blobs, &folder(&path))?;
+    match fs::rename(&temporary, folder(&path)) {
+        // mergerfs can store the two folders on different disks, and hard links cannot be moved between them.
+        Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
+            Ok(fs::remove_dir_all(&temporary).map(|()| None)?)
         }
-        let blob = match fs::read(&path) {
-            Ok(blob) if cid.matches(&blob) => blob,
-            Ok(_) => return Ok(None),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error.into()),
-        };
-        let temporary = self.temporary();
-        let bases: Vec<_> = bases.iter().map(|base| self.path(base)).collect();
-        let made = make(&temporary, &blob, &bases);
-        let marked = self.marked();
-        let patch = match made {
-            Ok(Some(patch)) if path.exists() && !marked.contains(cid) => patch,
-            made => {
-                fs::remove_dir_all(&temporary)?;
-                if let Err(error) = made {
-                    // A base is missing, or the file system has no hard links.
-                    tracing::debug!(%cid, "blob not compressed: {error}");
-                }
-                return Ok(None);
-            }
-        };
-        self.remove_folder(&folder(&path))?;
-        match fs::rename(&temporary, folder(&path)) {
-            // mergerfs can store the two folders on different disks, and hard links cannot be moved between them.
-            Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
-                Ok(fs::remove_dir_all(&temporary).map(|()| None)?)
-            }
-            renamed => Ok(renamed.map(|()| Some(blob.len() as u64 - patch))?),
-        }
+        renamed => Ok(renamed.map(|()| Some(blob.len() as u64 - patch))?),
     }
+}
 
-    /// Removes the complete file of a blob that also has a patch.
-    fn remove_whole_file(&self, cid: &Cid) -> io::Result<()> {
-        let (path, _marked) = (self.path(cid), self.marked());
-        let removed = if metadata(&path).is_ok() && path.exists() { fs::remove_file(path) } else { Ok(()) };
-        self.open_files.forget(cid);
-        removed
+/// Removes the complete file of a blob that also has a patch.
+fn remove_whole_file(blobs: &Blobs, cid: &Cid) -> io::Result<()> {
+    let (path, _marked) = (blobs.path(cid), blobs.marked());
+    let removed = if metadata(&path).is_ok() && path.exists() { fs::remove_file(path) } else { Ok(()) };
+    blobs.open_files.forget(cid);
+    removed
+}
+
+/// Removes the patch folder of a blob in one step. Does nothing if it is absent.
+pub(super) fn remove_folder(blobs: &Blobs, folder: &Path) -> io::Result<()> {
+    let temporary = temporary(blobs);
+    match fs::rename(folder, &temporary) {
+        Ok(()) => fs::remove_dir_all(temporary),
+        Err(error) if error.kind() == io::ErrorKind::CrossesDevices && folder.exists() => {
+            fs::remove_dir_all(folder)
+        }
+        Err(error) if error.kind() == io::ErrorKind::CrossesDevices => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(error),
     }
+}
 
-    /// Removes the patch folder of a blob in one step. Does nothing if it is absent.
-    pub(super) fn remove_folder(&self, folder: &Path) -> io::Result<()> {
-        let temporary = self.temporary();
-        match fs::rename(folder, &temporary) {
-            Ok(()) => fs::remove_dir_all(temporary),
-            Err(error) if error.kind() == io::ErrorKind::CrossesDevices && folder.exists() => {
-                fs::remove_dir_all(folder)
+/// Replaces the patch of a blob by a complete file, as a bucket needs it.
+pub(super) fn store_whole(blobs: &Blobs, cid: &Cid) -> io::Result<()> {
+    let path = blobs.path(cid);
+    let folder = folder(&path);
+    if !path.exists() && folder.exists() {
+        match restore(&folder) {
+            Ok(blob) if cid.matches(&blob) => {
+                blobs.place(cid, |temporary| write_synced(temporary, &blob))?;
             }
-            Err(error) if error.kind() == io::ErrorKind::CrossesDevices => Ok(()),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Replaces the patch of a blob by a complete file, as a bucket needs it.
-    pub(super) fn store_whole(&self, cid: &Cid) -> io::Result<()> {
-        let path = self.path(cid);
-        let folder = folder(&path);
-        if !path.exists() && folder.exists() {
-            match restore(&folder) {
-                Ok(blob) if cid.matches(&blob) => {
-                    self.place(cid, |temporary| write_synced(temporary, &blob))?;
-                }
-                // Keep the patch, since a later read may succeed.
-                Err(error) if error.raw_os_error().is_some() => return Err(error),
-                // The patch or one of its bases is damaged.
-                _ => {}
-            }
-        }
-        self.remove_folder(&folder)
-    }
-
-    /// Reads a blob that is stored as a patch.
-    pub(super) async fn read_delta(&self, cid: Cid) -> Result<Bytes, BlobError> {
-        let path = self.path(&cid);
-        metadata(&path).map_err(|error| unread(&cid, error))?;
-        let _one = self.restored.restoring.lock().await;
-        let latest = || self.restored.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, bytes)) = latest().iter().find(|(known, _)| *known == cid) {
-            return Ok(bytes.clone());
-        }
-        let read = blocking(move || match restore(&folder(&path)) {
-            Ok(bytes) if cid.matches(&bytes) => Ok(Bytes::from(bytes)),
-            Err(error) if error.raw_os_error().is_some() => Err(unread(&cid, error)),
+            // Keep the patch, since a later read may succeed.
+            Err(error) if error.raw_os_error().is_some() => return Err(error),
             // The patch or one of its bases is damaged.
-            _ => Err(BlobError::Damaged(cid)),
-        });
-        let bytes = read.await?;
-        let mut latest = latest();
-        latest.push_front((cid, bytes.clone()));
-        latest.truncate(CACHED);
-        Ok(bytes)
+            _ => {}
+        }
     }
+    remove_folder(blobs, &folder)
+}
 
-    /// Unused path for a temporary file or folder.
-    pub(super) fn temporary(&self) -> PathBuf {
-        let number = self.next_temporary.fetch_add(1, Ordering::Relaxed);
-        self.dir.join("tmp").join(number.to_string())
+/// Reads a blob that is stored as a patch.
+pub(super) async fn read_delta(blobs: &Blobs, cid: Cid) -> Result<Bytes, BlobError> {
+    let path = blobs.path(&cid);
+    metadata(&path).map_err(|error| unread(&cid, error))?;
+    let _one = blobs.restored.restoring.lock().await;
+    let latest = || blobs.restored.latest.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, bytes)) = latest().iter().find(|(known, _)| *known == cid) {
+        return Ok(bytes.clone());
     }
+    let read = blocking(move || match restore(&folder(&path)) {
+        Ok(bytes) if cid.matches(&bytes) => Ok(Bytes::from(bytes)),
+        Err(error) if error.raw_os_error().is_some() => Err(unread(&cid, error)),
+        // The patch or one of its bases is damaged.
+        _ => Err(BlobError::Damaged(cid)),
+    });
+    let bytes = read.await?;
+    let mut latest = latest();
+    latest.push_front((cid, bytes.clone()));
+    latest.truncate(CACHED);
+    Ok(bytes)
+}
+
+/// Unused path for a temporary file or folder.
+pub(super) fn temporary(blobs: &Blobs) -> PathBuf {
+    let number = blobs.next_temporary.fetch_add(1, Ordering::Relaxed);
+    blobs.dir.join("tmp").join(number.to_string())
 }
 
 /// Path of the patch folder of the blob at `path`.
@@ -273,7 +271,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let blobs = Blobs::open(dir.path()).unwrap();
         let (bases, cid, bytes) = three_blobs(&blobs).await;
-        let saved = blobs.delta_compress(vec![(cid, bases.to_vec())]).await.unwrap();
+        let saved = delta_compress(&blobs, vec![(cid, bases.to_vec())]).await.unwrap();
         assert!(saved > 420_000, "{saved} of 458,000");
         assert!(!blobs.path(&cid).exists());
         assert_eq!(blobs.size(&cid).unwrap(), bytes.len() as u64);
@@ -297,11 +295,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let blobs = Blobs::open(dir.path()).unwrap();
         let (bases, cid, bytes) = three_blobs(&blobs).await;
-        let first = blobs.delta_compress(vec![(cid, bases[..1].to_vec())]).await.unwrap();
-        let more = blobs.delta_compress(vec![(cid, bases.to_vec())]).await.unwrap();
+        let first = delta_compress(&blobs, vec![(cid, bases[..1].to_vec())]).await.unwrap();
+        let more = delta_compress(&blobs, vec![(cid, bases.to_vec())]).await.unwrap();
         assert!(first > 250_000 && more > first + 140_000, "{first}, then {more}");
         assert_eq!(
-            blobs.delta_compress(vec![(cid, bases.to_vec())]).await.unwrap(),
+            delta_compress(&blobs, vec![(cid, bases.to_vec())]).await.unwrap(),
             0,
             "there are no new bases"
         );
@@ -314,14 +312,14 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let blobs = Blobs::open(dir.path()).unwrap();
         let (bases, cid, bytes) = three_blobs(&blobs).await;
-        blobs.delta_compress(vec![(cid, bases.to_vec())]).await.unwrap();
+        delta_compress(&blobs, vec![(cid, bases.to_vec())]).await.unwrap();
         let file = fs::OpenOptions::new().write(true).open(blobs.path(&bases[0])).unwrap();
         std::os::unix::fs::FileExt::write_all_at(&file, b"!", 50_000).unwrap();
         assert!(matches!(blobs.read_verified(cid).await, Err(BlobError::Damaged(_))));
         blobs.put_fetched(cid, bytes.clone().into()).await.unwrap();
         assert_eq!(blobs.read_verified(cid).await.unwrap(), bytes);
         assert!(
-            blobs.delta_compress(vec![(cid, bases.to_vec())]).await.unwrap() > 0,
+            delta_compress(&blobs, vec![(cid, bases.to_vec())]).await.unwrap() > 0,
             "it is compressed again"
         );
         assert_eq!(blobs.read_verified(cid).await.unwrap(), bytes);
@@ -336,7 +334,7 @@ mod tests {
         let (bases, cid, bytes) = three_blobs(&blobs).await;
         let away = Cid::of(Codec::Raw, b"not here");
         for from in [vec![], vec![bases[1]], vec![bases[0], away], vec![cid]] {
-            assert_eq!(blobs.delta_compress(vec![(cid, from)]).await.unwrap(), 0);
+            assert_eq!(delta_compress(&blobs, vec![(cid, from)]).await.unwrap(), 0);
             assert_eq!(fs::read(blobs.path(&cid)).unwrap(), bytes);
         }
         assert_eq!(blobs.list().count(), 3);

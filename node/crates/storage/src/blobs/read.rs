@@ -12,7 +12,7 @@ use bytes::Bytes;
 use horahora_protocol::Cid;
 use rustix::io::ReadWriteFlags;
 
-use super::{BlobError, Blobs, Buffer, blocking, unread};
+use super::{BlobError, Blobs, Buffer, blocking, delta, unread};
 
 /// Maximum read from a file at once. The data is then still in the processor's cache when it is sent.
 const FILE_READ: u64 = 256 << 10;
@@ -71,7 +71,7 @@ impl Blobs {
             Err(BlobError::Missing(_)) => {}
             Err(error) => return Err(error),
         }
-        match (self.read_delta(cid).await, &self.bucket) {
+        match (delta::read_delta(self, cid).await, &self.bucket) {
             (Ok(blob), _) => {
                 let end = start.saturating_add(length).min(blob.len() as u64);
                 Ok(blob.slice(start.min(end) as usize..end as usize))

@@ -3,58 +3,46 @@
 //! Blobs found there need not be fetched over the network. On the same file system they are hard-linked and take no
 //! extra space. The link belongs to this node, so the blob stays if the other node deletes its own.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{fs, path::Path};
 
 use horahora_protocol::{Cid, Codec};
 
 use super::{BlobError, Blobs, blocking, delta, layout};
 
-impl Blobs {
-    /// Returns the same store, which also takes blobs from these folders.
-    #[must_use]
-    pub fn sharing(self, folders: Vec<PathBuf>) -> Self {
-        Self { shared: Arc::new(folders), ..self }
+/// Stores a blob if one of the shared folders has an intact copy. Returns its size in bytes, or `None` if no folder
+/// has it.
+///
+/// # Errors
+/// When this node's own disk is full or fails.
+pub async fn take_shared(blobs: &Blobs, cid: Cid) -> Result<Option<u64>, BlobError> {
+    if blobs.shared.is_empty() {
+        return Ok(None);
     }
-
-    /// Stores a blob if one of the shared folders has an intact copy. Returns its size in bytes, or `None` if no folder
-    /// has it.
-    ///
-    /// # Errors
-    /// When this node's own disk is full or fails.
-    pub async fn take_shared(&self, cid: Cid) -> Result<Option<u64>, BlobError> {
-        if self.shared.is_empty() {
-            return Ok(None);
-        }
-        let blobs = self.clone();
-        blocking(move || {
-            for folder in blobs.shared.iter() {
-                if let Some(bytes) = blobs.take_from(folder, &cid)? {
-                    return Ok(Some(bytes));
-                }
+    let blobs = blobs.clone();
+    blocking(move || {
+        for folder in blobs.shared.iter() {
+            if let Some(bytes) = take_from(&blobs, folder, &cid)? {
+                return Ok(Some(bytes));
             }
-            Ok(None)
-        })
-        .await
-    }
+        }
+        Ok(None)
+    })
+    .await
+}
 
-    fn take_from(&self, shared: &Path, cid: &Cid) -> Result<Option<u64>, BlobError> {
-        let there = layout::path(shared, cid);
-        let found = fs::read(&there).or_else(|_| delta::restore(&delta::folder(&there)));
-        let Some(blob) = found.ok().filter(|blob| cid.matches(blob)) else { return Ok(None) };
-        self.check_room(cid.codec(), blob.len())?;
-        self.unmark(cid);
-        self.place(cid, |temporary| {
-            // A block is copied, because a hard link would keep the old time at which it was stored.
-            let linked = cid.codec() == Codec::Raw && fs::hard_link(&there, temporary).is_ok();
-            if linked { Ok(()) } else { fs::write(temporary, &blob) }
-        })?;
-        self.write_out.written(&self.dir, blob.len() as u64);
-        Ok(Some(blob.len() as u64))
-    }
+fn take_from(blobs: &Blobs, shared: &Path, cid: &Cid) -> Result<Option<u64>, BlobError> {
+    let there = layout::path(shared, cid);
+    let found = fs::read(&there).or_else(|_| delta::restore(&delta::folder(&there)));
+    let Some(blob) = found.ok().filter(|blob| cid.matches(blob)) else { return Ok(None) };
+    blobs.check_room(cid.codec(), blob.len())?;
+    blobs.unmark(cid);
+    blobs.place(cid, |temporary| {
+        // A block is copied, because a hard link would keep the old time at which it was stored.
+        let linked = cid.codec() == Codec::Raw && fs::hard_link(&there, temporary).is_ok();
+        if linked { Ok(()) } else { fs::write(temporary, &blob) }
+    })?;
+    blobs.write_out.written(&blobs.dir, blob.len() as u64);
+    Ok(Some(blob.len() as u64))
 }
 
 #[cfg(test)]
@@ -76,15 +64,15 @@ mod tests {
         }
         fs::write(layout::path(theirs.path(), &cids[2]), b"changed").unwrap();
         let blobs = Blobs::open(ours.path()).unwrap().sharing(vec![theirs.path().to_owned()]);
-        assert_eq!(blobs.take_shared(cids[0]).await.unwrap(), Some(90_000));
-        assert_eq!(blobs.take_shared(cids[2]).await.unwrap(), None, "a damaged blob is not taken");
+        assert_eq!(take_shared(&blobs, cids[0]).await.unwrap(), Some(90_000));
+        assert_eq!(take_shared(&blobs, cids[2]).await.unwrap(), None, "a damaged blob is not taken");
         assert_eq!(fs::metadata(blobs.path(&cids[0])).unwrap().nlink(), 2);
 
         // A blob that the other node stores as a patch becomes a complete file here.
         let long = Bytes::from([&all[0][..], &all[1]].concat());
         let whole = other.put(Codec::Raw, long.clone(), None).await.unwrap();
-        assert!(other.delta_compress(vec![(whole, cids[..2].to_vec())]).await.unwrap() > 0);
-        assert_eq!(blobs.take_shared(whole).await.unwrap(), Some(180_000));
+        assert!(delta::delta_compress(&other, vec![(whole, cids[..2].to_vec())]).await.unwrap() > 0);
+        assert_eq!(take_shared(&blobs, whole).await.unwrap(), Some(180_000));
         for cid in [cids[0], whole] {
             other.remove(&cid).unwrap();
         }

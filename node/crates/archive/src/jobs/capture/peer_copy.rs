@@ -8,7 +8,7 @@ use horahora_ledger::{
     feeds::Feeds,
 };
 use horahora_media::ladder::Plan;
-use horahora_net::fetch::{Fetch, Source};
+use horahora_net::fetch::{Fetch, Source, find_captures};
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::Blobs,
@@ -87,7 +87,7 @@ impl PeerCopier {
             return Ok(false);
         }
         self.events.progress(&job.key.text(), 0.0, Step::FindExistingCopy);
-        let reported = self.fetch.elsewhere(video).await.into_iter();
+        let reported = find_captures(&self.fetch, video).await.into_iter();
         found.extend(reported.filter(|(node, _)| anybody || self.catalogue.trusts(node)));
         for (node, manifest) in found {
             // The groups have this capture already, and may have found it invalid.
