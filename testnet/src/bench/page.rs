@@ -6,10 +6,11 @@ use std::{fmt, path::Path, sync::Arc, time::Duration};
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use futures::future::join_all;
+use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
-    db::{Batch, Store},
-    tables::{CREATORS, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key},
+    db::Store,
+    tables::{CREATORS, State, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key},
 };
 use horahora_system::clock;
 use reqwest::{Client, Method, header::AUTHORIZATION};
@@ -239,7 +240,7 @@ pub(super) async fn sample(node: &Node) -> Result<VideoRow> {
 
 pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
     let (store, mut rng) = (Store::open(db)?, Rng::with_seed(1));
-    let mut batch = Batch::default();
+    let mut batch = Transaction::begin(&store);
     for number in 0..videos {
         let id: VideoId = format!("niconico:sm{number}").parse()?;
         let creator = zipf(&mut rng, CREATORS_OF);
@@ -257,14 +258,14 @@ pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
             url: format!("https://www.nicovideo.jp/watch/sm{number}"),
             ..sample.clone()
         };
-        batch.put(&VIDEOS, id.as_str().as_bytes(), &row);
+        batch.put_video(&row);
         batch.put(&VIDEOS_BY_AGE, &aged_key(added, id.as_str().as_bytes()), &id);
         batch.put(&CREATORS, &creator_video_key("niconico", &format!("u{creator}"), added, &id), &id);
         if (number + 1) % PORTION == 0 {
-            store.write(std::mem::take(&mut batch))?;
+            batch.commit()?;
         }
     }
-    Ok(store.write(batch)?)
+    Ok(batch.commit()?)
 }
 
 /// A random number below `most`. Small numbers are much more frequent (Zipf's law with exponent 1, by inversion).

@@ -99,14 +99,14 @@ impl StoreError {
     }
 }
 
-/// Table with byte keys and values of type `V`.
+/// Table with byte keys and values of type `V`. A [`Batch`] can only change it if it is `WRITABLE`.
 #[derive(Debug)]
-pub struct Table<V> {
+pub struct Table<V, const WRITABLE: bool = true> {
     index: usize,
     value: PhantomData<fn() -> V>,
 }
 
-impl<V> Table<V> {
+impl<V, const W: bool> Table<V, W> {
     /// Returns the table with this name in `TREES`.
     pub const fn named(name: &str) -> Self {
         Self { index: index_of(name), value: PhantomData }
@@ -231,7 +231,11 @@ impl Store {
     ///
     /// # Errors
     /// When the disk fails, or the record is damaged.
-    pub fn get<V: DeserializeOwned>(&self, table: &Table<V>, key: &[u8]) -> Result<Option<V>, StoreError> {
+    pub fn get<V: DeserializeOwned, const W: bool>(
+        &self,
+        table: &Table<V, W>,
+        key: &[u8],
+    ) -> Result<Option<V>, StoreError> {
         self.trees[table.index].get(key)?.map(|bytes| self.read(table, &bytes)).transpose()
     }
 
@@ -239,10 +243,10 @@ impl Store {
     ///
     /// # Errors
     /// When the disk fails, or the record is damaged.
-    pub fn get_after<V: DeserializeOwned>(
+    pub fn get_after<V: DeserializeOwned, const W: bool>(
         &self,
         batch: &Batch,
-        table: &Table<V>,
+        table: &Table<V, W>,
         key: &[u8],
     ) -> Result<Option<V>, StoreError> {
         match batch.0.get(&(table.index, key.to_vec())) {
@@ -255,9 +259,9 @@ impl Store {
     ///
     /// # Errors
     /// When the disk fails, or a record is damaged.
-    pub fn scan<V: DeserializeOwned>(
+    pub fn scan<V: DeserializeOwned, const W: bool>(
         &self,
-        table: &Table<V>,
+        table: &Table<V, W>,
         prefix: &[u8],
         after: Option<&[u8]>,
         limit: usize,
@@ -280,7 +284,10 @@ impl Store {
     }
 
     /// Returns all readable records of a table.
-    pub fn readable<V: DeserializeOwned>(&self, table: &Table<V>) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+    pub fn readable<V: DeserializeOwned, const W: bool>(
+        &self,
+        table: &Table<V, W>,
+    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
         let keys = self.keys(table, None, usize::MAX)?.into_iter();
         let read = |key: Vec<u8>| if_readable(self.get(table, &key)).map(|row| row.map(|row| (key, row)));
         keys.filter_map(|key| read(key).transpose()).collect()
@@ -290,9 +297,9 @@ impl Store {
     ///
     /// # Errors
     /// When the disk fails, or a record is damaged.
-    pub fn ends<V: DeserializeOwned>(
+    pub fn ends<V: DeserializeOwned, const W: bool>(
         &self,
-        table: &Table<V>,
+        table: &Table<V, W>,
         prefix: &[u8],
         limit: usize,
     ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
@@ -311,9 +318,9 @@ impl Store {
     }
 
     /// Returns up to `limit` keys of a table that are greater than `after`, in order.
-    pub fn keys<V>(
+    pub fn keys<V, const W: bool>(
         &self,
-        table: &Table<V>,
+        table: &Table<V, W>,
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<Vec<u8>>, StoreError> {
@@ -405,7 +412,11 @@ impl Store {
         error
     }
 
-    fn read<V: DeserializeOwned>(&self, table: &Table<V>, bytes: &[u8]) -> Result<V, StoreError> {
+    fn read<V: DeserializeOwned, const W: bool>(
+        &self,
+        table: &Table<V, W>,
+        bytes: &[u8],
+    ) -> Result<V, StoreError> {
         serde_ipld_dagcbor::from_slice(bytes).map_err(|_| {
             let table = table.name();
             if self.damaged_now().insert(table) {

@@ -55,8 +55,8 @@ pub const REQUEST_KEYS: Table<Block> = Table::named("request_urls");
 pub const JOBS: Table<JobRow> = Table::named("jobs");
 /// Unfinished jobs, under `kind ‖ created ‖ key`.
 pub const OPEN_JOBS: Table<JobKey> = Table::named("open_jobs");
-/// Videos under their id.
-pub const VIDEOS: Table<VideoRow> = Table::named("videos");
+/// Videos under their id. Only the catalogue's transaction writes them.
+pub const VIDEOS: Table<VideoRow, false> = Table::named("videos");
 /// Videos, newest first, under `age ‖ id`.
 pub const VIDEOS_BY_AGE: Table<VideoId> = Table::named("videos_by_age");
 /// Captures under their CID.

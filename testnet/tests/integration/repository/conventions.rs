@@ -1,6 +1,12 @@
 //! Checks the rules for code on the source files. Each error names the file, the line and the solution.
 
-use std::{collections::BTreeSet, fs, path::PathBuf, process::Command, sync::LazyLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::PathBuf,
+    process::Command,
+    sync::LazyLock,
+};
 
 use serde_json::Value;
 
@@ -199,6 +205,36 @@ fn each_external_api_is_used_in_one_module() {
         }
     }
     assert_no_violations(&broken);
+}
+
+#[test]
+fn no_type_has_methods_in_more_than_three_files() {
+    let mut files = BTreeMap::<_, BTreeSet<_>>::new();
+    for file in sources().into_iter().filter(|file| file.starts_with("node/")) {
+        let (folder, _) = file.split_once("/src/").expect("a source is in src");
+        for line in read(&file).lines().filter(|line| line.starts_with("impl") && !line.contains(" for ")) {
+            let after = if line.starts_with("impl<") { "> " } else { " " };
+            let Some((_, name)) = line.split_once(after) else { continue };
+            let name: String = name.chars().take_while(|letter| letter.is_alphanumeric()).collect();
+            files.entry((folder.to_owned(), name)).or_default().insert(file.clone());
+        }
+    }
+    assert!(!files.is_empty(), "no types found");
+    let spread = files.iter().filter(|(_, files)| files.len() > 3);
+    let broken =
+        spread.map(|((_, name), files)| format!("{name} is in {files:?}; give each part its own type"));
+    assert_no_violations(&broken.collect::<Vec<_>>());
+}
+
+#[test]
+fn only_the_catalogue_has_a_writable_table_of_videos() {
+    let mut files = sources();
+    files.retain(|file| read(file).contains("Table::named(\"videos\")"));
+    files.sort();
+    assert_eq!(
+        files,
+        ["node/crates/ledger/src/catalogue/transaction.rs", "node/crates/storage/src/tables.rs"]
+    );
 }
 
 #[test]

@@ -71,7 +71,6 @@ fn requeue(job: JobRow) -> JobRow {
 #[cfg(test)]
 mod tests {
     use horahora_protocol::{Cid, Codec, NodeKey, Timestamp, request::Options};
-    use horahora_storage::db::Batch;
     use horahora_storage::tables::{RequestRow, request_video_key};
 
     use super::*;
@@ -82,7 +81,7 @@ mod tests {
         let (old, new) = (Store::open(before.path()).unwrap(), Store::open(after.path()).unwrap());
         let (request, at, me) =
             (Cid::of(Codec::DagCbor, b"folder"), Timestamp(7), NodeKey::from_secret(&[7; 32]).node_id());
-        let mut batch = Batch::default();
+        let mut batch = Transaction::begin(&old);
         let row = RequestRow::new(request, "file:///films/", at, request, me, Options::default());
         batch.put(&REQUESTS, b"folder", &row);
         for (number, (name, state)) in
@@ -90,13 +89,13 @@ mod tests {
         {
             let id: VideoId = format!("upload:{name}").parse().unwrap();
             let video = VideoRow { state, ..VideoRow::queued(id.clone(), name.into(), "file:a".into(), at) };
-            batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+            batch.put_video(&video);
             batch.put(&REQUEST_VIDEOS, &request_video_key(&request, number), &id);
             let key = JobKey::Capture { video: id.clone() };
             let url = format!("file:///films/{name}.mp4");
             JobRow { state, ..JobRow::queued(key, Some(id), url, name.into(), at) }.put(&mut batch);
         }
-        old.write(batch).unwrap();
+        batch.commit().unwrap();
         copy_imports(&old, &new).unwrap();
         let states = |name: &str| {
             let video: Option<VideoRow> = new.get(&VIDEOS, name.as_bytes()).unwrap();

@@ -4,7 +4,9 @@
 use std::cmp::Reverse;
 
 use horahora_accounts::{INVITATIONS, PROGRESS, SESSIONS, TOKENS};
-use horahora_ledger::{apply::requests::LONGEST_MS, approval::VERDICTS, copies::COPIES};
+use horahora_ledger::{
+    apply::requests::LONGEST_MS, approval::VERDICTS, catalogue::Transaction, copies::COPIES,
+};
 use horahora_net::bandwidth::{REST, REST_KEY};
 use horahora_protocol::{Timestamp, community::What};
 use horahora_replication::{
@@ -18,7 +20,8 @@ use horahora_storage::{
     tables::{
         ACTIONS, AUDITS, BACKUP_AT, BACKUP_KEY, Block, CAPTURES, CREATORS, Code, DROPPED, JOBS, KEPT, LISTS,
         LOOKS, MEASURES, MIRRORED, PEERS, REPORTS, REQUEST_KEYS, REQUESTS, SAID, SAID_KEYS, SHELVES, SaidRow,
-        UPLOADS, VIDEOS, VIDEOS_BY_AGE, aged_key, creator_video_key, due_key, due_of, said_key, time_of,
+        UPLOADS, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key, due_key, due_of, said_key,
+        time_of,
     },
 };
 use horahora_system::clock::{self, DAY_MS};
@@ -87,18 +90,27 @@ impl Correction<'_> {
         table: &Table<V>,
         correct: impl Fn(&mut V) -> bool,
     ) -> Result<(), StoreError> {
+        self.rows_with(table, correct, |tx, key, row| tx.put(table, key, row))
+    }
+
+    fn rows_with<V: DeserializeOwned, const W: bool>(
+        &self,
+        table: &Table<V, W>,
+        correct: impl Fn(&mut V) -> bool,
+        put: impl Fn(&mut Transaction, &[u8], &V),
+    ) -> Result<(), StoreError> {
         let mut after: Option<Vec<u8>> = None;
         loop {
             let keys = self.store.keys(table, after.as_deref(), PAGE)?;
-            let mut batch = Batch::default();
+            let mut tx = Transaction::begin(self.store);
             for key in &keys {
                 if let Some(mut row) = if_readable(self.store.get(table, key))?
                     && correct(&mut row)
                 {
-                    batch.put(table, key, &row);
+                    put(&mut tx, key, &row);
                 }
             }
-            self.store.write(batch)?;
+            tx.commit()?;
             after = keys.into_iter().next_back();
             if after.is_none() {
                 return Ok(());
@@ -127,7 +139,7 @@ impl Correction<'_> {
     fn aged<V: Serialize + DeserializeOwned>(
         &self,
         table: &Table<V>,
-        mut moved: impl FnMut(&mut V, [&[u8]; 2], Timestamp, &mut Batch) -> Result<(), StoreError>,
+        mut moved: impl FnMut(&mut V, [&[u8]; 2], Timestamp, &mut Transaction) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let mut at = self.now;
         loop {
@@ -137,7 +149,7 @@ impl Correction<'_> {
             if keys.is_empty() {
                 return Ok(());
             }
-            let mut batch = Batch::default();
+            let mut batch = Transaction::begin(self.store);
             for key in &keys {
                 let new = aged_key(at, &key[8..]);
                 batch.remove(table, key);
@@ -147,7 +159,7 @@ impl Correction<'_> {
                 }
                 at = Timestamp(at.0.saturating_sub(1));
             }
-            self.store.write(batch)?;
+            batch.commit()?;
         }
     }
 
@@ -185,13 +197,14 @@ impl Correction<'_> {
                 batch.put(&CREATORS, &key(at), id);
             }
             video.added = at;
-            batch.put(&VIDEOS, key, &video);
+            batch.put_video(&video);
             Ok(())
         })?;
-        self.rows(&VIDEOS, |video| {
+        let correct = |video: &mut VideoRow| {
             let said = video.origin_said.as_mut().is_some_and(|(at, _)| self.correct(at, 0));
             video.gone.as_mut().is_some_and(|at| self.correct(at, 0)) | said
-        })?;
+        };
+        self.rows_with(&VIDEOS, correct, |tx, _, video| tx.put_video(video))?;
         self.rows(&CAPTURES, |capture| self.correct(&mut capture.started, 0))?;
         self.rows(&KEPT, |at| self.correct(at, 0))?;
         self.rows(&MIRRORED, |at| self.correct(at, 0))?;
@@ -305,7 +318,7 @@ impl Correction<'_> {
 mod tests {
     use horahora_protocol::{Cid, Codec, NodeKey, VideoId, request::Options};
     use horahora_replication::statistics::Sample;
-    use horahora_storage::tables::{JobKey, JobRow, RequestRow, VideoRow};
+    use horahora_storage::tables::{JobKey, JobRow, RequestRow};
 
     use super::*;
 
@@ -323,13 +336,13 @@ mod tests {
     fn node(ran: Timestamp) -> (tempfile::TempDir, Store) {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
-        let mut batch = Batch::default();
+        let mut batch = Transaction::begin(&store);
         batch.put(&HISTORY, &ran.0.to_be_bytes(), &Sample { at: ran, ..Sample::default() });
         for (name, added) in [("old", NOW), ("first", AHEAD), ("second", AHEAD.plus_ms(5))] {
             let id = VideoId::new("example", name).unwrap();
             let video = VideoRow::queued(id.clone(), name.to_owned(), String::new(), added);
             batch.put(&VIDEOS_BY_AGE, &aged_key(added, id.as_str().as_bytes()), &id);
-            batch.put(&VIDEOS, id.as_str().as_bytes(), &video);
+            batch.put_video(&video);
         }
         for job in [
             job("soon", None, NOW.plus_ms(5_000)),
@@ -343,7 +356,8 @@ mod tests {
         let (key, request) = (aged_key(AHEAD, &id.to_bytes()), RequestRow { next_at: AHEAD, ..request });
         batch.put(&REQUESTS, &key, &request);
         batch.put(&REQUEST_KEYS, &id.to_bytes(), &Block(key));
-        store.write(batch).unwrap();
+        batch.commit().unwrap();
+        drop(batch);
         (dir, store)
     }
 

@@ -7,9 +7,12 @@ use std::{
 };
 
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
-    tables::{VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key},
+    db::{Batch, Store, StoreError, Table},
+    tables::{VIDEOS_BY_AGE, VideoRow, aged_key},
 };
+
+/// The only writable handle to this table.
+const VIDEOS: Table<VideoRow> = Table::named("videos");
 
 /// Changes of videos, and of other rows that must be written with them. Changes that are not committed are discarded.
 #[derive(Debug)]

@@ -137,7 +137,7 @@ mod tests {
     use super::*;
     use crate::{
         db::Batch,
-        tables::{KEPT, VIDEOS, VideoRow},
+        tables::{KEPT, PROFILES},
     };
 
     #[test]
@@ -147,8 +147,7 @@ mod tests {
         let mut batch = Batch::default();
         for number in 0..3_000_u64 {
             let id: VideoId = format!("niconico:sm{number}").parse().unwrap();
-            let row = VideoRow::queued(id.clone(), "a title".into(), String::new(), Timestamp(number));
-            batch.put(&VIDEOS, id.as_str().as_bytes(), &row);
+            batch.put(&PROFILES, id.as_str().as_bytes(), &"a name".to_owned());
             batch.put(&KEPT, id.as_str().as_bytes(), &Timestamp(number));
         }
         store.write(batch).unwrap();
