@@ -51,9 +51,7 @@ impl AppSettings {
         }
         // The account may have been deleted meanwhile.
         if exists(&self.store, user)? {
-            let mut batch = Batch::default();
-            batch.put(&APP_SETTINGS, &key(user, name), &text.to_owned());
-            self.store.write(batch)?;
+            self.store.put(&APP_SETTINGS, &key(user, name), &text.to_owned())?;
         }
         Ok(true)
     }

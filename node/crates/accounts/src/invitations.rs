@@ -37,9 +37,7 @@ impl Invitations {
     pub fn create(&self, rank: Rank, uses: u32, days: u64, by: Option<NodeId>) -> Result<String, StoreError> {
         let code = identity::token()[..CODE].to_owned();
         let until = clock::now().plus_ms(days.saturating_mul(clock::DAY_MS));
-        let mut batch = Batch::default();
-        batch.put(&INVITATIONS, &session_key(&code), &InvitationRow { rank, uses, until, by });
-        self.store.write(batch)?;
+        self.store.put(&INVITATIONS, &session_key(&code), &InvitationRow { rank, uses, until, by })?;
         Ok(code)
     }
 

@@ -175,9 +175,7 @@ impl Accounts {
 
     /// Changes the rules for sign-up and access.
     pub async fn set_access_policy(&self, policy: RegistrationPolicy) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&ACCESS_POLICY, ACCESS_POLICY_KEY, &policy);
-        self.store.write(batch)?;
+        self.store.put(&ACCESS_POLICY, ACCESS_POLICY_KEY, &policy)?;
         self.store.durable().await
     }
 

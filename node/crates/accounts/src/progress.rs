@@ -48,8 +48,7 @@ pub struct Progress {
 
 impl Progress {
     /// The state after playback reached a position. `before` is the previous state.
-    #[must_use]
-    pub fn reached(before: Option<Self>, played: &Playback) -> Self {
+    fn reached(before: Option<Self>, played: &Playback) -> Self {
         let Playback { position_ms, duration_ms, at, .. } = *played;
         let duration_ms = if duration_ms > 0 { duration_ms } else { before.map_or(0, |row| row.duration_ms) };
         // The last tenth is usually credits.

@@ -90,9 +90,7 @@ impl Sessions {
             // Read the row again, because the session may have ended meanwhile.
             let _changing = self.store.changing();
             if let Some(row) = self.store.get(&SESSIONS, &key)? {
-                let mut batch = Batch::default();
-                batch.put(&SESSIONS, &key, &SessionRow { seen: now, ..row });
-                self.store.write(batch)?;
+                self.store.put(&SESSIONS, &key, &SessionRow { seen: now, ..row })?;
             }
         }
         Ok(Some(row))
@@ -100,9 +98,7 @@ impl Sessions {
 
     /// Ends the session for the secret of a cookie.
     pub async fn end(&self, secret: &str) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.remove(&SESSIONS, &session_key(secret));
-        self.store.write(batch)?;
+        self.store.remove(&SESSIONS, &session_key(secret))?;
         self.store.durable().await
     }
 

@@ -82,9 +82,7 @@ impl Tokens {
             let made = clock::now();
             let until = made.plus_ms(days * clock::DAY_MS);
             let row = TokenRow { person: user.id, name, scope, made, until, seen: None };
-            let mut batch = Batch::default();
-            batch.put(&TOKENS, &session_key(&secret), &row);
-            self.store.write(batch)?;
+            self.store.put(&TOKENS, &session_key(&secret), &row)?;
         }
         self.store.durable().await?;
         Ok(secret)
@@ -144,9 +142,7 @@ impl Tokens {
             // Read the row again, because the token may have been revoked meanwhile.
             let _changing = self.store.changing();
             if let Some(row) = self.store.get(&TOKENS, &key)? {
-                let mut batch = Batch::default();
-                batch.put(&TOKENS, &key, &TokenRow { seen: Some(now), ..row });
-                self.store.write(batch)?;
+                self.store.put(&TOKENS, &key, &TokenRow { seen: Some(now), ..row })?;
             }
         }
         Ok(Some(row))
@@ -167,9 +163,7 @@ impl Tokens {
         let all = self.rows(user)?;
         let found = all.iter().find(|(key, _)| name_of(key) == id);
         let (key, _) = found.ok_or(AccountError::UnknownToken)?;
-        let mut batch = Batch::default();
-        batch.remove(&TOKENS, key);
-        self.store.write(batch)?;
+        self.store.remove(&TOKENS, key)?;
         Ok(self.store.durable().await?)
     }
 

@@ -14,10 +14,7 @@ use horahora_http::{
     state::{AppState, Shared},
 };
 use horahora_replication::{backup, scrub::Round, statistics::Sample};
-use horahora_storage::{
-    db::Batch,
-    tables::{BACKUP_AT, BACKUP_KEY},
-};
+use horahora_storage::tables::{BACKUP_AT, BACKUP_KEY};
 use horahora_system::clock;
 use horahora_web::{Finding, tr};
 use tokio_util::io::ReaderStream;
@@ -69,9 +66,7 @@ pub(crate) async fn download(State(state): Shared, headers: HeaderMap) -> Result
     let made = tokio::task::spawn_blocking(move || backup::make(&dir, &store)).await;
     let file = made.map_err(ApiError::ours)?.map_err(ApiError::ours)?;
     let bytes = file.metadata().map_err(ApiError::ours)?.len();
-    let mut batch = Batch::default();
-    batch.put(&BACKUP_AT, BACKUP_KEY, &clock::now());
-    state.store.write(batch)?;
+    state.store.put(&BACKUP_AT, BACKUP_KEY, &clock::now())?;
     let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
     let name: String = state.name.chars().map(plain).collect();
     let by = state.auth.sender_name(&headers);

@@ -10,7 +10,7 @@ use horahora_archive::{deletion::LastCopies, jobs::Jobs};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId, request::Stand};
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Store, StoreError, Table},
     tables::{MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock::DAY_MS;
@@ -132,9 +132,7 @@ impl Cleanup {
 
     /// Stores the rules. They are on the disk when this returns.
     pub async fn set_rules(&self, rules: Rules) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&RULES, RULES_KEY, &rules);
-        self.store.write(batch)?;
+        self.store.put(&RULES, RULES_KEY, &rules)?;
         self.store.durable().await
     }
 

@@ -23,7 +23,7 @@ use horahora_protocol::{
     limits,
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::{
         Block, SAID, SAID_KEYS, SaidRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, said_prefix, vote_key,
     },
@@ -188,9 +188,7 @@ impl Community {
         let (me, mut tally) = (self.feeds.me(), self.tally(video)?);
         let now = tally.viewed_on(&me) + 1;
         tally.count(me, now);
-        let mut batch = Batch::default();
-        batch.put(&TALLIES, video.as_str().as_bytes(), &tally);
-        self.store.write(batch)?;
+        self.store.put(&TALLIES, video.as_str().as_bytes(), &tally)?;
         self.unsent_views().insert(video.clone());
         Ok(())
     }

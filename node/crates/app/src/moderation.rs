@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::{ACTIONS, ActionRow, aged_key},
 };
 use horahora_system::clock;
@@ -39,9 +39,7 @@ impl Moderation {
             what: said.remove("en").unwrap_or_default(),
             said,
         };
-        let mut batch = Batch::default();
-        batch.put(&ACTIONS, &aged_key(row.at, &clock::random::<4>()), &row);
-        self.store.write(batch)
+        self.store.put(&ACTIONS, &aged_key(row.at, &clock::random::<4>()), &row)
     }
 
     /// Entries of the moderation log with their keys, newest first. Starts after the key `after`.

@@ -270,9 +270,11 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<us
                 // The video was deleted on this node and must not be fetched again automatically.
                 let reason =
                     "No data of this video was on this node when the database was rebuilt.".to_owned();
-                let mut batch = Batch::default();
-                batch.put(&DROPPED, id, &DroppedRow { at: clock::now(), by: "rebuild".to_owned(), reason });
-                store.write(batch)?;
+                store.put(
+                    &DROPPED,
+                    id,
+                    &DroppedRow { at: clock::now(), by: "rebuild".to_owned(), reason },
+                )?;
             }
             videos += 1;
         }

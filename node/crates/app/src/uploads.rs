@@ -12,7 +12,7 @@ use horahora_import::{is_media, is_sidecar};
 use horahora_ledger::events::{Event, Events};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::{UPLOADS, UploadRow, UploadStand},
 };
 use horahora_system::{clock, disk::Disk, file_system, opaque::Opaque, tasks::Tasks};
@@ -395,9 +395,7 @@ impl Uploads {
     }
 
     fn put(&self, id: &str, row: &UploadRow) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&UPLOADS, id.as_bytes(), row);
-        self.0.store.write(batch)
+        self.0.store.put(&UPLOADS, id.as_bytes(), row)
     }
 
     fn with_offset(&self, id: String, row: UploadRow) -> Upload {

@@ -143,9 +143,7 @@ impl Sharing {
 
     /// Records that the admin knows what strangers can see.
     pub fn mark_reviewed(&self) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&REVIEWED, REVIEWED_KEY, &true);
-        self.store.write(batch)
+        self.store.put(&REVIEWED, REVIEWED_KEY, &true)
     }
 
     /// The public groups in which this node has published a video.

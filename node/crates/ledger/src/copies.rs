@@ -352,9 +352,7 @@ impl Copies {
         if changed {
             let row = CopiesRow { shelves: known.held.to_stored(), ..known.row.clone() };
             drop(all);
-            let mut batch = Batch::default();
-            batch.put(&COPIES, &copies_key(&said.group, &said.node), &row);
-            self.store.write(batch)?;
+            self.store.put(&COPIES, &copies_key(&said.group, &said.node), &row)?;
             self.others.send_modify(|count| *count += 1);
         }
         Ok(if is_partial { CopiesUpdate::Partial } else { CopiesUpdate::Complete })

@@ -160,9 +160,7 @@ impl Feeds {
             for group in groups {
                 feeds.reincarnate(&group).await?;
             }
-            let mut batch = Batch::default();
-            batch.remove(&RESTORED, RESTORED_KEY);
-            feeds.store.write(batch)?;
+            feeds.store.remove(&RESTORED, RESTORED_KEY)?;
             feeds.store.durable().await?;
         }
         Ok(feeds)

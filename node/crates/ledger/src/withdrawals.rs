@@ -40,7 +40,7 @@ impl<'a> Withdrawn<'a> {
     }
 
     /// Whether a request was taken out of the group.
-    pub fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
+    fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
         self.has(&request.to_bytes())
     }
 

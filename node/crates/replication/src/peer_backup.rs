@@ -14,7 +14,7 @@ use horahora_protocol::{
     NodeId, NodeKey, Timestamp, limits,
     message::{Request, Response},
 };
-use horahora_storage::db::{Batch, Store, StoreError};
+use horahora_storage::db::{Store, StoreError};
 use horahora_system::{clock, tasks::Tasks};
 use serde_bytes::ByteBuf;
 use tokio::time::{sleep, timeout};
@@ -160,9 +160,7 @@ impl Deposits {
             }
         }
         ensure!(!left.with.is_empty(), "no member accepted the backup; they may run an older version");
-        let mut batch = Batch::default();
-        batch.put(&DEPOSIT, DEPOSIT_KEY, &left);
-        self.0.store.write(batch)?;
+        self.0.store.put(&DEPOSIT, DEPOSIT_KEY, &left)?;
         tracing::info!(
             members = left.with.len(),
             bytes = sealed.len(),

@@ -5,7 +5,7 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError, membership},
     groups::{Groups, View},
 };
-use horahora_storage::db::{Batch, Store, Table};
+use horahora_storage::db::{Store, Table};
 use horahora_system::tasks::Tasks;
 
 /// Number of this node's latest rules that were merged, under `merged_rules/ ‖ group`.
@@ -35,9 +35,7 @@ async fn merge(store: &Store, feeds: &Feeds, view: &View) -> Result<(), Membersh
         return Ok(());
     }
     // Recorded first: a later decision of the other admin must never be undone by a second merge.
-    let mut batch = Batch::default();
-    batch.put(&MERGED, &key, &number);
-    store.write(batch)?;
+    store.put(&MERGED, &key, &number)?;
     let merged = view.group.rules.merged(&base, mine);
     if merged != mine.merged(&base, &view.group.rules) {
         tracing::warn!(group = %view.id, "another admin changed the same rule at the same time; that change applies");

@@ -17,7 +17,7 @@ use horahora_net::fetch::{Fetch, FetchError, Source};
 use horahora_protocol::{Cid, Codec, Timestamp, VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::{BlobError, Blobs},
-    db::{Batch, Store, StoreError, Table},
+    db::{Store, StoreError, Table},
     tables::{CAPTURES, CaptureRow, DROPPED, VIDEOS},
 };
 use horahora_system::{clock, opaque::Opaque, tasks::Tasks};
@@ -191,9 +191,7 @@ impl Scrub {
     }
 
     fn write(&self, round: &Round) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&SCRUB, SCRUB_KEY, round);
-        self.0.store.write(batch)
+        self.0.store.put(&SCRUB, SCRUB_KEY, round)
     }
 
     async fn run(&self) {

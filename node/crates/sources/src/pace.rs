@@ -13,7 +13,7 @@ use std::{
 
 use horahora_protocol::Timestamp;
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Store, StoreError, Table},
     tables::{Code, Failure},
 };
 use horahora_system::{
@@ -210,9 +210,7 @@ impl Pace {
         let mut sites = self.sites();
         let asked = sites.entry(key.to_owned()).or_default();
         let done = change(asked);
-        let mut batch = Batch::default();
-        batch.put(&SITES, key.as_bytes(), &*asked);
-        if let Err(error) = self.store.write(batch) {
+        if let Err(error) = self.store.put(&SITES, key.as_bytes(), &*asked) {
             // The counts stay in memory until the node stops.
             tracing::warn!("could not store the number of requests to {key}: {error}");
         }

@@ -14,7 +14,7 @@ use horahora_system::{
     tasks::Tasks,
 };
 
-use crate::db::{Batch, Store, StoreError, Table};
+use crate::db::{Store, StoreError, Table};
 
 /// Data used this month, under [`METER_KEY`].
 pub const METER: Table<Used> = Table::named("meta");
@@ -98,9 +98,7 @@ impl DataUsage {
     }
 
     fn write(&self, used: &Used) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
-        batch.put(&METER, METER_KEY, used);
-        self.store.write(batch)
+        self.store.put(&METER, METER_KEY, used)
     }
 }
 

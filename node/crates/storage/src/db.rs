@@ -330,6 +330,20 @@ impl Store {
         keys.map(|key| Ok(key?.to_vec())).collect()
     }
 
+    /// Writes one record.
+    pub fn put<V: Serialize>(&self, table: &Table<V>, key: &[u8], value: &V) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        batch.put(table, key, value);
+        self.write(batch)
+    }
+
+    /// Removes one record.
+    pub fn remove<V>(&self, table: &Table<V>, key: &[u8]) -> Result<(), StoreError> {
+        let mut batch = Batch::default();
+        batch.remove(table, key);
+        self.write(batch)
+    }
+
     /// Writes all changes of `batch` in one transaction.
     pub fn write(&self, batch: Batch) -> Result<(), StoreError> {
         let _writing = match self.quiet.try_read() {

@@ -217,9 +217,7 @@ impl Measures {
         if !(1..=MAX_TRUST).contains(&threshold) {
             return Err(MeasureError::Number);
         }
-        let mut batch = Batch::default();
-        batch.put(&THRESHOLD, THRESHOLD_KEY, &threshold);
-        self.store.write(batch)?;
+        self.store.put(&THRESHOLD, THRESHOLD_KEY, &threshold)?;
         self.store.durable().await?;
         Ok(self.apply().await?)
     }

@@ -125,9 +125,7 @@ impl Moderation {
             let _changing = self.store.changing();
             let mut row = self.store.get(&REPORTS, id.as_bytes())?.ok_or(ReportError::Unknown)?;
             row.answer = Some(AnswerRow { at: clock::now(), by: by.to_owned(), text });
-            let mut batch = Batch::default();
-            batch.put(&REPORTS, id.as_bytes(), &row);
-            self.store.write(batch)?;
+            self.store.put(&REPORTS, id.as_bytes(), &row)?;
             row
         };
         self.store.durable().await?;

@@ -6,7 +6,7 @@ use horahora_accounts::{Rank, UserRow};
 use horahora_ledger::events::Event;
 use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::StoreError,
     tables::{UPLOADS, UploadRow, UploadStand},
 };
 use horahora_system::clock::{self, DAY_MS};
@@ -24,9 +24,7 @@ pub(super) const SWEEP: Duration = Duration::from_secs(15);
 
 impl Uploads {
     pub(super) fn forget(&self, id: &str) -> Result<(), UploadError> {
-        let mut batch = Batch::default();
-        batch.remove(&UPLOADS, id.as_bytes());
-        self.0.store.write(batch)?;
+        self.0.store.remove(&UPLOADS, id.as_bytes())?;
         self.remove_files(id)?;
         self.0.events.emit(Event::Upload(id.to_owned()));
         Ok(())

@@ -106,10 +106,8 @@ impl SavedClaims {
     ) -> Result<(), StoreError> {
         let key = claim_key(&group, job);
         let row: Option<ClaimRow> = self.store.get(&CLAIMS, &key)?;
-        let mut batch = Batch::default();
         let own = row.and_then(|row| row.own);
-        batch.put(&CLAIMS, &key, &ClaimRow { granted: Some(ByteBuf::from(block)), own });
-        self.store.write(batch)?;
+        self.store.put(&CLAIMS, &key, &ClaimRow { granted: Some(ByteBuf::from(block)), own })?;
         self.store.durable().await
     }
 

@@ -10,7 +10,7 @@ use horahora_ledger::{
 use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_sources::Ingest;
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table, if_readable},
+    db::{Store, StoreError, Table, if_readable},
     tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
 };
 use horahora_system::{clock, disk::Disk, secrets, tasks::Tasks, tools::Tools};
@@ -194,9 +194,7 @@ impl Queue {
             }
             names = store.keys(&JOBS, Some(&last), PAGE)?;
         }
-        let mut batch = Batch::default();
-        batch.put(&RETRIED_WITH, RETRIED_WITH_KEY, version);
-        store.write(batch)?;
+        store.put(&RETRIED_WITH, RETRIED_WITH_KEY, version)?;
         self.wake();
         Ok(())
     }

@@ -165,9 +165,7 @@ impl Notifier {
             }
         }
         if is_new || after != known {
-            let mut batch = Batch::default();
-            batch.put(&NOTICES, &key, &after);
-            self.store.write(batch)?;
+            self.store.put(&NOTICES, &key, &after)?;
         }
         Ok(())
     }

@@ -195,9 +195,7 @@ impl Holdings {
             bytes: (old.bytes + bytes).min(old.of_bytes),
             ..old
         };
-        let mut batch = Batch::default();
-        batch.put(&HOLDINGS, &manifest.to_bytes(), &new);
-        self.store.write(batch)?;
+        self.store.put(&HOLDINGS, &manifest.to_bytes(), &new)?;
         let groups = self.captures.groups_of_manifest(manifest)?;
         change(&mut totals, &groups, Some(old), Some(new));
         drop(totals);

@@ -11,7 +11,7 @@ use horahora_protocol::{
     group::GroupId,
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::AUDITS,
 };
 use horahora_system::clock;
@@ -35,9 +35,7 @@ impl Copies {
         let word = Audited { node, at: now, failing: (!proven).then(|| before.unwrap_or(now)) };
         audits.insert(node, word);
         drop(audits);
-        let mut batch = Batch::default();
-        batch.put(&AUDITS, node.public_key(), &word);
-        self.store.write(batch)?;
+        self.store.put(&AUDITS, node.public_key(), &word)?;
         self.own.send_modify(|count| *count += 1);
         Ok(word)
     }

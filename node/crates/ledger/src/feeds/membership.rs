@@ -274,9 +274,7 @@ pub async fn redeem(feeds: &Feeds, text: &str) -> Result<(Cid, Ticket), Membersh
         reason: None,
         ended: false,
     };
-    let mut batch = Batch::default();
-    batch.put(&JOINS, &id.to_bytes(), &row);
-    feeds.store.write(batch)?;
+    feeds.store.put(&JOINS, &id.to_bytes(), &row)?;
     feeds.store.durable().await?;
     Ok((id, ticket))
 }
@@ -290,16 +288,12 @@ pub fn joins(feeds: &Feeds) -> Result<Vec<(Cid, JoinRow)>, StoreError> {
 /// Records why a ticket was not redeemed yet. `ended` means that there will be no further attempt.
 pub fn not_joined(feeds: &Feeds, id: &Cid, reason: &str, ended: bool) -> Result<(), StoreError> {
     let Some(row) = feeds.store.get(&JOINS, &id.to_bytes())? else { return Ok(()) };
-    let mut batch = Batch::default();
-    batch.put(&JOINS, &id.to_bytes(), &JoinRow { reason: Some(reason.to_owned()), ended, ..row });
-    feeds.store.write(batch)
+    feeds.store.put(&JOINS, &id.to_bytes(), &JoinRow { reason: Some(reason.to_owned()), ended, ..row })
 }
 
 /// Removes a ticket.
 pub async fn forget_join(feeds: &Feeds, id: &Cid) -> Result<(), StoreError> {
-    let mut batch = Batch::default();
-    batch.remove(&JOINS, &id.to_bytes());
-    feeds.store.write(batch)?;
+    feeds.store.remove(&JOINS, &id.to_bytes())?;
     feeds.store.durable().await
 }
 

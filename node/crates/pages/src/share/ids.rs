@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use horahora_http::state::AppState;
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::StoreError,
     tables::{FEED_IDS, FEED_IDS_KEY, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
@@ -56,9 +56,7 @@ fn save_start(state: &AppState) -> Result<(), StoreError> {
     }
     let is_new = state.store.scan(&VIDEOS, b"", None, 1)?.is_empty();
     let since = if is_new { Timestamp::default() } else { clock::now() };
-    let mut batch = Batch::default();
-    batch.put(&FEED_IDS, FEED_IDS_KEY, &since);
-    state.store.write(batch)
+    state.store.put(&FEED_IDS, FEED_IDS_KEY, &since)
 }
 
 fn urn(name: &str) -> String {

@@ -68,9 +68,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 /// Migrates the database from an earlier schema to the current one.
 pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
     tracing::info!(from = schema, to = SCHEMA, "migrating the database to the current schema");
-    let mut batch = Batch::default();
-    batch.put(&Table::<u64>::named("meta"), b"schema", &SCHEMA);
-    store.write(batch)
+    store.put(&Table::<u64>::named("meta"), b"schema", &SCHEMA)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use horahora_protocol::request::Options;
 use horahora_sources::{Ingest, Item, Lister};
 use horahora_storage::{
-    db::{Batch, Store, Table},
+    db::{Store, Table},
     tables::{Code, Failure, RequestRow},
 };
 use serde::{Deserialize, Serialize};
@@ -95,9 +95,7 @@ impl Selection {
             }
             Err(failure) => return Err(failure),
         };
-        let mut batch = Batch::default();
-        batch.put(&OWN_TITLES, key, &OwnTitle { listed, own: own.clone() });
-        self.store.write(batch)?;
+        self.store.put(&OWN_TITLES, key, &OwnTitle { listed, own: own.clone() })?;
         Ok(own)
     }
 }

@@ -53,9 +53,7 @@ pub(in crate::jobs) fn end_car_copy(store: &Store, video: &VideoId, manifest: Ci
     if has_other_car_copy(store, video, manifest)? {
         return Ok(());
     }
-    let mut batch = Batch::default();
-    batch.remove(&BROUGHT, video.as_str().as_bytes());
-    store.write(batch)
+    store.remove(&BROUGHT, video.as_str().as_bytes())
 }
 
 /// Starts waiting copies whose videos have no open job, for example because their last one failed.

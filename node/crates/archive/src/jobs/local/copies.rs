@@ -304,9 +304,7 @@ impl WaitingCopies {
     /// Keeps the record of a failed copy, so that it can be retried.
     pub(in crate::jobs) fn mark_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
         let Some(copy) = self.copy_of(video, media)? else { return Ok(()) };
-        let mut batch = Batch::default();
-        batch.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy });
-        self.store.write(batch).map_err(local_io)
+        self.store.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy }).map_err(local_io)
     }
 
     /// Adds to the batch that no further copies of a video are imported, and that requests no longer list its failed

@@ -23,7 +23,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::Blobs,
-    db::{Batch, Store},
+    db::Store,
     tables::{Failure, JobRow, RENDERED, RenderedRow, rung_prefix},
 };
 use horahora_system::{clock, disk::Disk, tools::Toolset};
@@ -114,9 +114,7 @@ impl RenditionChecker {
                 self.fetch.refuse(&row.by, Offence::WrongRendition).await;
             }
         }
-        let mut batch = Batch::default();
-        batch.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row });
-        self.store.write(batch)?;
+        self.store.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row })?;
         Ok(None)
     }
 

@@ -38,9 +38,7 @@ pub async fn follow(feeds: &Feeds, genesis: &[u8], via: NodeId) -> Result<bool, 
         since: clock::now(),
         via,
     };
-    let mut batch = Batch::default();
-    batch.put(&GROUPS, &id.to_bytes(), &row);
-    feeds.store.write(batch)?;
+    feeds.store.put(&GROUPS, &id.to_bytes(), &row)?;
     feeds.store.durable().await?;
     feeds.groups.add(genesis)?;
     tracing::info!(group = %id, name = row.name, "now following a group");

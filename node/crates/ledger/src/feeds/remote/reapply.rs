@@ -8,7 +8,7 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
+    db::StoreError,
     tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
 };
 
@@ -48,9 +48,7 @@ fn has_reapplied(feeds: &Feeds, group: &GroupId) -> Result<bool, StoreError> {
 }
 
 fn note_reapplied(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
-    let mut batch = Batch::default();
-    batch.put(&CLAIMS, &reapplied_key(group), &ClaimRow { granted: None, own: None });
-    feeds.store.write(batch)
+    feeds.store.put(&CLAIMS, &reapplied_key(group), &ClaimRow { granted: None, own: None })
 }
 
 /// Key of the marker that [`reapply`] is done for a group: an empty row in the table of claims, under a name
