@@ -143,12 +143,8 @@ impl Cleanup {
             return Ok(plan);
         }
         let facts = self.facts(rules, now)?;
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            for (_, video) in page {
+        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+            for (_, video) in page? {
                 self.consider(video, &facts, &mut plan)?;
             }
         }

@@ -29,7 +29,7 @@ use horahora_protocol::{
 use horahora_storage::{
     blobs::{Blobs, journal},
     db::{Store, StoreError},
-    tables::{BROUGHT, CAPTURES, CaptureRow, RENDERED, SEGMENTS, SegmentRow},
+    tables::{BROUGHT, CAPTURES, RENDERED, SEGMENTS, SegmentRow},
 };
 use thiserror::Error;
 use tokio::sync::{Mutex, MutexGuard};
@@ -146,12 +146,8 @@ impl GarbageCollector {
         candidates: &mut BTreeSet<Cid>,
         read: &mut BTreeSet<Cid>,
     ) -> Result<(), GarbageError> {
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let page: Vec<(Vec<u8>, CaptureRow)> = self.store.scan(&CAPTURES, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(()) };
-            after = Some(last.clone());
-            for (key, row) in page {
+        for page in self.store.pages(&CAPTURES, b"", PAGE) {
+            for (key, row) in page? {
                 if let Ok(capture) = Cid::from_bytes(&key) {
                     candidates.remove(&capture);
                 }
@@ -173,6 +169,7 @@ impl GarbageCollector {
             // Reading a large archive takes a while, so let other tasks run.
             tokio::task::yield_now().await;
         }
+        Ok(())
     }
 
     async fn keep_unpublished_imports(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {

@@ -306,13 +306,10 @@ impl Sharing {
         &self,
         mut visit: impl FnMut(VideoRow) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let page = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(()) };
-            after = Some(last.clone());
-            page.into_iter().try_for_each(|(_, video)| visit(video))?;
+        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+            page?.into_iter().try_for_each(|(_, video)| visit(video))?;
         }
+        Ok(())
     }
 
     async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&Self) -> T + Send + 'static) -> T {

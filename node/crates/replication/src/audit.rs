@@ -23,7 +23,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{CAPTURES, CaptureRow},
+    tables::CAPTURES,
 };
 use horahora_system::{clock, disk::StorageQuota, tasks::Tasks};
 use tokio::time::sleep;
@@ -141,17 +141,14 @@ impl Audits {
     /// the current number of blobs. New captures are skipped, because the node may not know them yet.
     fn shared(&self, node: &NodeId) -> Result<Vec<(Cid, u64)>, StoreError> {
         let deps = &self.deps;
-        let (mut shared, mut after) = (Vec::new(), None::<Vec<u8>>);
+        let mut shared = Vec::new();
         // Members answer only other members.
         let counts = |group: &GroupId, node: &NodeId| {
             deps.groups.counts(group, node) && deps.groups.role(group) >= Some(Role::Member)
         };
         let excused = Timestamp(clock::now().0.saturating_sub(deps.share.repair_after_ms));
-        loop {
-            let page: Vec<(Vec<u8>, CaptureRow)> = deps.store.scan(&CAPTURES, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(shared) };
-            after = Some(last.clone());
-            for (key, row) in page {
+        for page in deps.store.pages(&CAPTURES, b"", PAGE) {
+            for (key, row) in page? {
                 let (Ok(capture), Some(last)) = (Cid::from_bytes(&key), row.revisions.last()) else {
                     continue;
                 };
@@ -166,6 +163,7 @@ impl Audits {
                 }
             }
         }
+        Ok(shared)
     }
 
     /// Random sample of all blobs of these manifests, with equal probability for each.

@@ -278,13 +278,11 @@ impl Deps {
     }
 
     fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
-        let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
-        loop {
-            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(found) };
-            after = Some(last.clone());
-            found.extend(self.filter_sole(member, page.into_iter().map(|(_, video)| video))?);
+        let mut found = Vec::new();
+        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+            found.extend(self.filter_sole(member, page?.into_iter().map(|(_, video)| video))?);
         }
+        Ok(found)
     }
 
     fn filter_sole(

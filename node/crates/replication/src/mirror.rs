@@ -248,13 +248,10 @@ impl Mirror {
 
     /// Videos that this node should store and can fetch now, those with the fewest copies last.
     fn rarest(&self, snapshot: &Snapshot) -> Result<Vec<VideoId>, StoreError> {
-        let (mut rare, mut after) = (BinaryHeap::new(), None::<Vec<u8>>);
+        let mut rare = BinaryHeap::new();
         let mut taken_down = Vec::new();
-        loop {
-            let page: Vec<(_, VideoRow)> = self.deps.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            for (_, video) in page {
+        for page in self.deps.store.pages(&VIDEOS, b"", PAGE) {
+            for (_, video) in page? {
                 if taken_down.len() < limits::NEVER
                     && self.deps.catalogue.measures().is_taken_down(&video.id)?
                 {

@@ -283,6 +283,23 @@ impl Store {
             .collect()
     }
 
+    /// Reads the records whose keys start with `prefix` in pages of up to `limit`, so that a large table is never in memory.
+    pub fn pages<V: DeserializeOwned, const W: bool>(
+        &self,
+        table: &Table<V, W>,
+        prefix: &[u8],
+        limit: usize,
+    ) -> impl Iterator<Item = Result<Vec<(Vec<u8>, V)>, StoreError>> {
+        let mut after = None::<Vec<u8>>;
+        std::iter::from_fn(move || {
+            let page = self.scan(table, prefix, after.as_deref(), limit);
+            if let Ok(page) = &page {
+                after = Some(page.last()?.0.clone());
+            }
+            Some(page)
+        })
+    }
+
     /// Returns all readable records of a table.
     pub fn readable<V: DeserializeOwned, const W: bool>(
         &self,

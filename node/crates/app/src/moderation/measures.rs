@@ -257,19 +257,16 @@ impl Measures {
                 }
             }
             Target::Node(node) => {
-                let mut after: Option<Vec<u8>> = None;
-                loop {
-                    let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
-                    let Some((last, _)) = rows.last() else { return Ok(()) };
-                    after = Some(last.clone());
+                for page in self.store.pages(&VIDEOS, b"", BATCH) {
                     let mut theirs = Vec::new();
-                    for (_, row) in rows {
+                    for (_, row) in page? {
                         let maker =
                             row.capture.map(|capture| self.catalogue.captures.maker(&capture)).transpose()?;
                         theirs.extend((maker.flatten() == Some(*node)).then_some(row.id));
                     }
                     self.rewrite_videos(theirs.into_iter())?;
                 }
+                Ok(())
             }
             Target::Person(_) => Ok(()),
         }

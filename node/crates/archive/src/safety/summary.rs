@@ -160,12 +160,9 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     if let Some(known) = latest().clone().filter(is_usable) {
         return Ok(known);
     }
-    let (census, mut summary, mut after) = (safety.census(), Summary::default(), None::<Vec<u8>>);
-    loop {
-        let page: Vec<(_, VideoRow)> = safety.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-        let Some((last, _)) = page.last() else { break };
-        after = Some(last.clone());
-        for (_, video) in page {
+    let (census, mut summary) = (safety.census(), Summary::default());
+    for page in safety.store.pages(&VIDEOS, b"", PAGE) {
+        for (_, video) in page? {
             if let Some(assessment) = census.assess(&video)? {
                 summary.add(&video, &assessment);
                 if let Some(copies) =

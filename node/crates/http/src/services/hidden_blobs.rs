@@ -7,11 +7,7 @@ use horahora_accounts::Rank;
 use horahora_app::services::visibility::VisibilityRules;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{VIDEOS, VideoRow},
-};
+use horahora_storage::{blobs::Blobs, db::Store, tables::VIDEOS};
 use horahora_system::clock;
 
 use crate::{
@@ -90,12 +86,9 @@ impl HiddenBlobs {
     }
 
     async fn find(&self) -> Result<BTreeSet<Cid>, ApiError> {
-        let (mut blobs, mut after) = (BTreeSet::new(), None::<Vec<u8>>);
-        loop {
-            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(blobs) };
-            after = Some(last.clone());
-            for (_, video) in page {
+        let mut blobs = BTreeSet::new();
+        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+            for (_, video) in page? {
                 if self.visibility.held_back(&video)?.is_none() {
                     continue;
                 }
@@ -111,5 +104,6 @@ impl HiddenBlobs {
             }
             tokio::task::yield_now().await;
         }
+        Ok(blobs)
     }
 }

@@ -4,10 +4,7 @@ use std::collections::BTreeMap;
 
 use horahora_ledger::groups::View;
 use horahora_protocol::{NodeId, approval::Rules, placement::take};
-use horahora_storage::{
-    db::StoreError,
-    tables::{VIDEOS, VideoRow},
-};
+use horahora_storage::{db::StoreError, tables::VIDEOS};
 use serde::Serialize;
 
 use super::{Mirror, PAGE};
@@ -42,14 +39,11 @@ pub struct Part {
 /// members decide one video after the other, while nodes come and go.
 pub fn outlook(mirror: &Mirror, view: &View, copies: u32) -> Result<Outlook, StoreError> {
     let rules = Rules { copies, ..view.group.rules.clone() };
-    let (snapshot, mut outlook, mut after) = (mirror.snapshot(), Outlook::default(), None::<Vec<u8>>);
+    let (snapshot, mut outlook) = (mirror.snapshot(), Outlook::default());
     let mut members = snapshot.members(&view.id).to_vec();
     let mut fetched = BTreeMap::<NodeId, Part>::new();
-    loop {
-        let page: Vec<(_, VideoRow)> = mirror.deps.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-        let Some((last, _)) = page.last() else { break };
-        after = Some(last.clone());
-        for (_, video) in page {
+    for page in mirror.deps.store.pages(&VIDEOS, b"", PAGE) {
+        for (_, video) in page? {
             if video.manifest.is_none() || !mirror.deps.catalogue.groups_of_video(&video)?.contains(&view.id)
             {
                 continue;

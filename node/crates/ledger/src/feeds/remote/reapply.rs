@@ -25,14 +25,10 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
     let me = feeds.key.node_id();
     // The order matters: changes and listings need their request.
     for kind in ["request", "request-change", "listing"] {
-        let mut after: Option<Vec<u8>> = None;
-        loop {
-            let rows =
-                feeds.store.scan(&ENTRIES, &group.to_bytes(), after.as_deref(), limits::BATCH_ENTRIES)?;
-            let Some((last, _)) = rows.last() else { break };
-            after = Some(last.clone());
+        for page in feeds.store.pages(&ENTRIES, &group.to_bytes(), limits::BATCH_ENTRIES) {
+            let page = page?;
             let mut tx = Transaction::begin(&feeds.store);
-            for (_, row) in &rows {
+            for (_, row) in &page {
                 if let Some((entry, body)) = read(row, kind).filter(|(entry, _)| entry.node != me) {
                     feeds.catalogue.apply(&view, &entry, &body, &mut tx)?;
                 }
