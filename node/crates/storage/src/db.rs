@@ -119,6 +119,9 @@ impl<V, const W: bool> Table<V, W> {
     }
 }
 
+/// Records with their keys.
+pub type Rows<V> = Vec<(Vec<u8>, V)>;
+
 /// Changes that are written together. If a record is changed twice, the later change counts.
 #[derive(Debug, Default)]
 #[must_use]
@@ -265,7 +268,7 @@ impl Store {
         prefix: &[u8],
         after: Option<&[u8]>,
         limit: usize,
-    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+    ) -> Result<Rows<V>, StoreError> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         let start = after.map_or(Included(prefix.to_vec()), |key| Excluded(key.to_vec()));
         self.trees[table.index]
@@ -289,7 +292,7 @@ impl Store {
         table: &Table<V, W>,
         prefix: &[u8],
         limit: usize,
-    ) -> impl Iterator<Item = Result<Vec<(Vec<u8>, V)>, StoreError>> {
+    ) -> impl Iterator<Item = Result<Rows<V>, StoreError>> {
         let mut after = None::<Vec<u8>>;
         std::iter::from_fn(move || {
             let page = self.scan(table, prefix, after.as_deref(), limit);
@@ -304,7 +307,7 @@ impl Store {
     pub fn readable<V: DeserializeOwned, const W: bool>(
         &self,
         table: &Table<V, W>,
-    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+    ) -> Result<Rows<V>, StoreError> {
         let keys = self.keys(table, None, usize::MAX)?.into_iter();
         let read = |key: Vec<u8>| if_readable(self.get(table, &key)).map(|row| row.map(|row| (key, row)));
         keys.filter_map(|key| read(key).transpose()).collect()
@@ -319,7 +322,7 @@ impl Store {
         table: &Table<V, W>,
         prefix: &[u8],
         limit: usize,
-    ) -> Result<Vec<(Vec<u8>, V)>, StoreError> {
+    ) -> Result<Rows<V>, StoreError> {
         let mut found = self.scan(table, prefix, None, limit)?;
         let Some((after, _)) = found.last().filter(|_| found.len() == limit) else { return Ok(found) };
         let (after, mut last) = (after.clone(), Vec::new());

@@ -212,14 +212,14 @@ impl Captures {
     /// Known captures of a video that have a manifest, the shown one first.
     pub fn of(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut captures = self.after(video, &Batch::default())?;
-        of.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
+        captures.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
         Ok(captures)
     }
 
     /// This node's own captures of a video.
     pub fn own(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut captures = self.of(video)?;
-        of.retain(|(_, row)| row.by.is_none());
+        captures.retain(|(_, row)| row.by.is_none());
         Ok(captures)
     }
 

@@ -92,7 +92,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
                     let changed = copies_changed.has_changed().unwrap_or(false);
                     copies_changed.mark_unchanged();
                     if changed || announce_copies.is_some() {
-                        compare_holdings_with_all(sync, );
+                        compare_holdings_with_all(sync);
                     }
                     announce_copies = changed.then(|| now.plus_ms(ANNOUNCE_COPIES_MS));
                 }
@@ -112,7 +112,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
             }
             () = sleep(until(compare_groups)), if compare_groups.is_some() => {
                 compare_groups = None;
-                compare_with_all(sync, );
+                compare_with_all(sync);
             }
         }
     }

@@ -48,8 +48,8 @@ pub(super) async fn make_room(mirror: &Mirror) -> Result<Search, DeleteError> {
     if lacking == 0 {
         return Ok(Search::default());
     }
-    let (mirror, begun) = (mirror.clone(), clock::steady());
-    let found = tokio::task::spawn_blocking(move || mirror.spare()).await;
+    let (cloned, begun) = (mirror.clone(), clock::steady());
+    let found = tokio::task::spawn_blocking(move || spare(&cloned)).await;
     let Ok(spare) = found else { return Ok(Search::default()) };
     let mut search = Search { took: clock::steady().ms_since(begun), unproven: false };
     let (mut going, mut bytes) = (Vec::new(), 0);

@@ -229,7 +229,7 @@ impl Bucket {
             }
         }
         let stays = cid.codec() == Codec::DagCbor;
-        delta::store_whole(&blobs, &cid)?;
+        delta::store_whole(blobs, &cid)?;
         match (path.exists(), stub.exists()) {
             (true, true) if stays => Ok(0),
             (true, _) => {
