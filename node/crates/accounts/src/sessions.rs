@@ -56,7 +56,7 @@ impl Sessions {
     /// Starts a session and returns the secret for the cookie.
     ///
     /// # Errors
-    /// If the database fails, or if the account was deleted, locked or got a new password meanwhile.
+    /// If the account was deleted, locked or got a new password meanwhile.
     pub async fn open(&self, user: Option<&UserRow>, agent: &str) -> Result<String, AccountError> {
         let (secret, now) = (identity::token(), clock::now());
         let agent = agent[..agent.floor_char_boundary(AGENT_BYTES)].to_owned();

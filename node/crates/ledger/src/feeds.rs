@@ -355,9 +355,6 @@ impl Feeds {
     }
 
     /// All blocks of the own feeds (geneses, entries, bodies), and the entries of others that changed their groups.
-    ///
-    /// # Errors
-    /// When the database fails or an entry cannot be read.
     pub async fn blocks(&self) -> Result<Vec<Vec<u8>>, StoreError> {
         let mut blocks = self.last_blocks(usize::MAX).await?;
         let groups: Vec<_> = self.own.lock().await.keys().copied().collect();

@@ -231,9 +231,6 @@ impl Store {
     }
 
     /// Reads one record.
-    ///
-    /// # Errors
-    /// When the disk fails, or the record is damaged.
     pub fn get<V: DeserializeOwned, const W: bool>(
         &self,
         table: &Table<V, W>,
@@ -243,9 +240,6 @@ impl Store {
     }
 
     /// Reads one record as it will be once `batch` is written.
-    ///
-    /// # Errors
-    /// When the disk fails, or the record is damaged.
     pub fn get_after<V: DeserializeOwned, const W: bool>(
         &self,
         batch: &Batch,
@@ -259,9 +253,6 @@ impl Store {
     }
 
     /// Returns up to `limit` records in key order, whose keys start with `prefix` and are greater than `after`.
-    ///
-    /// # Errors
-    /// When the disk fails, or a record is damaged.
     pub fn scan<V: DeserializeOwned, const W: bool>(
         &self,
         table: &Table<V, W>,
@@ -314,9 +305,6 @@ impl Store {
     }
 
     /// Returns the first and the last records whose keys start with `prefix`, up to `limit` of each, in key order.
-    ///
-    /// # Errors
-    /// When the disk fails, or a record is damaged.
     pub fn ends<V: DeserializeOwned, const W: bool>(
         &self,
         table: &Table<V, W>,

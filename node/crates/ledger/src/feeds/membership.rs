@@ -194,9 +194,6 @@ pub fn invite(
 }
 
 /// Admits a node that presents a ticket, and returns the group's genesis. The same redemption may be repeated.
-///
-/// # Errors
-/// See [`JoinRefusal`].
 pub async fn admit(
     feeds: &Feeds,
     from: &NodeId,

@@ -65,9 +65,6 @@ impl Feeds {
     ///
     /// Cancel-safe: the effects are applied as soon as the entries are written, because the same entries never arrive
     /// again.
-    ///
-    /// # Errors
-    /// See [`AcceptError`].
     pub async fn accept(&self, id: FeedId, blocks: &[EntryBlocks]) -> Result<usize, AcceptError> {
         let _one = self.accepting.lock().await;
         let own = self.own.lock().await.get(&id.group).map(|own| feed_id(&self.key, own));

@@ -15,9 +15,6 @@ const BATCH: usize = 100;
 
 /// Deletes copies that this node keeps for groups, the oldest first, if a download needs their space. Does nothing if they are
 /// not enough. Returns the number of bytes freed.
-///
-/// # Errors
-/// See [`DeleteError`].
 pub async fn make_way(mirror: &Mirror) -> Result<u64, DeleteError> {
     let lacking = mirror.deps.share.needed_for_downloads();
     if lacking == 0 {
