@@ -14,7 +14,11 @@ use axum::{
 };
 use horahora_http::{
     apps::{self, quick_connect::QuickConnect},
-    auth, error,
+    auth::{
+        self,
+        rights::{Rights, Routes},
+    },
+    error,
     media::direct::DirectFiles,
     outside, routes,
     state::{AppState, Stop},
@@ -57,32 +61,35 @@ fn entrance(router: Router, outside: outside::ProxyPaths) -> Handler {
     }))
 }
 
+/// The routes by the middleware that they pass: pages, other routes, file data, and downloads.
+fn route_sets() -> [Routes; 4] {
+    [
+        horahora_pages::routes::all().merge(routes::login()).merge(horahora_api::routes::pages()),
+        horahora_api::routes::all().merge(routes::media()).merge(horahora_jellyfin::routes()),
+        routes::bytes().merge(horahora_jellyfin::byte_routes()),
+        routes::downloads(),
+    ]
+}
+
 /// All routes. Middleware added last runs first.
 fn router(state: Arc<AppState>, stop: &CancellationToken) -> Router {
-    let (gate, guard) = (
-        middleware::from_fn_with_state(Arc::clone(&state), auth::gate::gate),
-        middleware::from_fn_with_state(Arc::clone(&state), auth::guard::guard),
-    );
-    let byte_access =
-        middleware::from_fn_with_state(Arc::clone(&state), auth::byte_access::check_byte_access);
+    let mut rights = Rights::default();
+    let [pages, others, bytes, downloads] = route_sets().map(|routes| rights.register(routes));
+    let guard_state = (Arc::clone(&state), Arc::new(rights));
+    let gate = middleware::from_fn_with_state(Arc::clone(&state), auth::gate::gate);
+    let guard = middleware::from_fn_with_state(guard_state.clone(), auth::guard::guard);
+    let byte_access = middleware::from_fn_with_state(guard_state, auth::byte_access::check_byte_access);
     let error_pages =
         middleware::from_fn_with_state(Arc::clone(&state), horahora_pages::messages::errors_for_people);
-    let bytes = routes::bytes()
-        .merge(horahora_jellyfin::byte_routes())
-        .method_not_allowed_fallback(error::no_such_method)
-        .layer(byte_access.clone());
-    let downloads = routes::downloads()
+    let bytes = bytes.method_not_allowed_fallback(error::no_such_method).layer(byte_access.clone());
+    let downloads = downloads
         .method_not_allowed_fallback(error::no_such_method)
         .layer(byte_access)
         .layer(error_pages.clone())
         .layer(middleware::from_fn(auth::language::set_language));
-    horahora_pages::routes::all()
-        .merge(routes::login())
-        .merge(horahora_api::routes::pages())
+    pages
         .layer(middleware::from_fn_with_state(Arc::clone(&state), horahora_pages::library::for_viewer))
-        .merge(horahora_api::routes::all())
-        .merge(routes::media())
-        .merge(horahora_jellyfin::routes())
+        .merge(others)
         .fallback(error::no_such_page)
         .method_not_allowed_fallback(error::no_such_method)
         .layer(middleware::from_fn(error::in_one_form))
@@ -106,4 +113,69 @@ fn is_text(_: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bo
     let texts =
         ["text/html", "text/javascript", "application/json", "application/atom+xml", "application/dash+xml"];
     !headers.contains_key(header::ETAG) && texts.iter().any(|text| kind.starts_with(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+    use horahora_http::auth::rights::Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching};
+
+    use super::*;
+
+    #[test]
+    fn routes_need_the_right_role() {
+        let mut rights = Rights::default();
+        let _routers = route_sets().map(|routes| rights.register(routes));
+        for (method, path, need) in [
+            ("GET", "/", Watching),
+            ("GET", "/watch/niconico%3Asm9", Watching),
+            ("GET", "/media/bafy/v480/1.m4s", Watching),
+            ("GET", "/login", Anyone),
+            ("GET", "/metrics", Machine),
+            ("POST", "/sign-up", Anyone),
+            ("POST", "/language", Anyone),
+            ("GET", "/assets/app.js", Anyone),
+            ("GET", "/account", Viewer),
+            ("POST", "/account/password", Viewer),
+            ("POST", "/logout", Viewer),
+            ("GET", "/library", Viewer),
+            ("PUT", "/api/v1/account/favourites/x", Viewer),
+            ("POST", "/archive", Trusted),
+            ("POST", "/api/v1/requests", Trusted),
+            ("DELETE", "/api/v1/requests/bafy", Moderator),
+            ("POST", "/moderate", Moderator),
+            ("GET", "/moderate/uploads", Moderator),
+            ("GET", "/api/v1/reports", Moderator),
+            ("POST", "/api/v1/videos/x/reports", Viewer),
+            ("PATCH", "/api/v1/uploads/x", Viewer),
+            ("OPTIONS", "/api/v1/uploads", Viewer),
+            ("POST", "/api/v1/uploads/x/verdict", Moderator),
+            ("GET", "/lists", Viewer),
+            ("GET", "/lists/x", Watching),
+            ("POST", "/lists/x", Viewer),
+            ("GET", "/people", Admin),
+            ("GET", "/api/v1/people", Admin),
+            ("GET", "/api/v1/sites", Admin),
+            ("GET", "/api/v1/imports", Admin),
+            ("POST", "/api/v1/imports", Admin),
+            ("GET", "/api/v1/approvals", Moderator),
+            ("GET", "/api/v1/openapi.json", Watching),
+            ("GET", "/api/v1/inspect", Trusted),
+            ("POST", "/api/v1/people", Anyone),
+            ("POST", "/api/v1/people/12D3", Admin),
+            ("POST", "/groups", Admin),
+            ("POST", "/api/v1/login-links", Admin),
+            ("POST", "/jellyfin/users/authenticatebyname", Anyone),
+            ("GET", "/jellyfin/items", Viewer),
+            ("GET", "/jellyfin/items/a/images/primary", Anyone),
+            ("POST", "/jellyfin/items/a/images/primary", Viewer),
+            ("POST", "/anything/else", Admin),
+            ("OPTIONS", "/", Watching),
+            ("GET", "/settings/unknown", Admin),
+            ("GET", "/api/v1/tags", Moderator),
+        ] {
+            let request = Request::builder().method(method).uri(path).body(Body::empty()).unwrap();
+            assert_eq!(rights.need(&request), need, "{method} {path}");
+        }
+    }
 }

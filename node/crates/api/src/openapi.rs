@@ -1,6 +1,5 @@
-//! The OpenAPI 3.1 document of the API, and its web page. Access rights come from `rights`. Parameters and answers are in
-//! tables, one for each tag. A test compares the tables with the router, and another one compares them with real answers.
-//! The descriptions are in `web/locales/api`.
+//! The OpenAPI 3.1 document of the API, and its web page. Its operations are declared in `routes`, and their descriptions
+//! are in `web/locales/api`. A test compares the document with real answers.
 
 use std::sync::{Arc, LazyLock};
 
@@ -26,53 +25,16 @@ use utoipa::{
 
 use crate::{
     openapi::{
-        operation::{Op, SESSION, TOKEN},
+        operation::{SESSION, TOKEN},
         texts::Texts,
     },
+    routes::{PARTS, Part},
     types::SOMETIMES,
 };
 
-mod archive;
-mod groups;
-mod house;
-mod measures;
-mod operation;
+pub(crate) mod operation;
 mod page;
-mod progress;
 mod texts;
-
-/// A tag with its operations, and the keys of its title and description in the locale files.
-struct Part {
-    tag: &'static str,
-    title: &'static str,
-    about: &'static str,
-    operations: fn() -> Vec<Op>,
-}
-
-const fn part(
-    tag: &'static str,
-    title: &'static str,
-    about: &'static str,
-    operations: fn() -> Vec<Op>,
-) -> Part {
-    Part { tag, title, about, operations }
-}
-
-/// The tags, in the order in which the web page shows them.
-const PARTS: [Part; 12] = [
-    part("Videos", "api-videos", "api-videos-about", archive::videos),
-    part("Requests", "api-requests", "api-requests-about", archive::requests),
-    part("Approvals and sites", "api-approvals", "api-approvals-about", archive::approvals),
-    part("Talk", "api-talk", "api-talk-about", archive::talk),
-    part("Measures", "api-measures", "api-measures-about", measures::measures),
-    part("Uploads", "api-uploads", "api-uploads-about", house::uploads),
-    part("Account", "api-account", "api-account-about", house::account),
-    part("Shelves and lists", "api-shelves", "api-shelves-about", house::shelves),
-    part("Playback", "api-playback", "api-playback-about", progress::progress),
-    part("House", "api-house", "api-house-about", house::house),
-    part("Groups", "api-groups", "api-groups-about", groups::groups),
-    part("Node", "api-node", "api-node-about", house::node),
-];
 
 /// The introduction in the current language, in Markdown.
 fn introduction() -> String {
@@ -169,83 +131,12 @@ fn schemes(texts: Texts<'_>) -> [(&'static str, SecurityScheme); 2] {
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
-    use axum::http::Method;
-    use horahora_accounts::Rank;
     use serde_json::Value;
 
     use super::*;
-    use horahora_http::auth::rights::{Need, need};
 
     fn value() -> Value {
         serde_json::from_str(&TEXT).unwrap()
-    }
-
-    fn operations(document: &Value) -> BTreeMap<(String, String), Value> {
-        let mut all = BTreeMap::new();
-        for (path, item) in document["paths"].as_object().unwrap() {
-            for (method, operation) in item.as_object().unwrap() {
-                all.insert((method.to_uppercase(), path.clone()), operation.clone());
-            }
-        }
-        all
-    }
-
-    #[test]
-    fn the_document_has_every_route() {
-        let routes: String = concat!(
-            include_str!("../../http/src/routes.rs"),
-            include_str!("../../api/src/routes.rs"),
-            include_str!("../../pages/src/routes.rs")
-        )
-        .split_whitespace()
-        .collect();
-        let mut routed = BTreeSet::new();
-        for line in routes.split(&["route", "("].concat()).skip(1).filter_map(|line| line.strip_prefix('"')) {
-            let (path, methods) = line.split_once('"').unwrap();
-            for method in ["get", "post", "put", "delete", "patch", "head", "options"] {
-                if [format!(",{method}("), format!(").{method}(")].iter().any(|call| methods.contains(call)) {
-                    routed.insert((method.to_uppercase(), path.to_owned()));
-                }
-            }
-        }
-        assert!(routed.len() > 150, "{routed:?}");
-        let beside = ["/healthz", "/oembed"];
-        routed.retain(|(_, path)| path.starts_with("/api/v1/") || beside.contains(&path.as_str()));
-        let told: BTreeSet<_> = operations(&value()).into_keys().collect();
-        assert_eq!(
-            routed.difference(&told).collect::<Vec<_>>(),
-            Vec::<&(String, String)>::new(),
-            "missing in the document"
-        );
-        assert_eq!(
-            told.difference(&routed).collect::<Vec<_>>(),
-            Vec::<&(String, String)>::new(),
-            "missing in the router"
-        );
-        let rows: usize = PARTS.iter().map(|part| (part.operations)().len()).sum();
-        assert_eq!(rows, told.len(), "an operation is in two tables");
-    }
-
-    #[test]
-    fn documented_access_matches_the_guard() {
-        for ((method, path), operation) in operations(&value()) {
-            let method: Method = method.parse().unwrap();
-            let lines: Vec<_> = operation["security"].as_array().into_iter().flatten().cloned().collect();
-            let open = lines.iter().any(|line| line.as_object().unwrap().is_empty());
-            let roles: BTreeSet<_> = lines
-                .iter()
-                .flat_map(|line| line.as_object().unwrap().values())
-                .flat_map(|roles| roles.as_array().unwrap())
-                .map(|role| role.as_str().unwrap().to_owned())
-                .collect();
-            let told = match (lines.is_empty(), open, roles.first()) {
-                (true, _, None) => Need::Nothing,
-                (false, true, None) => Need::Watching,
-                (false, false, Some(role)) if roles.len() == 1 => Need::Rank(Rank::of(role).unwrap()),
-                _ => panic!("{method} {path}: {lines:?}"),
-            };
-            assert_eq!(told, need(&method, &path), "{method} {path}");
-        }
     }
 
     #[test]

@@ -1,169 +1,787 @@
-//! The routes of the API.
+//! The routes of the API. Each declaration gives the router its handler, the guard its role, and the OpenAPI document its
+//! operation. The descriptions are in `web/locales/api`.
 
-use std::sync::Arc;
-
-use axum::{
-    Router,
-    routing::{delete, get, post, put},
+use axum::http::Method;
+use horahora_http::{
+    auth::rights::{
+        Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
+        Routes,
+    },
+    oembed::{self, Embedded},
+    services::{memberships::TicketPreview, publishing::NewAudience},
 };
-use horahora_http::state::AppState;
+use horahora_protocol::car::MEDIA_TYPE as CAR;
+use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
     about_pages, account, approvals, audit, car, cleanup, comments, creators, deletion, events, following,
     groups, handover, health, imports, inspect, jobs, library, lists, logs, measures, metrics, node, nodes,
-    openapi, outlook, people, progress, proofs, quiet_hours, replies, reports, requests, safety, search,
-    settings, sharing, sites, tags, tokens, uploads, videos,
+    openapi::{
+        self,
+        operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
+    },
+    outlook, people, progress, proofs, quiet_hours, replies, reports, requests, safety, search, settings,
+    sharing, sites, tags, tokens,
+    types::{
+        Id, Items, Nothing, Page,
+        approvals::{Judged, Queue},
+        bodies,
+        cleanup::{CleanupRules, NewCleanup},
+        groups::{
+            AddedNode, Audit, Brought, GroupState, Has, HolderState, Joined, MadeGroup, MadeTicket, Member,
+            NodeInfo, Nodes, Outlook, Policy, Rules, Waits,
+        },
+        imports::ImportPreview,
+        measures::{Freed, Health, LeftWith, Log, Measures, Replies, Scrubbed, Threshold, Weight, Word},
+        people::{
+            Account, Action, Changed, Export, Followed, House, HousePage, Invitation, List, LoginLink,
+            MadeInvitation, MadeToken, Person, Setting, Shelf, Token,
+        },
+        progress::{KeptPositions, PlaybackReport, Position, Positions},
+        requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest},
+        safety::{ArchiveSafety, Audience, HandoverProgress, PublicContent, Withdrawal, Withdrawn},
+        talk::{AllDanmaku, Comments, Upload, UserReport, Voted},
+        videos::{Creator, Found, Imported, Video, VideoInFull},
+    },
+    uploads, videos,
 };
 
-/// All routes below `/api/v1`, and `/healthz`.
-pub fn all() -> Router<Arc<AppState>> {
-    node_routes().merge(account_routes())
+/// A tag with its operations, and the keys of its title and description in the locale files.
+pub(crate) struct Part {
+    pub(crate) tag: &'static str,
+    pub(crate) title: &'static str,
+    pub(crate) about: &'static str,
+    pub(crate) operations: fn() -> Vec<Op>,
+}
+
+const fn part(
+    tag: &'static str,
+    title: &'static str,
+    about: &'static str,
+    operations: fn() -> Vec<Op>,
+) -> Part {
+    Part { tag, title, about, operations }
+}
+
+/// The tags, in the order in which the web page shows them.
+pub(crate) const PARTS: [Part; 12] = [
+    part("Videos", "api-videos", "api-videos-about", videos),
+    part("Requests", "api-requests", "api-requests-about", requests),
+    part("Approvals and sites", "api-approvals", "api-approvals-about", approvals),
+    part("Talk", "api-talk", "api-talk-about", talk),
+    part("Measures", "api-measures", "api-measures-about", measures),
+    part("Uploads", "api-uploads", "api-uploads-about", uploads),
+    part("Account", "api-account", "api-account-about", account),
+    part("Shelves and lists", "api-shelves", "api-shelves-about", shelves),
+    part("Playback", "api-playback", "api-playback-about", progress),
+    part("House", "api-house", "api-house-about", house),
+    part("Groups", "api-groups", "api-groups-about", groups),
+    part("Node", "api-node", "api-node-about", node),
+];
+
+/// Paths where only admins learn that a route does not exist.
+const ADMIN_PATHS: [&str; 14] = [
+    "/api/v1/archive.car/..",
+    "/api/v1/backup/..",
+    "/api/v1/health/..",
+    "/api/v1/house/..",
+    "/api/v1/imports/..",
+    "/api/v1/invitations/..",
+    "/api/v1/logs/..",
+    "/api/v1/people/..",
+    "/api/v1/rest/..",
+    "/api/v1/restart/..",
+    "/api/v1/scrub/..",
+    "/api/v1/settings/..",
+    "/api/v1/sharing/..",
+    "/api/v1/sites/..",
+];
+
+/// All routes of the OpenAPI document.
+pub fn all() -> Routes {
+    let operations = PARTS.iter().flat_map(|part| (part.operations)());
+    operations
+        .map(|operation| operation.route)
+        .fold(Routes::default(), Routes::merge)
+        .unrouted(&["/healthz", "/api/v1/session"], Anyone, Anyone)
+        .unrouted(&["/api/v1/account/..", "/api/v1/uploads/.."], Viewer, Viewer)
+        .unrouted(&["/api/v1/inspect", "/api/v1/videos/{video}/who"], Trusted, Trusted)
+        .unrouted(&["/api/v1/requests/.."], Watching, Moderator)
+        .unrouted(&["/api/v1/audit", "/api/v1/tags", "/api/v1/reports/.."], Moderator, Moderator)
+        .unrouted(&["/api/v1/uploads/{upload}/verdict"], Moderator, Moderator)
+        .unrouted(&["/api/v1/measures/.."], Moderator, Admin)
+        .unrouted(&ADMIN_PATHS, Admin, Admin)
 }
 
 /// The documentation of the API and the metrics. They pass the same middleware as pages.
-pub fn pages() -> Router<Arc<AppState>> {
-    Router::new().route("/metrics", get(metrics::metrics)).route("/api", get(openapi::page))
+pub fn pages() -> Routes {
+    Routes::default()
+        .get("/api", Watching, openapi::page)
+        .get("/metrics", Machine, metrics::metrics)
+        .unrouted(&["/metrics"], Machine, Machine)
 }
 
-fn node_routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/healthz", get(node::healthz))
-        .route("/api/v1/openapi.json", get(openapi::json))
-        .route("/api/v1/node", get(node::node))
-        .route("/api/v1/requests", get(requests::list).post(requests::submit))
-        .route(
-            "/api/v1/requests/{request}",
-            get(requests::one).post(requests::change).delete(requests::remove),
-        )
-        .route("/api/v1/imports", get(imports::preview).post(imports::import))
-        .route("/api/v1/archive.car", get(car::export).post(car::import))
-        .route("/api/v1/requests/{request}/videos", get(requests::videos))
-        .route("/api/v1/requests/{request}/retry", post(requests::retry))
-        .route("/api/v1/approvals", get(approvals::queue).post(approvals::judge))
-        .route("/api/v1/sites", get(sites::list))
-        .route("/api/v1/sites/{site}/cookies", put(sites::keep_cookies).delete(sites::forget_cookies))
-        .route("/api/v1/sites/{site}/resume", post(sites::resume))
-        .route("/api/v1/sites/{site}/test", post(sites::test))
-        .route("/api/v1/search", get(search::list))
-        .route("/api/v1/inspect", get(inspect::inspect))
-        .route("/api/v1/videos", get(videos::videos))
-        .route("/api/v1/videos/{video}", get(videos::video).delete(deletion::api))
-        .route("/api/v1/videos/{video}/keep", post(videos::keep).delete(videos::let_go))
-        .route("/api/v1/videos/{video}/look", post(videos::look))
-        .route("/api/v1/videos/{video}/redo", post(videos::redo))
-        .route("/api/v1/logs", get(logs::list))
-        .route("/api/v1/health", get(health::api))
-        .route("/api/v1/backup", get(health::download).post(health::leave))
-        .route("/api/v1/rest", get(quiet_hours::show).post(quiet_hours::begin).delete(quiet_hours::end))
-        .route("/api/v1/scrub", get(health::scrub).post(health::scrub_now))
-        .route("/api/v1/tags", post(tags::correct))
-        .route("/api/v1/measures", get(measures::list).post(measures::decide))
-        .route("/api/v1/measures/threshold", put(measures::threshold))
-        .route("/api/v1/measures/lists/{node}", get(measures::words).put(measures::weigh))
-        .route("/api/v1/videos/{video}/replies", get(replies::list))
-        .route("/api/v1/videos/{video}/hidden", post(measures::hide).delete(measures::show))
-        .route("/api/v1/videos/{video}/reports", post(reports::report))
-        .route("/api/v1/reports", get(reports::list))
-        .route("/api/v1/reports/{report}", post(reports::answer))
-        .route(
-            "/api/v1/uploads",
-            get(uploads::list).post(uploads::begin).options(uploads::supported_versions),
-        )
-        .route(
-            "/api/v1/uploads/{upload}",
-            get(uploads::one)
-                .head(uploads::head)
-                .post(uploads::post)
-                .patch(uploads::append)
-                .delete(uploads::remove),
-        )
-        .route("/api/v1/uploads/{upload}/file", get(uploads::file))
-        .route("/api/v1/uploads/{upload}/thumbnail", put(uploads::thumbnail))
-        .route("/api/v1/uploads/{upload}/verdict", post(uploads::judge))
-        .route("/api/v1/lists/{list}", get(lists::one).post(lists::api_change).delete(lists::remove))
-        .route("/api/v1/audit", get(audit::list))
-        .route("/api/v1/videos/{video}/comments", get(comments::comments).post(comments::comment))
-        .route("/api/v1/videos/{video}/danmaku", get(comments::danmaku).post(comments::add_danmaku))
-        .route("/api/v1/videos/{video}/vote", post(comments::vote))
-        .route("/api/v1/videos/{video}/view", post(comments::view))
-        .route("/api/v1/comments/{act}", delete(comments::remove_comment))
-        .route("/api/v1/creators/{site}/{id}", get(creators::one))
-        .route("/api/v1/nodes", get(nodes::list).post(nodes::add))
-        .route("/api/v1/nodes/{node}", delete(nodes::forget))
-        .route("/api/v1/videos/{video}/who", get(groups::who))
-        .route("/api/v1/videos/{video}/holders", get(proofs::holders))
-        .route("/api/v1/nodes/{node}/audit", post(proofs::audit))
-        .merge(group_routes())
-        .route("/api/v1/jobs", get(jobs::jobs))
-        .route("/api/v1/verify", post(node::verify))
-        .route("/api/v1/people", get(people::list).post(account::api_sign_up))
-        .route("/api/v1/people/{person}", post(people::rule).delete(people::remove))
-        .route("/api/v1/invitations", get(people::invitations).post(people::invite))
-        .route("/api/v1/pages/{page}", get(about_pages::one).put(about_pages::set))
-        .route("/api/v1/settings", get(settings::list).post(settings::set))
-        .route("/api/v1/settings/cleanup", get(cleanup::show).post(cleanup::set))
-        .route("/api/v1/restart", post(settings::restart))
-        .route("/api/v1/house", get(people::house).post(people::set_house))
-        .route("/api/v1/login-links", post(account::login_link))
-        .route("/api/v1/events", get(events::events))
+/// Errors of a URL that cannot be archived.
+const LINK_ERRORS: &str =
+    "not-a-url, several-links, url-too-long, unsupported-scheme, credentials-in-url, private-address";
+
+/// Requests to archive videos.
+fn requests() -> Vec<Op> {
+    let mut all = vec![
+        get("/api/v1/requests", Watching, requests::list).paged().gives::<Page<Request>>(200),
+        post("/api/v1/requests", Trusted, requests::submit)
+            .looks_into::<bodies::NewRequest>()
+            .gives::<Id>(202)
+            .fails(400, LINK_ERRORS)
+            .fails(400, "missing-url, bad-option")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group"),
+        get("/api/v1/requests/{request}", Watching, requests::one).gives::<Request>(200),
+        post("/api/v1/requests/{request}", Moderator, requests::change)
+            .looks_into::<bodies::RequestChange>()
+            .gives::<Request>(200)
+            .fails(400, "bad-stand, bad-option")
+            .fails(403, "not-a-member"),
+        delete("/api/v1/requests/{request}", Moderator, requests::remove)
+            .gives::<Nothing>(200)
+            .fails(403, "not-a-member"),
+        get("/api/v1/requests/{request}/videos", Watching, requests::videos)
+            .paged()
+            .gives::<Page<RequestedVideo>>(200),
+        post("/api/v1/requests/{request}/retry", Moderator, requests::retry).gives::<Request>(202),
+    ];
+    all.extend(imports());
+    all
 }
 
-fn group_routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/api/v1/groups", get(groups::list).post(groups::create))
-        .route("/api/v1/groups/join", post(groups::join))
-        .route("/api/v1/groups/{group}", delete(groups::forget))
-        .route("/api/v1/groups/{group}/members", get(groups::members))
-        .route("/api/v1/groups/{group}/members/{node}", post(groups::rule).delete(handover::remove))
-        .route("/api/v1/groups/{group}/members/{node}/handover", get(handover::show).delete(handover::cancel))
-        .route("/api/v1/groups/preview", post(groups::preview))
-        .route("/api/v1/safety", get(safety::api))
-        .route("/api/v1/sharing", get(sharing::show))
-        .route("/api/v1/sharing/withdraw", post(sharing::withdraw))
-        .route("/api/v1/videos/{video}/visibility", post(sharing::set))
-        .route("/api/v1/groups/{group}/invites", post(groups::invite))
-        .route("/api/v1/groups/{group}/bring", post(groups::bring))
-        .route("/api/v1/groups/{group}/leave", post(handover::leave))
-        .route("/api/v1/groups/{group}/policy", get(groups::policy).post(groups::set_policy))
-        .route("/api/v1/groups/{group}/outlook", get(outlook::api))
-        .route("/api/v1/groups/{group}/rules", get(approvals::rules).post(approvals::set_rules))
+/// Imports, exports and information about URLs.
+fn imports() -> Vec<Op> {
+    vec![
+        get("/api/v1/imports", Admin, imports::preview)
+            .asks("dir", text())
+            .query("group", text())
+            .gives::<ImportPreview>(200)
+            .fails(400, "no-such-folder")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group")
+            .fails(502, "site-failed"),
+        post("/api/v1/imports", Admin, imports::import)
+            .looks_into::<bodies::Import>()
+            .gives::<Id>(202)
+            .fails(400, "no-such-folder")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group"),
+        get("/api/v1/archive.car", Admin, car::export)
+            .query("q", text())
+            .gives_a(200, CAR, bytes())
+            .fails(400, "bad-search"),
+        post("/api/v1/archive.car", Admin, car::import)
+            .query("group", text())
+            .body(CAR, bytes())
+            .gives::<Imported>(200)
+            .fails(400, "bad-car, bad-request")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group"),
+        // Not for visitors, because it starts a process.
+        get("/api/v1/inspect", Trusted, inspect::inspect)
+            .asks("url", text())
+            .query("offline", switch())
+            .gives::<Inspected>(200)
+            .fails(400, LINK_ERRORS)
+            .fails(400, "bad-request")
+            .fails(502, "site-failed")
+            .fails(503, "tools-not-ready"),
+    ]
 }
 
-fn account_routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/api/v1/session", post(account::api_log_in))
-        .route("/api/v1/account", get(account::mine).delete(account::remove))
-        .route("/api/v1/account/password", post(account::api_password))
-        .route("/api/v1/account/export", get(account::export))
-        .route("/api/v1/account/favourites", get(library::favourites))
-        .route(
-            "/api/v1/account/favourites/{video}",
-            put(library::keep_favourite).delete(library::drop_favourite),
-        )
-        .route(
-            "/api/v1/account/following",
-            get(following::list).post(following::follow).delete(following::unfollow),
-        )
-        .route("/api/v1/account/following/videos", get(following::videos))
-        .route("/api/v1/account/lists", get(lists::mine).post(lists::api_make))
-        .route("/api/v1/account/reports", get(reports::mine))
-        .route("/api/v1/account/tokens", get(tokens::list).post(tokens::make))
-        .route("/api/v1/account/tokens/{token}", delete(tokens::end))
-        .route(
-            "/api/v1/account/history",
-            get(library::history).post(library::rest).delete(library::clear_history),
-        )
-        .route("/api/v1/account/history/{video}", delete(library::forget))
-        .route("/api/v1/account/later", get(library::later))
-        .route("/api/v1/account/later/{video}", put(library::keep_for_later).delete(library::drop_later))
-        .route(
-            "/api/v1/account/progress",
-            get(progress::list).put(progress::take_over).delete(progress::forget_all),
-        )
-        .route(
-            "/api/v1/account/progress/{video}",
-            get(progress::one).put(progress::report).delete(progress::forget),
-        )
-        .route("/api/v1/account/session", delete(account::api_log_out))
-        .route("/api/v1/account/sessions/{session}", delete(account::end_session))
+/// Approval of videos, and source sites.
+fn approvals() -> Vec<Op> {
+    vec![
+        get("/api/v1/approvals", Moderator, approvals::queue)
+            .query("group", text())
+            .query("category", text())
+            .query("q", text())
+            .query("limit", number(1, Some(1_000)))
+            .query("step", one_of(&["fetch", "show"]))
+            .gives::<Queue>(200)
+            .fails(400, "bad-request, bad-verdict")
+            .fails(404, "unknown-group"),
+        post("/api/v1/approvals", Moderator, approvals::judge)
+            .looks_into::<bodies::Judgement>()
+            .gives::<Judged>(200)
+            .fails(400, "bad-verdict")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group"),
+        get("/api/v1/sites", Admin, sites::list).gives::<Items<Site>>(200),
+        put("/api/v1/sites/{site}/cookies", Admin, sites::keep_cookies)
+            .looks_into::<bodies::Cookies>()
+            .done()
+            .fails(400, "bad-site, bad-cookies"),
+        delete("/api/v1/sites/{site}/cookies", Admin, sites::forget_cookies).done().fails(400, "bad-site"),
+        post("/api/v1/sites/{site}/resume", Admin, sites::resume).done(),
+        post("/api/v1/sites/{site}/test", Admin, sites::test).gives::<SiteTest>(200).fails(400, "bad-site"),
+    ]
+}
+
+/// Videos and search.
+fn videos() -> Vec<Op> {
+    let mut all = vec![
+        get("/api/v1/videos", Watching, videos::videos)
+            .paged()
+            .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
+            .fails(400, "bad-safety")
+            .gives::<Page<Video>>(200),
+        get("/api/v1/search", Watching, search::list)
+            .query("q", text())
+            .query("site", text())
+            .query("by", text())
+            .query("group", text())
+            .query("length", one_of(&["any", "short", "middle", "long"]))
+            .query("from", number(1970, Some(9999)))
+            .query("to", number(1970, Some(9999)))
+            .query("gone", one_of(&["0", "1"]))
+            .query(
+                "sort",
+                one_of(&["relevance", "added", "newest", "oldest", "longest", "shortest", "views", "rating"]),
+            )
+            .query("page", number(1, None))
+            .query("limit", number(1, Some(200)))
+            .gives::<Found>(200)
+            .fails(400, "bad-search"),
+        get("/api/v1/videos/{video}", Watching, videos::video).gives::<VideoInFull>(200),
+        delete("/api/v1/videos/{video}", Admin, deletion::api)
+            .takes::<bodies::Deletion>()
+            .gives::<Freed>(200)
+            .fails(400, "reason-needed")
+            .fails(409, "last-copy, video-wanted, busy"),
+    ];
+    all.extend(copies());
+    all
+}
+
+/// Copies and renewal of a video, its creator, and embedding.
+fn copies() -> Vec<Op> {
+    vec![
+        post("/api/v1/videos/{video}/keep", Admin, videos::keep).gives::<Id>(202),
+        delete("/api/v1/videos/{video}/keep", Admin, videos::let_go).gives::<Id>(200),
+        post("/api/v1/videos/{video}/look", Moderator, videos::look)
+            .gives::<Id>(202)
+            .fails(409, "not-captured-here"),
+        post("/api/v1/videos/{video}/redo", Admin, videos::redo)
+            .gives::<Id>(202)
+            .fails(409, "not-captured-here"),
+        get("/api/v1/videos/{video}/holders", Watching, proofs::holders).gives_list::<HolderState>(),
+        // Not for visitors, because it contacts all other nodes.
+        get("/api/v1/videos/{video}/who", Trusted, groups::who)
+            .gives_list::<Has>()
+            .fails(400, "bad-video-id"),
+        get("/api/v1/creators/{site}/{id}", Watching, creators::one)
+            .paged()
+            .gives::<Creator>(200)
+            .fails(404, "unknown-creator"),
+        get("/oembed", Watching, oembed::oembed)
+            .asks("url", text())
+            .query("format", text())
+            .query("maxwidth", number(0, Some(u32::MAX)))
+            .query("maxheight", number(0, Some(u32::MAX)))
+            .gives::<Embedded>(200)
+            .fails(400, "bad-request")
+            .fails(404, "unknown-video")
+            .fails(501, "json-only"),
+    ]
+}
+
+/// Comments, danmaku, votes and reports.
+fn talk() -> Vec<Op> {
+    vec![
+        get("/api/v1/videos/{video}/comments", Watching, comments::comments).gives::<Comments>(200),
+        post("/api/v1/videos/{video}/comments", Viewer, comments::comment)
+            .takes::<bodies::NewComment>()
+            .gives::<Id>(201)
+            .fails(400, "bad-text")
+            .fails(403, "account-needed, not-a-member")
+            .fails(404, "unknown-act")
+            .fails(429, "too-much"),
+        delete("/api/v1/comments/{act}", Viewer, comments::remove_comment)
+            .takes::<bodies::Reason>()
+            .done()
+            .fails(400, "bad-text")
+            .fails(403, "account-needed, not-allowed, not-a-member")
+            .fails(404, "unknown-act, unknown-video")
+            .fails(429, "too-much"),
+        get("/api/v1/videos/{video}/danmaku", Watching, comments::danmaku).gives::<AllDanmaku>(200),
+        post("/api/v1/videos/{video}/danmaku", Viewer, comments::add_danmaku)
+            .takes::<bodies::NewDanmaku>()
+            .gives::<Id>(201)
+            .fails(400, "bad-text")
+            .fails(403, "account-needed, not-a-member")
+            .fails(429, "too-much"),
+        post("/api/v1/videos/{video}/vote", Viewer, comments::vote)
+            .takes::<bodies::NewVote>()
+            .gives::<Voted>(200)
+            .fails(403, "account-needed, not-a-member")
+            .fails(429, "too-much"),
+        post("/api/v1/videos/{video}/view", Watching, comments::view).done(),
+        post("/api/v1/videos/{video}/reports", Viewer, reports::report)
+            .takes::<bodies::NewReport>()
+            .gives::<Id>(201)
+            .fails(400, "bad-report")
+            .fails(403, "account-needed")
+            .fails(404, "unknown-act")
+            .fails(429, "too-much"),
+        post("/api/v1/videos/{video}/hidden", Moderator, measures::hide)
+            .takes::<bodies::Hide>()
+            .done()
+            .fails(400, "reason-needed"),
+        delete("/api/v1/videos/{video}/hidden", Moderator, measures::show).done(),
+        get("/api/v1/reports", Moderator, reports::list)
+            .query("state", one_of(&["open", "answered"]))
+            .gives::<Items<UserReport>>(200)
+            .fails(400, "bad-option, bad-request"),
+        post("/api/v1/reports/{report}", Moderator, reports::answer)
+            .takes::<bodies::Answered>()
+            .gives::<UserReport>(200)
+            .fails(400, "bad-report"),
+        get("/api/v1/audit", Moderator, audit::list).paged().gives::<Page<Action>>(200),
+    ]
+}
+
+/// Moderation measures, health and logs.
+fn measures() -> Vec<Op> {
+    vec![
+        get("/api/v1/measures", Moderator, measures::list).gives::<Measures>(200),
+        post("/api/v1/measures", Moderator, measures::decide)
+            .takes::<bodies::NewMeasure>()
+            .done()
+            .fails(400, "bad-change, reason-needed, bad-video-id, bad-creator, bad-node-id")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-video")
+            .fails(409, "myself"),
+        post("/api/v1/tags", Moderator, tags::correct)
+            .takes::<bodies::Corrected>()
+            .done()
+            .fails(400, "bad-choice, reason-needed")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-video"),
+        get("/api/v1/measures/lists/{node}", Moderator, measures::words)
+            .gives::<Items<Word>>(200)
+            .fails(400, "bad-node-id"),
+        put("/api/v1/measures/lists/{node}", Admin, measures::weigh)
+            .takes::<Weight>()
+            .done()
+            .fails(400, "bad-node-id, bad-weight")
+            .fails(409, "myself"),
+        put("/api/v1/measures/threshold", Admin, measures::threshold)
+            .takes::<Threshold>()
+            .done()
+            .fails(400, "bad-weight"),
+        get("/api/v1/videos/{video}/replies", Watching, replies::list)
+            .gives::<Replies>(200)
+            .fails(404, "unknown-blob"),
+        get("/api/v1/health", Admin, health::api).gives::<Health>(200),
+        get("/api/v1/backup", Admin, health::download)
+            .gives_a(200, "application/gzip", bytes())
+            .fails(403, "session-needed"),
+        get("/api/v1/logs", Admin, logs::list)
+            .query("level", one_of(&["error", "warn", "info", "debug", "trace"]))
+            .query("q", text())
+            .query("before", number(0, None))
+            .gives::<Log>(200)
+            .fails(400, "bad-level, bad-request"),
+    ]
+}
+
+/// The user's own account.
+fn account() -> Vec<Op> {
+    vec![
+        post("/api/v1/session", Anyone, account::api_log_in)
+            .takes::<bodies::Credentials>()
+            .gives::<Person>(200)
+            .fails(401, "wrong-password")
+            .fails(429, "too-many-tries"),
+        post("/api/v1/people", Anyone, account::api_sign_up)
+            .takes::<bodies::NewPerson>()
+            .gives::<Person>(201)
+            .fails(400, "bad-person-name, bad-password, bad-account")
+            .fails(403, "not-taken-in")
+            .fails(409, "name-taken, account-here"),
+        get("/api/v1/account", Viewer, account::mine).gives::<Account>(200),
+        delete("/api/v1/account", Viewer, account::remove)
+            .takes::<bodies::Password>()
+            .done()
+            .fails(401, "wrong-password")
+            .fails(409, "last-admin")
+            .fails(429, "too-many-tries"),
+        post("/api/v1/account/password", Viewer, account::api_password)
+            .takes::<bodies::Passwords>()
+            .done()
+            .fails(400, "bad-password")
+            .fails(401, "wrong-password")
+            .fails(429, "too-many-tries"),
+        get("/api/v1/account/export", Viewer, account::export)
+            .gives::<Export>(200)
+            .fails(403, "session-needed"),
+        delete("/api/v1/account/session", Viewer, account::api_log_out).done(),
+        delete("/api/v1/account/sessions/{session}", Viewer, account::end_session)
+            .done()
+            .fails(404, "unknown-person"),
+        get("/api/v1/account/tokens", Viewer, tokens::list)
+            .gives::<Items<Token>>(200)
+            .fails(403, "session-needed"),
+        post("/api/v1/account/tokens", Viewer, tokens::make)
+            .takes::<bodies::NewToken>()
+            .gives::<MadeToken>(201)
+            .fails(400, "bad-token")
+            .fails(403, "session-needed")
+            .fails(409, "shelf-full"),
+        delete("/api/v1/account/tokens/{token}", Viewer, tokens::end).done().fails(403, "session-needed"),
+        get("/api/v1/account/reports", Viewer, reports::mine).gives::<Items<UserReport>>(200),
+    ]
+}
+
+/// Favourites, watch history, followed searches and lists.
+fn shelves() -> Vec<Op> {
+    let from = || number(0, None);
+    vec![
+        get("/api/v1/account/favourites", Viewer, library::favourites)
+            .query("from", from())
+            .gives::<Shelf>(200)
+            .fails(400, "bad-request"),
+        put("/api/v1/account/favourites/{video}", Viewer, library::keep_favourite)
+            .done()
+            .fails(409, "shelf-full"),
+        delete("/api/v1/account/favourites/{video}", Viewer, library::drop_favourite).done(),
+        get("/api/v1/account/history", Viewer, library::history)
+            .query("from", from())
+            .gives::<Shelf>(200)
+            .fails(400, "bad-request"),
+        post("/api/v1/account/history", Viewer, library::rest).takes::<bodies::Rest>().done(),
+        delete("/api/v1/account/history", Viewer, library::clear_history).done(),
+        delete("/api/v1/account/history/{video}", Viewer, library::forget).done(),
+        get("/api/v1/account/following", Viewer, following::list).gives::<Items<Followed>>(200),
+        post("/api/v1/account/following", Viewer, following::follow)
+            .takes::<bodies::Search>()
+            .done()
+            .fails(400, "bad-search")
+            .fails(409, "shelf-full"),
+        delete("/api/v1/account/following", Viewer, following::unfollow)
+            .takes::<bodies::Search>()
+            .done()
+            .fails(400, "bad-search"),
+        get("/api/v1/account/following/videos", Viewer, following::videos).gives::<Items<Video>>(200),
+        get("/api/v1/account/lists", Viewer, lists::mine).gives::<Items<List>>(200),
+        post("/api/v1/account/lists", Viewer, lists::api_make)
+            .takes::<bodies::NewList>()
+            .gives::<List>(201)
+            .fails(400, "bad-list-name, unknown-video")
+            .fails(409, "shelf-full"),
+        get("/api/v1/lists/{list}", Watching, lists::one).gives::<List>(200),
+        post("/api/v1/lists/{list}", Viewer, lists::api_change)
+            .takes::<bodies::NewList>()
+            .gives::<List>(200)
+            .fails(400, "bad-list-name, unknown-video")
+            .fails(403, "account-needed")
+            .fails(409, "shelf-full"),
+        delete("/api/v1/lists/{list}", Viewer, lists::remove).done().fails(403, "account-needed"),
+    ]
+}
+
+/// File uploads with the protocol tus 1.0.0.
+fn uploads() -> Vec<Op> {
+    let piece = "application/offset+octet-stream";
+    let version = || one_of(&["1.0.0"]);
+    let spoken = ("Tus-Resumable", version());
+    let offset = ("Upload-Offset", number(0, None));
+    let length = ("Upload-Length", number(0, None));
+    let end = ("Upload-Expires", text());
+    let mut all = vec![
+        get("/api/v1/uploads", Viewer, uploads::list)
+            .query("of", one_of(&["waiting"]))
+            .gives::<Items<Upload>>(200)
+            .fails(400, "bad-option, bad-request"),
+        post("/api/v1/uploads", Viewer, uploads::begin)
+            .reads("Tus-Resumable", version())
+            .needs("Upload-Length", number(0, None))
+            .reads("Upload-Metadata", text())
+            .may_take(piece, bytes())
+            .tells(201, &[spoken.clone(), offset.clone(), end.clone(), ("Location", text())])
+            .fails(400, "bad-number, bad-metadata, bad-file, file-beside-video, empty-file, bad-words")
+            .fails(403, "uploads-closed, too-many-uploads")
+            .fails(404, "unknown-group")
+            .fails(409, "wrong-offset, upload-settled")
+            .fails(412, "other-version")
+            .fails(413, "too-large")
+            .fails(423, "upload-busy"),
+        Op::new(Method::OPTIONS, "/api/v1/uploads", Viewer, uploads::supported_versions).tells(
+            204,
+            &[
+                spoken.clone(),
+                ("Tus-Version", text()),
+                ("Tus-Extension", text()),
+                ("Tus-Max-Size", number(0, None)),
+            ],
+        ),
+        Op::new(Method::HEAD, "/api/v1/uploads/{upload}", Viewer, uploads::head)
+            .tells(200, &[spoken.clone(), offset.clone(), length, end.clone(), ("Upload-Metadata", text())])
+            .fails(412, "other-version"),
+        Op::new(Method::PATCH, "/api/v1/uploads/{upload}", Viewer, uploads::append)
+            .reads("Tus-Resumable", version())
+            .needs("Upload-Offset", number(0, None))
+            .body(piece, bytes())
+            .tells(204, &[spoken.clone(), offset, end])
+            .fails(400, "bad-number, bad-words")
+            .fails(409, "wrong-offset, upload-cut, upload-settled")
+            .fails(412, "other-version")
+            .fails(413, "too-large")
+            .fails(415, "piece-needed")
+            .fails(423, "upload-busy"),
+        delete("/api/v1/uploads/{upload}", Viewer, uploads::remove)
+            .tells(204, &[spoken])
+            .fails(409, "upload-settled")
+            .fails(412, "other-version")
+            .fails(423, "upload-busy"),
+    ];
+    all.extend(uploaded_files());
+    all
+}
+
+/// Details, content, thumbnail and approval of an upload.
+fn uploaded_files() -> Vec<Op> {
+    vec![
+        get("/api/v1/uploads/{upload}", Viewer, uploads::one).gives::<Upload>(200),
+        post("/api/v1/uploads/{upload}", Viewer, uploads::post)
+            .takes::<bodies::UploadWords>()
+            .gives::<Upload>(200)
+            .fails(400, "bad-words")
+            .fails(404, "unknown-group")
+            .fails(409, "upload-settled")
+            .fails(415, "json-needed"),
+        get("/api/v1/uploads/{upload}/file", Viewer, uploads::file)
+            .gives_a(200, "*/*", bytes())
+            .gives_a(206, "*/*", bytes())
+            .tells(416, &[("Content-Range", text())]),
+        put("/api/v1/uploads/{upload}/thumbnail", Viewer, uploads::thumbnail)
+            .body("image/jpeg", bytes())
+            .body("image/png", bytes())
+            .body("image/webp", bytes())
+            .done()
+            .fails(400, "bad-picture")
+            .fails(409, "upload-settled"),
+        post("/api/v1/uploads/{upload}/verdict", Moderator, uploads::judge)
+            .takes::<bodies::UploadVerdict>()
+            .gives::<Upload>(200)
+            .fails(400, "reason-needed")
+            .fails(409, "upload-settled")
+            .fails(415, "json-needed"),
+    ]
+}
+
+/// Accounts of all users, access, and settings.
+fn house() -> Vec<Op> {
+    vec![
+        get("/api/v1/people", Admin, people::list).gives::<Items<Person>>(200),
+        post("/api/v1/people/{person}", Admin, people::rule)
+            .takes::<bodies::PersonChange>()
+            .gives::<Person>(200)
+            .fails(400, "bad-rank, bad-password")
+            .fails(409, "last-admin"),
+        delete("/api/v1/people/{person}", Admin, people::remove).done().fails(409, "last-admin"),
+        get("/api/v1/invitations", Admin, people::invitations).gives::<Items<Invitation>>(200),
+        post("/api/v1/invitations", Admin, people::invite)
+            .takes::<bodies::NewInvitation>()
+            .gives::<MadeInvitation>(201)
+            .fails(400, "bad-rank, bad-invitation"),
+        get("/api/v1/house", Admin, people::house).gives::<House>(200),
+        post("/api/v1/house", Admin, people::set_house).takes::<bodies::NewHouse>().gives::<House>(200),
+        post("/api/v1/login-links", Admin, account::login_link).gives::<LoginLink>(200),
+        get("/api/v1/pages/{page}", Anyone, about_pages::one)
+            .gives::<HousePage>(200)
+            .fails(404, "unknown-path"),
+        put("/api/v1/pages/{page}", Admin, about_pages::set)
+            .takes::<bodies::NewPage>()
+            .done()
+            .fails(400, "bad-text")
+            .fails(404, "unknown-path"),
+        get("/api/v1/settings", Admin, settings::list).gives::<Items<Setting>>(200),
+        post("/api/v1/settings", Admin, settings::set)
+            .takes::<bodies::NewSettings>()
+            .gives::<Changed>(200)
+            .fails(400, "bad-setting"),
+        get("/api/v1/settings/cleanup", Admin, cleanup::show).gives::<CleanupRules>(200),
+        post("/api/v1/settings/cleanup", Admin, cleanup::set)
+            .takes::<NewCleanup>()
+            .gives::<CleanupRules>(200)
+            .fails(400, "bad-change"),
+        post("/api/v1/restart", Admin, settings::restart).gives::<Nothing>(202),
+    ]
+}
+
+/// This node.
+fn node() -> Vec<Op> {
+    vec![
+        get("/api/v1/node", Watching, node::node).gives::<NodeInfo>(200),
+        get("/healthz", Anyone, node::healthz).answers_with(
+            200,
+            ResponseBuilder::new()
+                .content("text/plain", Content::new(Some(text())))
+                .header("X-Horahora-Life", HeaderBuilder::new().schema(Some(text())).build())
+                .build(),
+        ),
+        get("/api/v1/jobs", Watching, jobs::jobs).gives::<Items<Job>>(200),
+        post("/api/v1/backup", Admin, health::leave).gives::<LeftWith>(200).fails(409, "no-keeper"),
+        get("/api/v1/rest", Admin, quiet_hours::show).gives::<Rests>(200),
+        post("/api/v1/rest", Admin, quiet_hours::begin)
+            .takes::<bodies::Pause>()
+            .gives::<Rests>(200)
+            .fails(400, "bad-change"),
+        delete("/api/v1/rest", Admin, quiet_hours::end).without_body().gives::<Rests>(200),
+        get("/api/v1/scrub", Admin, health::scrub).gives::<Scrubbed>(200),
+        post("/api/v1/scrub", Admin, health::scrub_now).gives::<Scrubbed>(202),
+        post("/api/v1/verify", Admin, node::verify)
+            .looks_into::<bodies::Verified>()
+            .gives::<Report>(200)
+            .fails(400, "bad-video-id"),
+        get("/api/v1/events", Watching, events::events).gives_a(200, "text/event-stream", text()),
+        get("/api/v1/openapi.json", Watching, openapi::json).gives::<Nothing>(200),
+    ]
+}
+
+/// Playback positions, watched marks, and videos to watch later.
+fn progress() -> Vec<Op> {
+    let from = || number(0, None);
+    vec![
+        get("/api/v1/account/later", Viewer, library::later)
+            .query("from", from())
+            .gives::<Shelf>(200)
+            .fails(400, "bad-request"),
+        put("/api/v1/account/later/{video}", Viewer, library::keep_for_later).done().fails(409, "shelf-full"),
+        delete("/api/v1/account/later/{video}", Viewer, library::drop_later).done(),
+        get("/api/v1/account/progress", Viewer, progress::list)
+            .query("from", from())
+            .gives::<Positions>(200)
+            .fails(400, "bad-request"),
+        put("/api/v1/account/progress", Viewer, progress::take_over)
+            .takes::<KeptPositions>()
+            .done()
+            .fails(409, "history-paused"),
+        delete("/api/v1/account/progress", Viewer, progress::forget_all).done(),
+        get("/api/v1/account/progress/{video}", Viewer, progress::one).gives::<Position>(200),
+        put("/api/v1/account/progress/{video}", Viewer, progress::report)
+            .takes::<PlaybackReport>()
+            .gives::<Position>(200)
+            .fails(409, "history-paused"),
+        delete("/api/v1/account/progress/{video}", Viewer, progress::forget).done(),
+    ]
+}
+
+/// Other nodes and groups.
+fn groups() -> Vec<Op> {
+    let mut all = vec![
+        get("/api/v1/nodes", Watching, nodes::list).gives::<Nodes>(200),
+        post("/api/v1/nodes", Admin, nodes::add)
+            .looks_into::<bodies::NewNode>()
+            .gives::<AddedNode>(202)
+            .fails(400, "bad-address"),
+        delete("/api/v1/nodes/{node}", Admin, nodes::forget).gives::<Nothing>(200).fails(404, "unknown-node"),
+        post("/api/v1/nodes/{node}/audit", Admin, proofs::audit)
+            .gives::<Audit>(200)
+            .fails(404, "unknown-node")
+            .fails(409, "nothing-to-prove"),
+        get("/api/v1/groups", Watching, groups::list).gives_list::<GroupState>(),
+        post("/api/v1/groups", Admin, groups::create)
+            .looks_into::<bodies::NewGroup>()
+            .gives::<MadeGroup>(201)
+            .fails(400, "bad-name, bad-rules, too-many-groups"),
+        post("/api/v1/groups/join", Admin, groups::join)
+            .looks_into::<bodies::Ticket>()
+            .gives::<Joined>(200)
+            .gives::<Waits>(202)
+            .fails(400, "bad-ticket, too-many-groups")
+            .fails(409, "ticket-expired, ticket-refused"),
+        post("/api/v1/groups/preview", Admin, groups::preview)
+            .looks_into::<bodies::Ticket>()
+            .gives::<TicketPreview>(200)
+            .fails(400, "bad-ticket")
+            .fails(409, "ticket-expired"),
+        delete("/api/v1/groups/{group}", Admin, groups::forget)
+            .gives::<Nothing>(200)
+            .fails(409, "still-a-member"),
+    ];
+    all.extend(one_group());
+    all.extend(safety_and_sharing());
+    all
+}
+
+/// Members, tickets and rules of one group.
+fn one_group() -> Vec<Op> {
+    vec![
+        get("/api/v1/groups/{group}/members", Watching, groups::members).gives_list::<Member>(),
+        post("/api/v1/groups/{group}/members/{node}", Admin, groups::rule)
+            .looks_into::<bodies::NewRole>()
+            .gives::<Nothing>(200)
+            .fails(400, "bad-role, bad-node-id")
+            .fails(403, "not-allowed"),
+        delete("/api/v1/groups/{group}/members/{node}", Admin, handover::remove)
+            .query("force", switch())
+            .query("wait_s", number(0, Some(3600)))
+            .gives::<HandoverProgress>(202)
+            .fails(409, "handover-failed")
+            .gives::<Nothing>(200)
+            .fails(400, "bad-node-id")
+            .fails(403, "not-allowed"),
+        post("/api/v1/groups/{group}/invites", Admin, groups::invite)
+            .looks_into::<bodies::NewTicket>()
+            .gives::<MadeTicket>(201)
+            .fails(400, "bad-invitation")
+            .fails(403, "not-allowed"),
+        post("/api/v1/groups/{group}/bring", Admin, groups::bring)
+            .query("keep_public", switch())
+            .gives::<Brought>(202)
+            .fails(403, "not-allowed"),
+        post("/api/v1/groups/{group}/leave", Admin, handover::leave)
+            .query("force", switch())
+            .query("wait_s", number(0, Some(3600)))
+            .gives::<HandoverProgress>(202)
+            .fails(409, "handover-failed")
+            .gives::<Nothing>(200)
+            .fails(403, "not-allowed"),
+        get("/api/v1/groups/{group}/policy", Watching, groups::policy).gives::<Policy>(200),
+        post("/api/v1/groups/{group}/policy", Admin, groups::set_policy)
+            .looks_into::<Policy>()
+            .gives::<Policy>(200)
+            .fails(400, "bad-policy")
+            .fails(403, "not-allowed"),
+        get("/api/v1/groups/{group}/outlook", Watching, outlook::api)
+            .asks("copies", number(0, None))
+            .gives::<Outlook>(200)
+            .fails(403, "not-a-member"),
+        get("/api/v1/groups/{group}/rules", Watching, approvals::rules).gives::<Rules>(200),
+        post("/api/v1/groups/{group}/rules", Admin, approvals::set_rules)
+            .looks_into::<bodies::NewRules>()
+            .gives::<Rules>(200)
+            .fails(400, "bad-rules")
+            .fails(403, "not-allowed"),
+    ]
+}
+
+fn safety_and_sharing() -> Vec<Op> {
+    vec![
+        get("/api/v1/groups/{group}/members/{node}/handover", Admin, handover::show)
+            .gives::<HandoverProgress>(200)
+            .fails(400, "bad-node-id"),
+        delete("/api/v1/groups/{group}/members/{node}/handover", Admin, handover::cancel)
+            .gives::<Nothing>(200)
+            .fails(400, "bad-node-id"),
+        get("/api/v1/safety", Trusted, safety::api).gives::<ArchiveSafety>(200),
+        get("/api/v1/sharing", Admin, sharing::show).gives::<PublicContent>(200),
+        post("/api/v1/sharing/withdraw", Admin, sharing::withdraw)
+            .takes::<Withdrawal>()
+            .gives::<Withdrawn>(200),
+        post("/api/v1/videos/{video}/visibility", Admin, sharing::set)
+            .takes::<NewAudience>()
+            .gives::<Audience>(200)
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group")
+            .fails(409, "not-captured-here"),
+    ]
 }

@@ -1,5 +1,5 @@
 //! Response bodies of the API. Each is one type, from which both the JSON and the OpenAPI document are made. Request bodies are
-//! in `asked`. The descriptions of types and fields are in `web/locales/api`.
+//! in `bodies`. The descriptions of types and fields are in `web/locales/api`.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use utoipa::{
 };
 
 pub(crate) mod approvals;
-pub(crate) mod asked;
+pub(crate) mod bodies;
 pub(crate) mod cleanup;
 pub(crate) mod groups;
 pub(crate) mod imports;

@@ -1,7 +1,26 @@
-//! The response of oEmbed, which other sites use to embed a video.
+//! oEmbed (oembed.com 1.0), which other sites use to embed a video.
 
-use serde::Serialize;
+use std::time::Duration;
+
+use axum::{
+    Json,
+    extract::{Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_storage::tables::VideoRow;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::{
+    auth::client::base,
+    error::ApiError,
+    state::{AppState, Shared, viewer::CurrentViewer},
+};
+
+/// Default size of the embedded player, in pixels.
+pub const SIZE: (u32, u32) = (640, 360);
+/// Maximum time to wait for a thumbnail that is on another node.
+const POSTER_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Embedded {
@@ -17,4 +36,75 @@ pub struct Embedded {
     pub width: u32,
     pub height: u32,
     pub html: String,
+}
+
+#[derive(Debug, Deserialize)]
+pub struct OembedQuery {
+    url: String,
+    format: Option<String>,
+    maxwidth: Option<u32>,
+    maxheight: Option<u32>,
+}
+
+/// `GET /oembed?url=…`
+pub async fn oembed(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(wanted): Query<OembedQuery>,
+    headers: HeaderMap,
+) -> Result<Json<Embedded>, ApiError> {
+    if wanted.format.is_some_and(|format| !["", "json"].contains(&format.as_str())) {
+        let message = "Only JSON is supported. Set `format` to json, or leave it out.";
+        return Err(ApiError::new(StatusCode::NOT_IMPLEMENTED, "json-only", message));
+    }
+    let unknown = || ApiError::not_found("unknown-video", "This node does not have this video.");
+    let path = url::Url::parse(&wanted.url).map(|url| url.path().to_owned()).map_err(|_| unknown())?;
+    let id = path.strip_prefix("/watch/").ok_or_else(unknown)?;
+    let row = state.videos.get(&percent_encoding::percent_decode_str(id).decode_utf8_lossy())?;
+    if !state.visibility.shows(viewer, &row)? || row.manifest.is_none() {
+        return Err(unknown());
+    }
+    let width = wanted.maxwidth.unwrap_or(SIZE.0).min(SIZE.0);
+    let height = (width * SIZE.1 / SIZE.0).min(wanted.maxheight.unwrap_or(SIZE.1));
+    let base = base(&headers);
+    let most = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
+    // oEmbed requires all three thumbnail fields or none.
+    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
+    Ok(Json(Embedded {
+        version: "1.0".to_owned(),
+        r#type: "video".to_owned(),
+        thumbnail_url: poster(&base, &row).filter(|_| thumbnail.is_some()),
+        thumbnail_width: thumbnail.map(|size| size.0),
+        thumbnail_height: thumbnail.map(|size| size.1),
+        html: frame_html(&base, &row, (width, height)),
+        title: row.title,
+        author_name: row.creator,
+        provider_name: state.name.clone(),
+        provider_url: base,
+        width,
+        height,
+    }))
+}
+
+pub fn poster(base: &str, row: &VideoRow) -> Option<String> {
+    row.manifest.filter(|_| row.poster).map(|cid| format!("{base}/media/{cid}/poster.jpg"))
+}
+
+pub fn frame_html(base: &str, row: &VideoRow, (width, height): (u32, u32)) -> String {
+    let source = format!("{base}/embed/{}", row.id.in_path());
+    format!(
+        "<iframe src=\"{source}\" width=\"{width}\" height=\"{height}\" allow=\"fullscreen\" frameborder=\"0\"></iframe>"
+    )
+}
+
+/// Width and height of a video's thumbnail. None if another node has it and does not send it in time.
+async fn poster_size(state: &AppState, row: &VideoRow) -> Option<(u32, u32)> {
+    let cid = row.manifest.filter(|_| row.poster)?.to_string();
+    let read = async {
+        let manifest = state.media.manifest(&cid).await.ok()?;
+        state.media.read(manifest.poster.as_ref()?, state.media.source(&cid).ok()?).await.ok()
+    };
+    let bytes = tokio::time::timeout(POSTER_WITHIN, read).await.ok()??;
+    let size = imagesize::blob_size(&bytes).ok()?;
+    Some((size.width.try_into().ok()?, size.height.try_into().ok()?))
 }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     response::Response,
-    routing::get,
 };
 use horahora_http::{
     apps::videos::unknown_item,
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     queries::search::SearchQuery,
     state::{AppState, Shared},
@@ -31,22 +31,22 @@ use crate::{
 /// Number of tags in the filter menus of apps, which show all of them at once.
 const FILTER_TAGS: usize = 300;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/genres", get(tags))
-        .route("/jellyfin/musicgenres", get(nothing))
-        .route("/jellyfin/studios", get(nothing))
-        .route("/jellyfin/years", get(years))
-        .route("/jellyfin/tags", get(tags))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/genres", Viewer, tags)
+        .get("/jellyfin/musicgenres", Viewer, nothing)
+        .get("/jellyfin/studios", Viewer, nothing)
+        .get("/jellyfin/years", Viewer, years)
+        .get("/jellyfin/tags", Viewer, tags)
         // Apps list artists next to collections and persons, which already contain all creators.
-        .route("/jellyfin/artists", get(nothing))
-        .route("/jellyfin/artists/albumartists", get(nothing))
-        .route("/jellyfin/persons", get(persons))
-        .route("/jellyfin/genres/{name}", get(tag))
-        .route("/jellyfin/persons/{name}", get(person))
-        .route("/jellyfin/artists/{name}", get(artist))
-        .route("/jellyfin/items/filters", get(filters))
-        .route("/jellyfin/items/filters2", get(filters_with_ids))
+        .get("/jellyfin/artists", Viewer, nothing)
+        .get("/jellyfin/artists/albumartists", Viewer, nothing)
+        .get("/jellyfin/persons", Viewer, persons)
+        .get("/jellyfin/genres/{name}", Viewer, tag)
+        .get("/jellyfin/persons/{name}", Viewer, person)
+        .get("/jellyfin/artists/{name}", Viewer, artist)
+        .get("/jellyfin/items/filters", Viewer, filters)
+        .get("/jellyfin/items/filters2", Viewer, filters_with_ids)
 }
 
 async fn tags(request: ListRequest) -> Result<Response, ApiError> {

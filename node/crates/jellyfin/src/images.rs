@@ -3,11 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{FromRequestParts as _, Path, Request, State},
     http::{HeaderMap, HeaderValue, header, request::Parts},
     response::Response,
-    routing::get,
 };
 use horahora_http::{
     apps::{
@@ -16,6 +15,7 @@ use horahora_http::{
         query::Params,
         videos::{unknown_item, video_with},
     },
+    auth::rights::{Need::Anyone, Routes},
     error::ApiError,
     media::{files, thumbnails},
     state::{
@@ -36,15 +36,15 @@ use crate::{
 /// The kinds of images for which the thumbnail stands. Apps would show a logo instead of the title.
 const KINDS: [&str; 3] = ["Primary", "Thumb", "Backdrop"];
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/items/{item}/images", get(list))
-        .route("/jellyfin/items/{item}/images/{kind}", get(image))
-        .route("/jellyfin/items/{item}/images/{kind}/{number}", get(image))
-        .route("/jellyfin/genres/{name}/images/{kind}", get(image))
-        .route("/jellyfin/persons/{name}/images/{kind}", get(image))
-        .route("/jellyfin/artists/{name}/images/{kind}", get(image))
-        .layer(Extension(thumbnails::Turns::default()))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/items/{item}/images", Anyone, list)
+        .get("/jellyfin/items/{item}/images/{kind}", Anyone, image)
+        .get("/jellyfin/items/{item}/images/{kind}/{number}", Anyone, image)
+        .get("/jellyfin/genres/{name}/images/{kind}", Anyone, image)
+        .get("/jellyfin/persons/{name}/images/{kind}", Anyone, image)
+        .get("/jellyfin/artists/{name}/images/{kind}", Anyone, image)
+        .extension(thumbnails::Turns::default())
 }
 
 /// `GET /Items/{item}/Images`

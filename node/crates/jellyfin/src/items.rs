@@ -1,15 +1,13 @@
 //! Lists of items: the library, the home screen, search results and personal lists.
 
-use std::sync::Arc;
-
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     response::Response,
-    routing::get,
 };
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -35,28 +33,29 @@ const LONGEST_ROW: usize = 100;
 
 type Items = Result<Json<Answer<Item>>, ApiError>;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/userviews", get(views))
-        .route("/jellyfin/users/{user}/views", get(views))
-        .route("/jellyfin/items", get(items))
-        .route("/jellyfin/users/{user}/items", get(items))
-        .route("/jellyfin/items/latest", get(latest))
-        .route("/jellyfin/users/{user}/items/latest", get(latest))
-        .route("/jellyfin/useritems/resume", get(resume))
-        .route("/jellyfin/users/{user}/items/resume", get(resume))
-        .route("/jellyfin/items/suggestions", get(suggestions))
-        .route("/jellyfin/users/{user}/suggestions", get(suggestions))
-        .route("/jellyfin/items/counts", get(counts))
-        .route("/jellyfin/items/root", get(root))
-        .route("/jellyfin/users/{user}/items/root", get(root))
-        .route("/jellyfin/items/{item}", get(one).delete(remove))
-        .route("/jellyfin/users/{user}/items/{item}", get(one))
-        .route("/jellyfin/items/{item}/ancestors", get(ancestors))
-        .route("/jellyfin/items/{item}/collections", get(collections))
-        .route("/jellyfin/items/{item}/similar", get(similar))
-        .route("/jellyfin/movies/{item}/similar", get(similar))
-        .route("/jellyfin/search/hints", get(hints))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/userviews", Viewer, views)
+        .get("/jellyfin/users/{user}/views", Viewer, views)
+        .get("/jellyfin/items", Viewer, items)
+        .get("/jellyfin/users/{user}/items", Viewer, items)
+        .get("/jellyfin/items/latest", Viewer, latest)
+        .get("/jellyfin/users/{user}/items/latest", Viewer, latest)
+        .get("/jellyfin/useritems/resume", Viewer, resume)
+        .get("/jellyfin/users/{user}/items/resume", Viewer, resume)
+        .get("/jellyfin/items/suggestions", Viewer, suggestions)
+        .get("/jellyfin/users/{user}/suggestions", Viewer, suggestions)
+        .get("/jellyfin/items/counts", Viewer, counts)
+        .get("/jellyfin/items/root", Viewer, root)
+        .get("/jellyfin/users/{user}/items/root", Viewer, root)
+        .get("/jellyfin/items/{item}", Viewer, one)
+        .delete("/jellyfin/items/{item}", Viewer, remove)
+        .get("/jellyfin/users/{user}/items/{item}", Viewer,one)
+        .get("/jellyfin/items/{item}/ancestors", Viewer, ancestors)
+        .get("/jellyfin/items/{item}/collections", Viewer, collections)
+        .get("/jellyfin/items/{item}/similar", Viewer, similar)
+        .get("/jellyfin/movies/{item}/similar", Viewer, similar)
+        .get("/jellyfin/search/hints", Viewer, hints)
 }
 
 pub(super) fn view_items(state: &AppState, user: &AppUser) -> Result<Vec<Item>, ApiError> {

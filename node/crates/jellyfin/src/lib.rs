@@ -3,10 +3,10 @@
 //! `apps::paths` recognises their requests and changes them to one form below `/jellyfin`. After that they pass the same checks
 //! as all other requests. Tokens are ordinary API tokens, and IDs are hashes of the node's own IDs.
 
-use std::sync::Arc;
-
-use axum::Router;
-use horahora_http::state::AppState;
+use horahora_http::auth::rights::{
+    Need::{Anyone, Viewer},
+    Routes,
+};
 
 mod access;
 mod asker;
@@ -33,9 +33,33 @@ mod system;
 mod types;
 mod wish;
 
+/// Paths that apps use before they log in.
+const OPEN: [&str; 10] = [
+    "/jellyfin/options",
+    "/jellyfin/system/info/public",
+    "/jellyfin/branding/..",
+    "/jellyfin/users/public",
+    "/jellyfin/users/authenticatebyname",
+    "/jellyfin/users/authenticatewithquickconnect",
+    "/jellyfin/users/forgotpassword",
+    "/jellyfin/quickconnect/enabled",
+    "/jellyfin/quickconnect/initiate",
+    "/jellyfin/quickconnect/connect",
+];
+/// Paths that apps read without a token. Their handlers check the pass that the app got with the video.
+const FILES: [&str; 7] = [
+    "/jellyfin/videos/{id}/{file}/..",
+    "/jellyfin/items/{id}/images/..",
+    "/jellyfin/items/{id}/file/..",
+    "/jellyfin/items/{id}/download/..",
+    "/jellyfin/genres/{name}/images/..",
+    "/jellyfin/persons/{name}/images/..",
+    "/jellyfin/artists/{name}/images/..",
+];
+
 /// All routes except those that return file data.
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .merge(system::routes())
         .merge(login::routes())
         .merge(quick_connect::routes())
@@ -49,11 +73,14 @@ pub fn routes() -> Router<Arc<AppState>> {
         .merge(marks::routes())
         .merge(images::routes())
         .merge(playback::routes())
-        .layer(axum::Extension(sessions::Sessions::default()))
-        .layer(axum::Extension(listing::LongLists::default()))
+        .extension(sessions::Sessions::default())
+        .extension(listing::LongLists::default())
+        .unrouted(&["/jellyfin/.."], Viewer, Viewer)
+        .unrouted(&OPEN, Anyone, Anyone)
+        .unrouted(&FILES, Anyone, Viewer)
 }
 
 /// Routes that return file data.
-pub fn byte_routes() -> Router<Arc<AppState>> {
+pub fn byte_routes() -> Routes {
     playback::byte_routes()
 }

@@ -1,17 +1,20 @@
 //! Login with a password, logout, and what apps know about their user.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::net::SocketAddr;
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{ConnectInfo, Path, State},
     http::{HeaderMap, StatusCode},
-    routing::{get, post},
 };
 use horahora_accounts::{AccountError, UserRow};
 use horahora_http::{
     apps::{device::Device, ids::ItemId, query::Params, videos::unknown_item},
     auth::client::client,
+    auth::rights::{
+        Need::{Anyone, Viewer},
+        Routes,
+    },
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -47,17 +50,17 @@ const POLICY: &str = r#"{
     "PasswordResetProviderId": "Jellyfin.Server.Implementations.Users.DefaultPasswordResetProvider"
 }"#;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/users/authenticatebyname", post(log_in))
-        .route("/jellyfin/sessions/logout", post(log_out))
-        .route("/jellyfin/users/forgotpassword", post(forgotten))
-        .route("/jellyfin/users/public", get(public))
-        .route("/jellyfin/users", get(all))
-        .route("/jellyfin/users/me", get(me))
-        .route("/jellyfin/users/configuration", post(set))
-        .route("/jellyfin/users/{user}", get(one))
-        .route("/jellyfin/users/{user}/configuration", post(set))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .post("/jellyfin/users/authenticatebyname", Anyone, log_in)
+        .post("/jellyfin/sessions/logout", Viewer, log_out)
+        .post("/jellyfin/users/forgotpassword", Anyone, forgotten)
+        .get("/jellyfin/users/public", Anyone, public)
+        .get("/jellyfin/users", Viewer, all)
+        .get("/jellyfin/users/me", Viewer, me)
+        .post("/jellyfin/users/configuration", Viewer, set)
+        .get("/jellyfin/users/{user}", Viewer, one)
+        .post("/jellyfin/users/{user}/configuration", Viewer, set)
 }
 
 /// `POST /Users/AuthenticateByName` `{"Username", "Pw"}`

@@ -1,15 +1,13 @@
 //! Favourites and watched marks. They are the same as in the web interface.
 
-use std::sync::Arc;
-
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
-    routing::{get, post},
 };
 use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
     apps::videos::app_video,
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     queries::search::SearchQuery,
     state::{AppState, Shared},
@@ -27,14 +25,20 @@ use crate::{
 
 type Marks = Result<Json<UserData>, ApiError>;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/userfavoriteitems/{item}", post(favour).delete(drop_favourite))
-        .route("/jellyfin/users/{user}/favoriteitems/{item}", post(favour).delete(drop_favourite))
-        .route("/jellyfin/userplayeditems/{item}", post(watched).delete(unwatched))
-        .route("/jellyfin/users/{user}/playeditems/{item}", post(watched).delete(unwatched))
-        .route("/jellyfin/useritems/{item}/userdata", get(marks).post(set))
-        .route("/jellyfin/users/{user}/items/{item}/userdata", get(marks).post(set))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .post("/jellyfin/userfavoriteitems/{item}", Viewer, favour)
+        .delete("/jellyfin/userfavoriteitems/{item}", Viewer, drop_favourite)
+        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer,favour)
+        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer,drop_favourite)
+        .post("/jellyfin/userplayeditems/{item}", Viewer, watched)
+        .delete("/jellyfin/userplayeditems/{item}", Viewer, unwatched)
+        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer,watched)
+        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer,unwatched)
+        .get("/jellyfin/useritems/{item}/userdata", Viewer, marks)
+        .post("/jellyfin/useritems/{item}/userdata", Viewer, set)
+        .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer,marks)
+        .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer,set)
 }
 
 async fn favour(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use axum::{
-    Router,
-    routing::{delete, get, post},
-};
-use horahora_app::services::visibility::Viewer;
+use horahora_app::services::visibility;
 use horahora_http::{
     apps::ids::ItemId,
+    auth::rights::{
+        Need::{Anyone, Viewer},
+        Routes,
+    },
     error::ApiError,
     media::download::Turn,
     state::{AppState, passes::Purpose},
@@ -37,39 +37,39 @@ mod trickplay;
 pub(super) use streams::file_path;
 
 /// Routes with ordinary answers.
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/items/{id}/playbackinfo", get(info::info).post(info::info))
-        .route("/jellyfin/livestreams/open", post(info::open))
-        .route("/jellyfin/livestreams/close", post(reports::nothing))
-        .route("/jellyfin/mediasegments/{id}", get(info::segments))
-        .route("/jellyfin/playback/bitratetest", get(files::bit_rate_test))
-        .route("/jellyfin/videos/activeencodings", delete(reports::nothing))
-        .route("/jellyfin/videos/{id}/{source}/subtitles/{index}/{file}", get(subtitles::file))
-        .route("/jellyfin/videos/{id}/{source}/subtitles/{index}/{start}/{file}", get(subtitles::file_from))
-        .route("/jellyfin/videos/{id}/{source}/attachments/{index}", get(fonts::file))
-        .route("/jellyfin/videos/{id}/trickplay/{width}/{file}", get(trickplay::file))
-        .route("/jellyfin/sessions/playing", post(reports::started))
-        .route("/jellyfin/sessions/playing/progress", post(reports::progress))
-        .route("/jellyfin/sessions/playing/stopped", post(reports::stopped))
-        .route("/jellyfin/sessions/playing/ping", post(reports::nothing))
-        .route("/jellyfin/playingitems/{item}", post(reports::nothing).delete(reports::old_stopped))
-        .route("/jellyfin/playingitems/{item}/progress", post(reports::old_progress))
-        .route(
-            "/jellyfin/users/{user}/playingitems/{item}",
-            post(reports::nothing).delete(reports::old_stopped),
-        )
-        .route("/jellyfin/users/{user}/playingitems/{item}/progress", post(reports::old_progress))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/items/{id}/playbackinfo", Viewer, info::info)
+        .post("/jellyfin/items/{id}/playbackinfo", Viewer, info::info)
+        .post("/jellyfin/livestreams/open", Viewer, info::open)
+        .post("/jellyfin/livestreams/close", Viewer, reports::nothing)
+        .get("/jellyfin/mediasegments/{id}", Viewer, info::segments)
+        .get("/jellyfin/playback/bitratetest", Viewer, files::bit_rate_test)
+        .delete("/jellyfin/videos/activeencodings", Viewer, reports::nothing)
+        .get("/jellyfin/videos/{id}/{source}/subtitles/{index}/{file}", Anyone, subtitles::file)
+        .get("/jellyfin/videos/{id}/{source}/subtitles/{index}/{start}/{file}", Anyone, subtitles::file_from)
+        .get("/jellyfin/videos/{id}/{source}/attachments/{index}", Anyone, fonts::file)
+        .get("/jellyfin/videos/{id}/trickplay/{width}/{file}", Anyone, trickplay::file)
+        .post("/jellyfin/sessions/playing", Viewer, reports::started)
+        .post("/jellyfin/sessions/playing/progress", Viewer, reports::progress)
+        .post("/jellyfin/sessions/playing/stopped", Viewer, reports::stopped)
+        .post("/jellyfin/sessions/playing/ping", Viewer, reports::nothing)
+        .post("/jellyfin/playingitems/{item}", Viewer, reports::nothing)
+        .delete("/jellyfin/playingitems/{id}", Viewer, reports::old_stopped)
+        .post("/jellyfin/playingitems/{item}/progress", Viewer, reports::old_progress)
+        .post("/jellyfin/users/{user}/playingitems/{item}", Viewer, reports::nothing)
+        .delete("/jellyfin/users/{user}/playingitems/{id}", Viewer, reports::old_stopped)
+        .post("/jellyfin/users/{user}/playingitems/{item}/progress", Viewer, reports::old_progress)
 }
 
 /// Routes that return file data.
-pub(super) fn byte_routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/videos/{id}/{file}", get(files::stream))
-        .route("/jellyfin/items/{id}/file", get(files::file))
-        .route("/jellyfin/items/{id}/download", get(files::download))
-        .route("/jellyfin/videos/{id}/hls1/{manifest}/{rendition}/{file}", get(hls::file))
-        .layer(axum::Extension(Turn::default()))
+pub(super) fn byte_routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/videos/{id}/{file}", Anyone, files::stream)
+        .get("/jellyfin/items/{id}/file", Anyone, files::file)
+        .get("/jellyfin/items/{id}/download", Anyone, files::download)
+        .get("/jellyfin/videos/{id}/hls1/{manifest}/{rendition}/{file}", Anyone, hls::file)
+        .extension(Turn::default())
 }
 
 /// Preview images by media source and width.
@@ -103,7 +103,7 @@ struct Film {
 }
 
 /// The manifest of a video, from other nodes if necessary. None if it is still being archived, was deleted, or no node has it.
-async fn film(state: &AppState, viewer: Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
+async fn film(state: &AppState, viewer: visibility::Viewer, row: VideoRow) -> Result<Option<Film>, ApiError> {
     if state.videos.deleted(&row.id)?.is_some() {
         return Ok(None);
     }

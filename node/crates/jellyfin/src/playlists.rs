@@ -1,17 +1,15 @@
 //! The user's playlists: their own lists, and the videos to watch later.
 
-use std::sync::Arc;
-
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     http::StatusCode,
     response::Response,
-    routing::{get, post},
 };
 use horahora_accounts::{ListChange, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params, videos::unknown_item},
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -26,14 +24,17 @@ use crate::{
     wish::ItemQuery,
 };
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/playlists", post(create))
-        .route("/jellyfin/playlists/{list}", get(one).post(update))
-        .route("/jellyfin/playlists/{list}/items", get(items).post(add).delete(take_out))
-        .route("/jellyfin/playlists/{list}/items/{item}/move/{place}", post(shift))
-        .route("/jellyfin/playlists/{list}/users", get(users))
-        .route("/jellyfin/playlists/{list}/users/{user}", get(user))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .post("/jellyfin/playlists", Viewer, create)
+        .get("/jellyfin/playlists/{list}", Viewer, one)
+        .post("/jellyfin/playlists/{list}", Viewer, update)
+        .get("/jellyfin/playlists/{list}/items", Viewer, items)
+        .post("/jellyfin/playlists/{list}/items", Viewer, add)
+        .delete("/jellyfin/playlists/{list}/items", Viewer, take_out)
+        .post("/jellyfin/playlists/{list}/items/{item}/move/{place}", Viewer, shift)
+        .get("/jellyfin/playlists/{list}/users", Viewer, users)
+        .get("/jellyfin/playlists/{list}/users/{user}", Viewer, user)
 }
 
 /// `POST /Playlists`

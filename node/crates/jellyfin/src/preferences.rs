@@ -1,16 +1,14 @@
 //! Settings that apps keep on the server, such as the order of their home screen. They are saved with the account.
 
-use std::sync::Arc;
-
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     http::StatusCode,
-    routing::get,
 };
 use horahora_accounts::{LONGEST_SETTINGS, SETTINGS_EACH};
 use horahora_http::{
     apps::query::Params,
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -19,8 +17,12 @@ use serde_json::{Value, json};
 
 use crate::asker::AppUser;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/jellyfin/displaypreferences/{id}", get(show).post(keep))
+pub(super) fn routes() -> Routes {
+    Routes::default().get("/jellyfin/displaypreferences/{id}", Viewer, show).post(
+        "/jellyfin/displaypreferences/{id}",
+        Viewer,
+        keep,
+    )
 }
 
 /// `GET /DisplayPreferences/{id}?client=…`

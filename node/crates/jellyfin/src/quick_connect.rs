@@ -1,12 +1,9 @@
 //! Quick Connect: an app shows a code, and the user enters it on the account page instead of a password in the app.
 
-use std::sync::Arc;
-
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{ConnectInfo, State},
     http::{HeaderMap, StatusCode},
-    routing::{get, post},
 };
 use horahora_accounts::AccountError;
 use horahora_http::{
@@ -16,20 +13,24 @@ use horahora_http::{
         quick_connect::{self, QuickConnect, Request},
     },
     auth::client::client,
+    auth::rights::{
+        Need::{Anyone, Viewer},
+        Routes,
+    },
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 use serde_json::{Value, json};
 
 use crate::{asker::AppUser, body::Body, login::logged_in, sessions::Sessions, types::date};
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/quickconnect/enabled", get(async || Json(true)))
-        .route("/jellyfin/quickconnect/initiate", post(begin))
-        .route("/jellyfin/quickconnect/connect", get(state_of))
-        .route("/jellyfin/quickconnect/authorize", post(allow))
-        .route("/jellyfin/users/authenticatewithquickconnect", post(log_in))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/quickconnect/enabled", Anyone, async || Json(true))
+        .post("/jellyfin/quickconnect/initiate", Anyone, begin)
+        .get("/jellyfin/quickconnect/connect", Anyone, state_of)
+        .post("/jellyfin/quickconnect/authorize", Viewer, allow)
+        .post("/jellyfin/users/authenticatewithquickconnect", Anyone, log_in)
 }
 
 fn response(request: &Request) -> Json<Value> {

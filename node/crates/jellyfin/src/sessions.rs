@@ -8,16 +8,16 @@ use std::{
 };
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{Path, State},
     http::{HeaderMap, StatusCode, header},
-    routing::{get, post},
 };
 use horahora_accounts::UserRow;
 use horahora_http::{
     apps::{device::Device, ids::ItemId, query::Params},
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
-    state::{AppState, Shared},
+    state::Shared,
 };
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use horahora_system::{clock, identity};
@@ -269,17 +269,17 @@ pub(super) fn message_of(kind: &str, data: &Value) -> String {
         .to_string()
 }
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/sessions", get(list))
-        .route("/jellyfin/sessions/capabilities", post(describe))
-        .route("/jellyfin/sessions/capabilities/full", post(describe))
-        .route("/jellyfin/sessions/{session}/playing", post(play))
-        .route("/jellyfin/sessions/{session}/playing/{command}", post(control))
-        .route("/jellyfin/sessions/{session}/command", post(command))
-        .route("/jellyfin/sessions/{session}/command/{command}", post(short_command))
-        .route("/jellyfin/sessions/{session}/system/{command}", post(short_command))
-        .route("/jellyfin/sessions/{session}/message", post(show_message))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/sessions", Viewer, list)
+        .post("/jellyfin/sessions/capabilities", Viewer, describe)
+        .post("/jellyfin/sessions/capabilities/full", Viewer, describe)
+        .post("/jellyfin/sessions/{session}/playing", Viewer, play)
+        .post("/jellyfin/sessions/{session}/playing/{command}", Viewer, control)
+        .post("/jellyfin/sessions/{session}/command", Viewer, command)
+        .post("/jellyfin/sessions/{session}/command/{command}", Viewer, short_command)
+        .post("/jellyfin/sessions/{session}/system/{command}", Viewer, short_command)
+        .post("/jellyfin/sessions/{session}/message", Viewer, show_message)
 }
 
 /// `GET /Sessions`

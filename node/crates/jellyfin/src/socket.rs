@@ -3,17 +3,17 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::{
-    Extension, Router,
+    Extension,
     extract::{
         State,
         ws::{Message, WebSocket, WebSocketUpgrade},
     },
     http::HeaderMap,
     response::Response,
-    routing::get,
 };
 use horahora_http::{
     apps::{device::Device, query::Params},
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     state::{AppState, Shared, Stop, passes::revoked},
 };
@@ -36,8 +36,8 @@ const MAX_MESSAGE_BYTES: usize = 64 << 10;
 /// Changes of this time before a connection are sent too, because the app may have missed them while the node restarted.
 const OVERLAP_MS: u64 = 5 * 60_000;
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/jellyfin/socket", get(connect))
+pub(super) fn routes() -> Routes {
+    Routes::default().get("/jellyfin/socket", Viewer, connect)
 }
 
 async fn connect(

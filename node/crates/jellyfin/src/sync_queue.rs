@@ -1,11 +1,12 @@
 //! The routes of Jellyfin's plugin "Kodi Sync Queue". When Kodi starts, it requests the changes that it has missed.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
-use axum::{Json, Router, extract::State, routing::get};
+use axum::{Json, extract::State};
 use horahora_accounts::{Login, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
+    auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -34,11 +35,11 @@ struct Queue {
     user_data_changed: Vec<UserData>,
 }
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/jellyfin/jellyfin.plugin.kodisyncqueue/getpluginsettings", get(settings))
-        .route("/jellyfin/jellyfin.plugin.kodisyncqueue/getserverdatetime", get(time))
-        .route("/jellyfin/jellyfin.plugin.kodisyncqueue/{user}/getitems", get(queue))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .get("/jellyfin/jellyfin.plugin.kodisyncqueue/getpluginsettings", Viewer, settings)
+        .get("/jellyfin/jellyfin.plugin.kodisyncqueue/getserverdatetime", Viewer, time)
+        .get("/jellyfin/jellyfin.plugin.kodisyncqueue/{user}/getitems", Viewer, queue)
 }
 
 /// The log of changes has no time limit, which the plugin reports as zero days.

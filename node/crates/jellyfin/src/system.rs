@@ -1,17 +1,20 @@
 //! The description of the server, and answers for parts of Jellyfin that this node does not have. Apps ask for them when they
 //! start, and expect empty lists instead of errors.
 
-use std::{net::SocketAddr, sync::Arc};
+use std::net::SocketAddr;
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{ConnectInfo, State},
-    http::{HeaderMap, HeaderValue, StatusCode, header},
+    http::{HeaderMap, HeaderValue, Method, StatusCode, header},
     response::IntoResponse,
-    routing::{get, post},
 };
 use horahora_http::{
     auth::client::{base, client},
+    auth::rights::{
+        Need::{Anyone, Viewer},
+        Routes,
+    },
     error::ApiError,
     outside::is_near,
     state::{AppState, Shared},
@@ -31,31 +34,31 @@ const VERSION: &str = "12.0.0";
 /// Apps refuse servers with another name.
 const PRODUCT: &str = "Jellyfin Server";
 
-pub(super) fn routes() -> Router<Arc<AppState>> {
-    let empty = || get(async || Json([(); 0]));
-    let no_items = || get(async || Json(Answer::<Item>::all(Vec::new())));
-    let nothing = || get(async || Json(json!({})));
-    let accepted = || post(async || StatusCode::NO_CONTENT);
-    let mut routes = Router::new()
-        .route("/jellyfin/options", axum::routing::options(may_ask))
-        .route("/jellyfin/system/info/public", get(public))
-        .route("/jellyfin/system/info", get(info))
-        .route("/jellyfin/system/ping", get(ping).post(ping))
-        .route("/jellyfin/system/endpoint", get(endpoint))
-        .route("/jellyfin/getutctime", get(time))
-        .route("/jellyfin/branding/configuration", get(branding))
-        .route("/jellyfin/branding/css", get(css))
-        .route("/jellyfin/branding/css.css", get(css))
-        .route("/jellyfin/localization/options", get(languages))
-        .route("/jellyfin/library/mediafolders", get(folders))
-        .route(
-            "/jellyfin/livetv/info",
-            get(async || Json(json!({ "Services": [], "IsEnabled": false, "EnabledUsers": [] }))),
-        )
-        .route("/jellyfin/sessions/viewing", accepted())
-        .route("/jellyfin/items/{item}/thememedia", get(themes));
+pub(super) fn routes() -> Routes {
+    let empty = async || Json([(); 0]);
+    let no_items = async || Json(Answer::<Item>::all(Vec::new()));
+    let nothing = async || Json(json!({}));
+    let mut routes = Routes::default()
+        .on(Method::OPTIONS, "/jellyfin/options", Anyone, may_ask)
+        .get("/jellyfin/system/info/public", Anyone, public)
+        .get("/jellyfin/system/info", Viewer, info)
+        .get("/jellyfin/system/ping", Anyone, ping)
+        .post("/jellyfin/system/ping", Anyone, ping)
+        .get("/jellyfin/system/endpoint", Viewer, endpoint)
+        .get("/jellyfin/getutctime", Viewer, time)
+        .get("/jellyfin/branding/configuration", Anyone, branding)
+        .get("/jellyfin/branding/css", Anyone, css)
+        .get("/jellyfin/branding/css.css", Anyone, css)
+        .get("/jellyfin/localization/options", Viewer, languages)
+        .get("/jellyfin/library/mediafolders", Viewer, folders)
+        .get("/jellyfin/livetv/info", Viewer, async || {
+            Json(json!({ "Services": [], "IsEnabled": false, "EnabledUsers": [] }))
+        })
+        .post("/jellyfin/sessions/viewing", Viewer, async || StatusCode::NO_CONTENT)
+        .get("/jellyfin/items/{item}/thememedia", Viewer, themes)
+        .get("/jellyfin/videos/{item}/additionalparts", Anyone, no_items);
     for path in ["system/configuration", "system/configuration/{name}"] {
-        routes = routes.route(&format!("/jellyfin/{path}"), nothing());
+        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, nothing);
     }
     for path in [
         "localization/cultures",
@@ -78,7 +81,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         "userviews/groupingoptions",
         "users/{user}/groupingoptions",
     ] {
-        routes = routes.route(&format!("/jellyfin/{path}"), empty());
+        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, empty);
     }
     for path in [
         "shows/nextup",
@@ -97,9 +100,8 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         "items/{item}/themesongs",
         "items/{item}/themevideos",
         "users/{user}/items/{item}/intros",
-        "videos/{item}/additionalparts",
     ] {
-        routes = routes.route(&format!("/jellyfin/{path}"), no_items());
+        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, no_items);
     }
     routes
 }

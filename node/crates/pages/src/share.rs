@@ -1,20 +1,18 @@
-//! Content for other sites and programs: feeds (Atom, RFC 4287), oEmbed (oembed.com 1.0), the embedded player, and link previews (the
-//! Open Graph protocol).
+//! Content for other sites and programs: feeds (Atom, RFC 4287), the embedded player, and link previews (the Open Graph protocol).
 
-use std::{fmt::Write as _, time::Duration};
+use std::fmt::Write as _;
 
 use axum::{
-    Json,
-    extract::{Path, Query, RawQuery, State},
-    http::{HeaderMap, StatusCode, header},
+    extract::{Path, RawQuery, State},
+    http::{HeaderMap, header},
     response::{Html, IntoResponse, Response},
 };
 use horahora_http::{
     auth::client::base,
     error::ApiError,
-    oembed::Embedded,
+    oembed::{SIZE, frame_html, poster},
     queries::search::SearchQuery,
-    state::{AppState, Shared, viewer::CurrentViewer},
+    state::{Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::Timestamp;
 use horahora_search::{Page, Sort};
@@ -22,7 +20,6 @@ use horahora_storage::tables::VideoRow;
 use horahora_subtitles::markup::is_text;
 use horahora_system::clock;
 use horahora_web::Share;
-use serde::Deserialize;
 
 use crate::{
     share::ids::{Ids, feed_ids},
@@ -39,60 +36,6 @@ const ENTRIES: usize = 50;
 /// Content security policy of the embedded player. Any page may embed it.
 const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; style-src 'self'; script-src 'self'; \
     connect-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors *";
-/// Default size of the embedded player, in pixels.
-const SIZE: (u32, u32) = (640, 360);
-/// Maximum time to wait for a thumbnail that is on another node.
-const POSTER_WITHIN: Duration = Duration::from_secs(5);
-
-#[derive(Debug, Deserialize)]
-pub(crate) struct OembedQuery {
-    url: String,
-    format: Option<String>,
-    maxwidth: Option<u32>,
-    maxheight: Option<u32>,
-}
-
-/// `GET /oembed?url=…`
-pub(crate) async fn oembed(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    Query(wanted): Query<OembedQuery>,
-    headers: HeaderMap,
-) -> Result<Json<Embedded>, ApiError> {
-    if wanted.format.is_some_and(|format| !["", "json"].contains(&format.as_str())) {
-        let message = "Only JSON is supported. Set `format` to json, or leave it out.";
-        return Err(ApiError::new(StatusCode::NOT_IMPLEMENTED, "json-only", message));
-    }
-    let unknown = || ApiError::not_found("unknown-video", "This node does not have this video.");
-    let path = url::Url::parse(&wanted.url).map(|url| url.path().to_owned()).map_err(|_| unknown())?;
-    let id = path.strip_prefix("/watch/").ok_or_else(unknown)?;
-    let row = state.videos.get(&percent_encoding::percent_decode_str(id).decode_utf8_lossy())?;
-    if !state.visibility.shows(viewer, &row)? || row.manifest.is_none() {
-        return Err(unknown());
-    }
-    let width = wanted.maxwidth.unwrap_or(SIZE.0).min(SIZE.0);
-    let height = (width * SIZE.1 / SIZE.0).min(wanted.maxheight.unwrap_or(SIZE.1));
-    let base = base(&headers);
-    let most = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
-    // oEmbed requires all three thumbnail fields or none.
-    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
-    let source = format!("{base}{}", embed_path(&row));
-    Ok(Json(Embedded {
-        version: "1.0".to_owned(),
-        r#type: "video".to_owned(),
-        thumbnail_url: poster(&base, &row).filter(|_| thumbnail.is_some()),
-        thumbnail_width: thumbnail.map(|size| size.0),
-        thumbnail_height: thumbnail.map(|size| size.1),
-        title: row.title,
-        author_name: row.creator,
-        provider_name: state.name.clone(),
-        provider_url: base,
-        width,
-        height,
-        html: frame_html(&source, width, height),
-    }))
-}
-
 /// `GET /embed/{video}`
 pub(crate) async fn embed(
     State(state): Shared,
@@ -166,32 +109,6 @@ fn escape(text: &str) -> String {
     html_escape::encode_double_quoted_attribute(&text).into_owned()
 }
 
-fn embed_path(row: &VideoRow) -> String {
-    format!("/embed/{}", row.id.in_path())
-}
-
-fn poster(base: &str, row: &VideoRow) -> Option<String> {
-    row.manifest.filter(|_| row.poster).map(|cid| format!("{base}/media/{cid}/poster.jpg"))
-}
-
-fn frame_html(source: &str, width: u32, height: u32) -> String {
-    format!(
-        "<iframe src=\"{source}\" width=\"{width}\" height=\"{height}\" allow=\"fullscreen\" frameborder=\"0\"></iframe>"
-    )
-}
-
-/// Width and height of a video's thumbnail. None if another node has it and does not send it in time.
-async fn poster_size(state: &AppState, row: &VideoRow) -> Option<(u32, u32)> {
-    let cid = row.manifest.filter(|_| row.poster)?.to_string();
-    let read = async {
-        let manifest = state.media.manifest(&cid).await.ok()?;
-        state.media.read(manifest.poster.as_ref()?, state.media.source(&cid).ok()?).await.ok()
-    };
-    let bytes = tokio::time::timeout(POSTER_WITHIN, read).await.ok()??;
-    let size = imagesize::blob_size(&bytes).ok()?;
-    Some((size.width.try_into().ok()?, size.height.try_into().ok()?))
-}
-
 /// Addresses for sharing a video on other sites.
 pub(super) fn share(row: &VideoRow, headers: &HeaderMap) -> Share {
     let base = base(headers);
@@ -200,7 +117,7 @@ pub(super) fn share(row: &VideoRow, headers: &HeaderMap) -> Share {
     Share {
         poster: poster(&base, row),
         oembed: format!("{base}/oembed?{query}"),
-        embed: frame_html(&format!("{base}{}", embed_path(row)), SIZE.0, SIZE.1),
+        embed: frame_html(&base, row, SIZE),
         url,
     }
 }

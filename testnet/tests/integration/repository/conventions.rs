@@ -10,7 +10,10 @@ use std::{
 
 use serde_json::Value;
 
-use crate::support::repository::{assert_no_violations, git, read, root, run, tracked};
+use crate::support::{
+    repository::{assert_no_violations, git, read, root, run, tracked},
+    routes::routes,
+};
 
 /// Dependencies that `protocol` can have. None of them waits, reads, sends or uses the clock.
 const PROTOCOL_DEPENDENCIES: [&str; 12] = [
@@ -259,23 +262,20 @@ fn source_files_start_with_a_module_comment() {
 #[test]
 fn every_route_is_documented() {
     let api = read("docs/API.md");
-    let mut broken = vec![];
     // Jellyfin describes its own API. docs/JELLYFIN.md lists the parts that this node has.
+    let mut broken = routes();
+    broken.retain(|route| !stands_in(&api, route.split_once(' ').unwrap().1));
+    broken.iter_mut().for_each(|route| route.push_str(" is not in docs/API.md; describe it there"));
     let ours = |file: &String| {
         ["node/crates/http/", "node/crates/api/", "node/crates/pages/", "node/src/"]
             .iter()
             .any(|folder| file.starts_with(folder))
     };
+    let builders = ["/src/routes.rs", "/auth/rights.rs", "/openapi/operation.rs"];
     for file in sources().into_iter().filter(ours) {
-        let text = read(&file);
-        for (at, _) in text.match_indices(".route(") {
-            let line = text[..at].lines().count();
-            let route = text[at..].split('"').nth(1).expect("a route is a literal");
-            if !file.ends_with("/src/routes.rs") {
-                broken.push(format!("{file}:{line}: {route}: every route is in the routes.rs of its crate"));
-            } else if !stands_in(&api, route) {
-                broken.push(format!("{file}:{line}: {route} is not in docs/API.md; describe it there"));
-            }
+        let declares = [".route(", "Routes::default()"].iter().any(|call| read(&file).contains(call));
+        if declares && !builders.iter().any(|end| file.ends_with(end)) {
+            broken.push(format!("{file}:1: every route is in the routes.rs of its crate"));
         }
     }
     assert_no_violations(&broken);

@@ -152,15 +152,14 @@ pub(crate) fn routes() -> Vec<String> {
     let read = |name: &str| fs::read_to_string(crates.join(name).join("src/routes.rs")).unwrap();
     let text: String = ["pages", "api", "http"].map(read).concat().split_whitespace().collect();
     let mut all = Vec::new();
-    for route in text.split(".route(\"").skip(1) {
-        let (path, methods) = route.split_once('"').unwrap();
-        let methods = methods.split(".route(").next().unwrap();
-        let of = |name: &str| {
-            [format!(",{name}("), format!(").{name}(")].iter().any(|call| methods.contains(call.as_str()))
-        };
-        let named =
-            ["get", "post", "put", "delete", "patch", "head", "options"].into_iter().filter(|name| of(name));
-        all.extend(named.map(|name| format!("{} {path}", name.to_uppercase())));
+    for (at, _) in text.match_indices("\"/") {
+        let path = text[at + 1..].split('"').next().unwrap();
+        for method in ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS"] {
+            let calls = [format!("{}(", method.to_lowercase()), format!("Method::{method},")];
+            if calls.iter().any(|call| text[..at].ends_with(call)) {
+                all.push(format!("{method} {path}"));
+            }
+        }
     }
     all
 }

@@ -1,13 +1,13 @@
-//! Builder for one operation of the OpenAPI document. It adds everything that follows from method and path, so that the tables
-//! cannot omit it: access rights, path parameters and the errors of the guard. `texts` adds the descriptions.
+//! Builder for one route of the API and its operation in the OpenAPI document. It adds everything that follows from method, path
+//! and role: access rights, path parameters and common errors. `texts` adds the descriptions.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
-use axum::http::Method;
-use horahora_accounts::Rank;
+use axum::{handler::Handler, http::Method};
 use horahora_http::{
-    auth::rights::{Need, need},
+    auth::rights::{Need, Routes},
     error::Problem,
+    state::AppState,
 };
 use utoipa::{
     PartialSchema, ToSchema,
@@ -47,12 +47,16 @@ pub(super) const SHARED: [(u16, &str); 18] = [
     (507, "DiskFull"),
 ];
 
+/// Path parameters that name an item, which may be unknown.
+const ITEMS: [&str; 8] = ["video", "group", "request", "upload", "list", "person", "report", "token"];
+
 /// Schemas by name.
 pub(super) type Shapes = Vec<(String, RefOr<Schema>)>;
 
 /// Builder for an operation.
-pub(super) struct Op {
-    pub(super) method: Method,
+pub(crate) struct Op {
+    pub(crate) route: Routes,
+    method: Method,
     pub(super) path: &'static str,
     operation: OperationBuilder,
     body: Option<RequestBodyBuilder>,
@@ -63,28 +67,41 @@ pub(super) struct Op {
     pub(super) given: Shapes,
 }
 
-pub(super) fn get(path: &'static str) -> Op {
-    Op::new(Method::GET, path)
+pub(crate) fn get<T: 'static>(path: &'static str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Op {
+    Op::new(Method::GET, path, need, handler)
 }
 
-pub(super) fn post(path: &'static str) -> Op {
-    Op::new(Method::POST, path)
+pub(crate) fn post<T: 'static>(
+    path: &'static str,
+    need: Need,
+    handler: impl Handler<T, Arc<AppState>>,
+) -> Op {
+    Op::new(Method::POST, path, need, handler)
 }
 
-pub(super) fn put(path: &'static str) -> Op {
-    Op::new(Method::PUT, path)
+pub(crate) fn put<T: 'static>(path: &'static str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Op {
+    Op::new(Method::PUT, path, need, handler)
 }
 
-pub(super) fn delete(path: &'static str) -> Op {
-    Op::new(Method::DELETE, path)
+pub(crate) fn delete<T: 'static>(
+    path: &'static str,
+    need: Need,
+    handler: impl Handler<T, Arc<AppState>>,
+) -> Op {
+    Op::new(Method::DELETE, path, need, handler)
 }
 
 impl Op {
-    pub(super) fn new(method: Method, path: &'static str) -> Self {
-        let need = need(&method, path);
+    pub(crate) fn new<T: 'static>(
+        method: Method,
+        path: &'static str,
+        need: Need,
+        handler: impl Handler<T, Arc<AppState>>,
+    ) -> Self {
         let operation =
             OperationBuilder::new().operation_id(Some(id(&method, path))).securities(Some(security(need)));
         let mut op = Self {
+            route: Routes::default().on(method.clone(), path, need, handler),
             method,
             path,
             operation,
@@ -94,51 +111,53 @@ impl Op {
             given: Shapes::new(),
         };
         op = op.fails(421, "unknown-host").fails(500, "node-failed").fails(507, "disk-full");
-        if need != Need::Nothing {
+        if need != Need::Anyone {
             op = op.fails(401, "login-needed").fails(403, "rank-needed, locked");
         }
         if path.starts_with("/api/v1/videos/{video}") {
             op = op.fails(403, "hidden").fails(451, "taken-down");
         }
-        let named: Vec<_> =
-            path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')).collect();
-        for name in &named {
-            op = op.parameter(name, ParameterIn::Path, &text());
-        }
-        if !named.is_empty() {
-            op = op.fails(400, "bad-request");
+        for name in path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
+            op = op.parameter(name, ParameterIn::Path, &text()).fails(400, "bad-request");
+            if ITEMS.contains(&name) {
+                op = op.fails(404, &format!("unknown-{name}"));
+            }
         }
         if !op.method.is_safe() {
             op = op.fails(403, "rank-needed, locked, other-origin, token-reads");
             if !path.starts_with("/api/v1/uploads") && path != "/api/v1/archive.car" {
-                op = op.fails(415, "json-needed");
+                // The guard needs a JSON content type even without content, so the default body is an empty object.
+                op = op.json::<Nothing>().fails(415, "json-needed");
             }
+        }
+        if path.starts_with("/api/v1/account") && path != "/api/v1/account/session" {
+            op = op.fails(403, "account-needed");
         }
         op
     }
 
     /// Adds a JSON body that is parsed as a whole. Wrong fields are answered with 422.
-    pub(super) fn takes<T: ToSchema>(self) -> Self {
+    pub(crate) fn takes<T: ToSchema>(self) -> Self {
         self.looks_into::<T>().fails(422, "bad-body")
     }
 
     /// Adds a JSON body whose fields are read one by one.
-    pub(super) fn looks_into<T: ToSchema>(mut self) -> Self {
-        let (name, all) = shapes::<T>();
-        self.asked.extend(all);
-        self = self.body(JSON, Ref::from_schema_name(name).into());
-        self.fails(400, "invalid-json").fails(413, "too-large")
+    pub(crate) fn looks_into<T: ToSchema>(self) -> Self {
+        self.json::<T>().fails(400, "invalid-json").fails(413, "too-large")
     }
 
-    /// Adds an empty JSON object as body. The guard needs a JSON content type even without content.
-    pub(super) fn takes_nothing(mut self) -> Self {
-        let (name, all) = shapes::<Nothing>();
-        self.asked.extend(all);
-        self.body(JSON, Ref::from_schema_name(name).into())
+    fn json<T: ToSchema>(mut self) -> Self {
+        let (name, all) = shapes::<T>();
+        self.asked = all;
+        self.without_body().body(JSON, Ref::from_schema_name(name).into())
+    }
+
+    pub(crate) fn without_body(self) -> Self {
+        Self { body: None, ..self }
     }
 
     /// Adds a required body with this media type.
-    pub(super) fn body(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn body(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
         let body =
             self.body.take().unwrap_or_else(|| RequestBodyBuilder::new().required(Some(Required::True)));
         self.body = Some(body.content(kind, Content::new(Some(schema))));
@@ -146,49 +165,49 @@ impl Op {
     }
 
     /// Adds an optional body with this media type.
-    pub(super) fn may_take(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn may_take(mut self, kind: &str, schema: RefOr<Schema>) -> Self {
         let body = RequestBodyBuilder::new().required(Some(Required::False));
         self.body = Some(body.content(kind, Content::new(Some(schema))));
         self
     }
 
     /// Adds an optional query parameter.
-    pub(super) fn query(self, name: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn query(self, name: &str, schema: RefOr<Schema>) -> Self {
         self.parameter(name, ParameterIn::Query, &schema)
     }
 
     /// Adds a required query parameter.
-    pub(super) fn asks(self, name: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn asks(self, name: &str, schema: RefOr<Schema>) -> Self {
         let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Query);
         self.with(parameter.required(Required::True).schema(Some(schema)).build())
     }
 
     /// Adds an optional header.
-    pub(super) fn reads(self, name: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn reads(self, name: &str, schema: RefOr<Schema>) -> Self {
         self.parameter(name, ParameterIn::Header, &schema)
     }
 
     /// Adds a required header.
-    pub(super) fn needs(self, name: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn needs(self, name: &str, schema: RefOr<Schema>) -> Self {
         let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Header);
         self.with(parameter.required(Required::True).schema(Some(schema)).build())
     }
 
     /// Adds the parameters for paging.
-    pub(super) fn paged(self) -> Self {
+    pub(crate) fn paged(self) -> Self {
         let size = number(1, Some(200));
         self.query("after", text()).query("limit", size).fails(400, "bad-cursor, bad-request")
     }
 
     /// Adds a JSON answer.
-    pub(super) fn gives<T: ToSchema>(mut self, status: u16) -> Self {
+    pub(crate) fn gives<T: ToSchema>(mut self, status: u16) -> Self {
         let (name, all) = shapes::<T>();
         self.given.extend(all);
         self.gives_a(status, JSON, Ref::from_schema_name(name).into())
     }
 
     /// Adds an answer with a JSON array.
-    pub(super) fn gives_list<T: ToSchema>(mut self) -> Self {
+    pub(crate) fn gives_list<T: ToSchema>(mut self) -> Self {
         let (name, all) = shapes::<T>();
         self.given.extend(all);
         let list = utoipa::openapi::ArrayBuilder::new().items(Ref::from_schema_name(name)).build();
@@ -196,18 +215,18 @@ impl Op {
     }
 
     /// Adds an answer with this media type.
-    pub(super) fn gives_a(self, status: u16, kind: &str, schema: RefOr<Schema>) -> Self {
+    pub(crate) fn gives_a(self, status: u16, kind: &str, schema: RefOr<Schema>) -> Self {
         let response = ResponseBuilder::new().content(kind, Content::new(Some(schema)));
         self.answers_with(status, response.build())
     }
 
     /// Adds an answer without content.
-    pub(super) fn done(self) -> Self {
+    pub(crate) fn done(self) -> Self {
         self.answers_with(204, Response::default())
     }
 
     /// Adds an answer with headers.
-    pub(super) fn tells(self, status: u16, headers: &[(&str, RefOr<Schema>)]) -> Self {
+    pub(crate) fn tells(self, status: u16, headers: &[(&str, RefOr<Schema>)]) -> Self {
         let told = headers.iter().fold(ResponseBuilder::new(), |response, (name, schema)| {
             let header = HeaderBuilder::new().schema(Some(schema.clone()));
             response.header(*name, header.build())
@@ -215,13 +234,13 @@ impl Op {
         self.answers_with(status, told.build())
     }
 
-    pub(super) fn answers_with(mut self, status: u16, response: Response) -> Self {
+    pub(crate) fn answers_with(mut self, status: u16, response: Response) -> Self {
         self.answers.insert(status, response.into());
         self
     }
 
     /// Adds an error with these codes. Several calls with the same status add up.
-    pub(super) fn fails(mut self, status: u16, codes: &str) -> Self {
+    pub(crate) fn fails(mut self, status: u16, codes: &str) -> Self {
         let name = SHARED.iter().find(|(known, _)| *known == status).map_or("Problem", |(_, name)| name);
         let mut all: Vec<String> = match self.answers.get(&status) {
             Some(RefOr::Ref(known)) => known.description.split(", ").map(str::to_owned).collect(),
@@ -284,29 +303,29 @@ pub(super) fn shared() -> Vec<(&'static str, Response)> {
     SHARED.into_iter().map(one).collect()
 }
 
-pub(super) fn text() -> RefOr<Schema> {
+pub(crate) fn text() -> RefOr<Schema> {
     String::schema()
 }
 
 /// Schema for one of these strings.
-pub(super) fn one_of(words: &[&str]) -> RefOr<Schema> {
+pub(crate) fn one_of(words: &[&str]) -> RefOr<Schema> {
     let words: Vec<_> = words.iter().map(|word| serde_json::json!(word)).collect();
     let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::String);
     Schema::Object(object.enum_values(Some(words)).build()).into()
 }
 
 /// Schema for a whole number with a minimum and maximum.
-pub(super) fn number(least: u32, most: Option<u32>) -> RefOr<Schema> {
+pub(crate) fn number(least: u32, most: Option<u32>) -> RefOr<Schema> {
     let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::Integer);
     Schema::Object(object.minimum(Some(least)).maximum(most).build()).into()
 }
 
-pub(super) fn switch() -> RefOr<Schema> {
+pub(crate) fn switch() -> RefOr<Schema> {
     bool::schema()
 }
 
 /// Schema for binary data.
-pub(super) fn bytes() -> RefOr<Schema> {
+pub(crate) fn bytes() -> RefOr<Schema> {
     let object = utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::String);
     let format = utoipa::openapi::SchemaFormat::KnownFormat(utoipa::openapi::KnownFormat::Binary);
     Schema::Object(object.format(Some(format)).build()).into()
@@ -324,11 +343,9 @@ fn id(method: &Method, path: &str) -> String {
 fn security(need: Need) -> Vec<SecurityRequirement> {
     let with =
         |roles: &[&str]| [SESSION, TOKEN].map(|scheme| SecurityRequirement::new(scheme, roles.to_vec()));
-    match need {
-        Need::Nothing => Vec::new(),
-        Need::Watching | Need::Machine => {
-            [SecurityRequirement::default()].into_iter().chain(with(&[])).collect()
-        }
-        Need::Rank(rank) => with(&[Rank::name(rank)]).into(),
+    match need.role() {
+        Some(role) => with(&[role.name()]).into(),
+        None if need == Need::Anyone => Vec::new(),
+        None => [SecurityRequirement::default()].into_iter().chain(with(&[])).collect(),
     }
 }

@@ -4,7 +4,10 @@ use horahora_web::{ApiAnswer, ApiField, ApiKind, ApiOperation, ApiPage, ApiPart,
 use serde_json::{Map, Value};
 use utoipa::openapi::OpenApi;
 
-use crate::openapi::{PARTS, introduction, operation::JSON};
+use crate::{
+    openapi::{introduction, operation::JSON},
+    routes::PARTS,
+};
 
 /// The methods, in the order in which the web page shows them.
 const METHODS: [&str; 7] = ["get", "head", "post", "put", "patch", "delete", "options"];

@@ -96,7 +96,7 @@ mod tests {
     use horahora_web::{Lang, api_text, scope};
 
     use super::*;
-    use crate::openapi::{PARTS, document};
+    use crate::{openapi::document, routes::PARTS};
 
     const ENGLISH: &str = include_str!("../../../../../web/locales/api/en.ftl");
 

@@ -9,14 +9,11 @@ use axum::{
     middleware::Next,
     response::Response,
 };
-use horahora_accounts::Rank;
+
 use horahora_web::{Lang, Text, scope, tr};
 
 use crate::{
-    auth::{
-        gate::segments,
-        rights::{Need, need},
-    },
+    auth::{gate::segments, rights::Need},
     state::{AppState, Shared},
 };
 
@@ -64,9 +61,9 @@ pub async fn record(State(state): Shared, request: Request, next: Next) -> Respo
         return next.run(request).await;
     }
     let who = state.auth.sender_name(request.headers());
+    let of_rank = request.extensions().get::<Need>() >= Some(&Need::Moderator);
     let response = next.run(request).await;
     let status = response.status();
-    let of_rank = matches!(need(&method, &path), Need::Rank(rank) if rank >= Rank::Moderator);
     let told = response.extensions().get::<ActionText>().cloned();
     if (status.is_success() || status.is_redirection()) && (of_rank || told.is_some()) {
         let ActionText(what) = told.unwrap_or_else(|| default_text(&state, &method, &path));

@@ -8,25 +8,22 @@ use axum::{
     response::{IntoResponse, Response},
 };
 
-use crate::{
-    auth::{
-        client::client,
-        gate::gate,
-        guard::{check, with_security_headers},
-    },
-    state::Shared,
+use crate::auth::{
+    client::client,
+    gate::gate,
+    guard::{GuardState, check, with_security_headers},
 };
 
 /// Guard and gate in one middleware.
 pub async fn check_byte_access(
-    State(state): Shared,
+    State((state, rights)): GuardState,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     request: Request,
     next: Next,
 ) -> Response {
-    let from = client(from.ip(), request.headers());
+    let (need, from) = (rights.need(&request), client(from.ip(), request.headers()));
     with_security_headers(
-        match check(&state.auth, from, request.method(), request.uri().path(), request.headers()) {
+        match check(&state.auth, need, from, request.method(), request.uri().path(), request.headers()) {
             Ok(()) => gate(State(state), request, next).await,
             Err(error) => error.into_response(),
         },

@@ -1,7 +1,10 @@
-//! Checks every request before its handler, so that pages of other sites cannot act for a user. The access rights of each role
-//! are in `rights`.
+//! Checks every request before its handler, so that pages of other sites cannot act for a user. Each route declares the access
+//! that it needs.
 
-use std::net::{IpAddr, SocketAddr};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 use axum::{
     extract::{ConnectInfo, Request, State},
@@ -16,11 +19,11 @@ use url::form_urlencoded;
 use crate::{
     auth::{
         client::client,
-        rights::{self, Need},
+        rights::{Need, Rights},
     },
     error::{self, ApiError},
     state::{
-        AppState, Shared,
+        AppState,
         auth::{Auth, Who},
     },
 };
@@ -32,13 +35,18 @@ const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self'
     script-src 'self'; connect-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; \
     frame-ancestors 'none'";
 
+pub(super) type GuardState = State<(Arc<AppState>, Arc<Rights>)>;
+
 /// Checks every request before its handler, and sets security headers on every answer.
 pub async fn guard(
-    State(state): Shared,
+    State((state, rights)): GuardState,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
+    let need = rights.need(&request);
+    // The moderation log reads it.
+    request.extensions_mut().insert(need);
     // Browsers are redirected to the login page. Programs get an error.
     let path = request.uri().path();
     let page = request.method().is_safe()
@@ -52,7 +60,7 @@ pub async fn guard(
     };
     let span = tracing::info_span!("request", method = %request.method(), path);
     let from = client(from.ip(), request.headers());
-    with_security_headers(match check(&state.auth, from, request.method(), path, request.headers()) {
+    with_security_headers(match check(&state.auth, need, from, request.method(), path, request.headers()) {
         Ok(()) if ends_with_client(&request) => next.run(request).instrument(span).await,
         Ok(()) => run_to_the_end(&state, request, next).instrument(span).await,
         Err(error) if page && error.status == StatusCode::UNAUTHORIZED => {
@@ -94,6 +102,7 @@ async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Respo
 /// Checks whether the sender may make this request.
 pub(crate) fn check(
     auth: &Auth,
+    need: Need,
     from: IpAddr,
     method: &Method,
     path: &str,
@@ -110,23 +119,23 @@ pub(crate) fn check(
     if !METHODS.contains(method) {
         return Err(error::no_method());
     }
-    let (reads, need) = (method.is_safe(), rights::need(method, path));
+    let reads = method.is_safe();
     // Identifying the sender takes longer than the rest, and players send many requests.
     if reads && need == Need::Watching && from.is_loopback() {
         return Ok(());
     }
     let who = auth.who(headers);
-    let has = |rank: Rank| who.rank >= Some(rank);
+
     let fine = match need {
-        Need::Nothing => true,
+        Need::Anyone => true,
         Need::Watching => from.is_loopback() || who.rank.is_some() || auth.accounts.access_policy()?.visitors,
-        Need::Machine => from.is_loopback() || has(Rank::Admin),
-        Need::Rank(rank) => has(rank),
+        Need::Machine => from.is_loopback() || who.rank >= Some(Rank::Admin),
+        Need::Viewer | Need::Trusted | Need::Moderator | Need::Admin => who.rank >= need.role(),
     };
     if !fine {
         return Err(refusal(&who, need));
     }
-    if reads || rights::only_asks(path) {
+    if reads || changes_nothing(path) {
         return Ok(());
     }
     if who.reads {
@@ -141,7 +150,7 @@ pub(crate) fn check(
     let own = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     let same = |origin: &str| origin.strip_prefix("http://").or(origin.strip_prefix("https://")) == Some(own);
     // Browsers always send the origin of a page's request. Programs can leave it out, because they have a token.
-    let program = who.by_token || (!matches!(need, Need::Rank(_)) && !headers.contains_key(header::COOKIE));
+    let program = who.by_token || (need.role().is_none() && !headers.contains_key(header::COOKIE));
     if !origin.map_or(program, same) {
         return Err(ApiError::new(
             StatusCode::FORBIDDEN,
@@ -168,13 +177,21 @@ pub(crate) fn check(
     Ok(())
 }
 
+/// Whether a request changes nothing, although its method is POST. Read-only tokens can send it.
+fn changes_nothing(path: &str) -> bool {
+    path.starts_with("/jellyfin/")
+        && ["/playbackinfo", "/sessions/capabilities", "/sessions/capabilities/full", "/livestreams/open"]
+            .iter()
+            .any(|end| path.ends_with(end))
+}
+
 fn refusal(who: &Who, need: Need) -> ApiError {
-    match (&who.person, need) {
+    match (&who.person, need.role()) {
         (Some(person), _) if person.banned.is_some() => {
             let reason = person.banned.as_deref().unwrap_or_default();
             ApiError::new(StatusCode::FORBIDDEN, "locked", format!("This account is locked: {reason}"))
         }
-        (Some(person), Need::Rank(rank)) => {
+        (Some(person), Some(rank)) => {
             let message =
                 format!("This needs the role {}. Your role is {}.", rank.name(), person.rank.name());
             ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message)

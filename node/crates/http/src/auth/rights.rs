@@ -1,149 +1,162 @@
-//! The minimum role for each route. It is in one place, so that it can be read and tested as a whole.
+//! Routes with the access that they need. A route cannot be declared without it.
 
-use axum::http::Method;
+use std::{collections::HashMap, sync::Arc};
+
+use axum::{
+    Extension, Router,
+    extract::{MatchedPath, Request},
+    handler::Handler,
+    http::Method,
+    routing::{MethodFilter, on},
+};
 use horahora_accounts::Rank;
-use smallvec::SmallVec;
 
-/// Access that a request needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+use crate::state::AppState;
+
+/// Access that a request needs, from the least to the most strict. Each role includes the lower ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
     /// No permission. For login, sign-up, and files that every page needs.
-    Nothing,
+    Anyone,
     /// Permission to watch: on this computer, with an account, or for everyone if the node allows it.
     Watching,
     /// Access from this computer, or as an admin.
     Machine,
-    /// At least this role.
-    Rank(Rank),
+    Viewer,
+    Trusted,
+    Moderator,
+    Admin,
 }
 
-/// The access that a request needs. Routes that are not listed need `Watching` to read and the role `admin` to write.
-pub fn need(method: &Method, path: &str) -> Need {
-    // Without a memory allocation, because players send many requests per second.
-    let parts: SmallVec<[&str; 8]> = path.trim_matches('/').split('/').collect();
-    let reads = method.is_safe();
-    if let ["jellyfin", parts @ ..] = parts.as_slice() {
-        return need_of_app(parts, reads);
-    }
-    match parts.as_slice() {
-        ["healthz" | "login" | "sign-up" | "language" | "app.webmanifest"] | ["assets", ..] => Need::Nothing,
-        ["sign-up", "moving"] => Need::Nothing,
-        ["metrics"] => Need::Machine,
-        // Both are expensive: they start a process, or ask all other nodes.
-        ["api", "v1", "inspect"] | ["api", "v1", "videos", _, "who"] => Need::Rank(Rank::Trusted),
-        ["safety"] | ["api", "v1", "safety"] if reads => Need::Rank(Rank::Trusted),
-        ["api", "v1", "groups", _, "members", _, "handover"] => Need::Rank(Rank::Admin),
-        ["pages", _] | ["api", "v1", "pages", _] if reads => Need::Nothing,
-        ["api", "v1", "session"] => Need::Nothing,
-        ["api", "v1", "people"] if !reads => Need::Nothing,
-        ["api", "v1", "audit" | "approvals" | "measures" | "tags"] => Need::Rank(Rank::Moderator),
-        ["api", "v1", "measures", ..] if reads => Need::Rank(Rank::Moderator),
-        ["moderate", ..] if parts.len() > 1 => Need::Rank(Rank::Moderator),
-        ["api", "v1", "reports", ..] | ["api", "v1", "uploads", _, "verdict"] => Need::Rank(Rank::Moderator),
-        ["logout" | "account" | "library" | "following" | "upload", ..]
-        | ["lists"]
-        | ["api", "v1", "account" | "uploads", ..] => Need::Rank(Rank::Viewer),
-        ["people" | "settings" | "setup" | "sharing", ..]
-        | [
-            "api",
-            "v1",
-            "people" | "house" | "invitations" | "logs" | "settings" | "restart" | "sites" | "health"
-            | "backup" | "rest" | "scrub" | "archive.car" | "imports" | "sharing",
-            ..,
-        ] => Need::Rank(Rank::Admin),
-        _ if reads => Need::Watching,
-        ["api", "v1", "videos", _, "view"] => Need::Watching,
-        ["watch", _, "say" | "report"] | ["api", "v1", "comments", _] => Need::Rank(Rank::Viewer),
-        ["api", "v1", "videos", _, "comments" | "danmaku" | "vote" | "reports"] => Need::Rank(Rank::Viewer),
-        ["lists", _] | ["api", "v1", "lists", _] => Need::Rank(Rank::Viewer),
-        ["archive"] | ["api", "v1", "requests"] => Need::Rank(Rank::Trusted),
-        ["moderate"] => Need::Rank(Rank::Moderator),
-        ["archive", _] | ["api", "v1", "requests", ..] => Need::Rank(Rank::Moderator),
-        ["watch", _, "look" | "hide"] | ["api", "v1", "videos", _, "look" | "hidden"] => {
-            Need::Rank(Rank::Moderator)
+impl Need {
+    /// The minimum role, if one is needed.
+    pub fn role(self) -> Option<Rank> {
+        match self {
+            Self::Anyone | Self::Watching | Self::Machine => None,
+            Self::Viewer => Some(Rank::Viewer),
+            Self::Trusted => Some(Rank::Trusted),
+            Self::Moderator => Some(Rank::Moderator),
+            Self::Admin => Some(Rank::Admin),
         }
-        _ => Need::Rank(Rank::Admin),
     }
 }
 
-/// The access that a request of an app for Jellyfin needs.
-fn need_of_app(parts: &[&str], reads: bool) -> Need {
-    match parts {
-        ["options"] | ["system", "info", "public"] | ["system", "ping"] | ["branding", ..] => Need::Nothing,
-        ["users", "public" | "authenticatebyname" | "authenticatewithquickconnect" | "forgotpassword"] => {
-            Need::Nothing
+#[derive(Debug)]
+struct Rule {
+    method: Method,
+    pattern: String,
+    need: Need,
+}
+
+impl Rule {
+    /// How closely the pattern fits a path: the number of equal parts, and whether it names all parts.
+    fn fit(&self, path: &str) -> Option<(usize, bool)> {
+        let (mut parts, mut equal) = (path.trim_matches('/').split('/'), 0);
+        for expected in self.pattern.trim_matches('/').split('/') {
+            match (expected, parts.next()) {
+                ("..", _) => return Some((equal, false)),
+                (_, Some(_)) if expected.starts_with('{') => {}
+                (_, Some(part)) if part == expected => equal += 1,
+                _ => return None,
+            }
         }
-        ["quickconnect", "enabled" | "initiate" | "connect"] => Need::Nothing,
-        // Apps open these without a token. Their handlers check the pass that the app got with the video.
-        ["videos", _, _, ..] | ["items", _, "images" | "file" | "download", ..] if reads => Need::Nothing,
-        ["genres" | "persons" | "artists", _, "images", ..] if reads => Need::Nothing,
-        _ => Need::Rank(Rank::Viewer),
+        parts.next().is_none().then_some((equal, true))
     }
 }
 
-/// Whether a request changes nothing, although its method is POST. Read-only tokens can send it.
-pub(super) fn only_asks(path: &str) -> bool {
-    path.starts_with("/jellyfin/")
-        && ["/playbackinfo", "/sessions/capabilities", "/sessions/capabilities/full", "/livestreams/open"]
-            .iter()
-            .any(|end| path.ends_with(end))
+/// Declares routes. Only [`Rights::register`] makes a router of them.
+#[derive(Debug, Default)]
+#[must_use]
+pub struct Routes {
+    router: Router<Arc<AppState>>,
+    routed: Vec<Rule>,
+    unrouted: Vec<Rule>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+impl Routes {
+    pub fn on<T: 'static>(
+        mut self,
+        method: Method,
+        path: &str,
+        need: Need,
+        handler: impl Handler<T, Arc<AppState>>,
+    ) -> Self {
+        let filter = MethodFilter::try_from(method.clone()).expect("routes have standard methods");
+        self.router = self.router.route(path, on(filter, handler));
+        self.routed.push(Rule { method, pattern: path.to_owned(), need });
+        self
+    }
 
-    #[test]
-    fn routes_need_the_right_role() {
-        let (get, post) = (Method::GET, Method::POST);
-        let rank = Need::Rank;
-        for (method, path, wanted) in [
-            (&get, "/", Need::Watching),
-            (&get, "/watch/niconico%3Asm9", Need::Watching),
-            (&get, "/media/bafy/v480/1.m4s", Need::Watching),
-            (&get, "/login", Need::Nothing),
-            (&get, "/metrics", Need::Machine),
-            (&post, "/sign-up", Need::Nothing),
-            (&post, "/language", Need::Nothing),
-            (&get, "/assets/app.js", Need::Nothing),
-            (&get, "/account", rank(Rank::Viewer)),
-            (&post, "/account/password", rank(Rank::Viewer)),
-            (&post, "/logout", rank(Rank::Viewer)),
-            (&get, "/library", rank(Rank::Viewer)),
-            (&Method::PUT, "/api/v1/account/favourites/x", rank(Rank::Viewer)),
-            (&post, "/archive", rank(Rank::Trusted)),
-            (&post, "/api/v1/requests", rank(Rank::Trusted)),
-            (&Method::DELETE, "/api/v1/requests/bafy", rank(Rank::Moderator)),
-            (&post, "/moderate", rank(Rank::Moderator)),
-            (&get, "/moderate/uploads", rank(Rank::Moderator)),
-            (&get, "/api/v1/reports", rank(Rank::Moderator)),
-            (&post, "/api/v1/videos/x/reports", rank(Rank::Viewer)),
-            (&Method::PATCH, "/api/v1/uploads/x", rank(Rank::Viewer)),
-            (&Method::OPTIONS, "/api/v1/uploads", rank(Rank::Viewer)),
-            (&post, "/api/v1/uploads/x/verdict", rank(Rank::Moderator)),
-            (&get, "/lists", rank(Rank::Viewer)),
-            (&get, "/lists/x", Need::Watching),
-            (&post, "/lists/x", rank(Rank::Viewer)),
-            (&get, "/people", rank(Rank::Admin)),
-            (&get, "/api/v1/people", rank(Rank::Admin)),
-            (&get, "/api/v1/sites", rank(Rank::Admin)),
-            (&get, "/api/v1/imports", rank(Rank::Admin)),
-            (&post, "/api/v1/imports", rank(Rank::Admin)),
-            (&get, "/api/v1/approvals", rank(Rank::Moderator)),
-            (&get, "/api/v1/openapi.json", Need::Watching),
-            (&get, "/api/v1/inspect", rank(Rank::Trusted)),
-            (&post, "/api/v1/people", Need::Nothing),
-            (&post, "/api/v1/people/12D3", rank(Rank::Admin)),
-            (&post, "/groups", rank(Rank::Admin)),
-            (&post, "/api/v1/login-links", rank(Rank::Admin)),
-            (&post, "/jellyfin/users/authenticatebyname", Need::Nothing),
-            (&get, "/jellyfin/items", rank(Rank::Viewer)),
-            (&get, "/jellyfin/items/a/images/primary", Need::Nothing),
-            (&post, "/jellyfin/items/a/images/primary", rank(Rank::Viewer)),
-            (&post, "/anything/else", rank(Rank::Admin)),
-            (&Method::OPTIONS, "/", Need::Watching),
-        ] {
-            assert_eq!(need(method, path), wanted, "{method} {path}");
+    pub fn get<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
+        self.on(Method::GET, path, need, handler)
+    }
+
+    pub fn post<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
+        self.on(Method::POST, path, need, handler)
+    }
+
+    pub fn delete<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
+        self.on(Method::DELETE, path, need, handler)
+    }
+
+    /// Sets who gets 404 or 405 instead of a refusal, for requests to these paths that have no handler. This never opens a
+    /// route. A pattern that ends with `..` includes all paths below it.
+    pub fn unrouted(mut self, patterns: &[&str], read: Need, write: Need) -> Self {
+        for pattern in patterns {
+            let rule = |method, need| Rule { method, pattern: (*pattern).to_owned(), need };
+            self.unrouted.extend([rule(Method::GET, read), rule(Method::POST, write)]);
         }
+        self
+    }
+
+    pub fn merge(mut self, other: Self) -> Self {
+        self.router = self.router.merge(other.router);
+        self.routed.extend(other.routed);
+        self.unrouted.extend(other.unrouted);
+        self
+    }
+
+    /// Shares a value between the handlers that were declared so far.
+    pub fn extension(self, value: impl Clone + Send + Sync + 'static) -> Self {
+        Self { router: self.router.layer(Extension(value)), ..self }
+    }
+}
+
+/// The access that the routes of a router need.
+#[derive(Debug, Default)]
+pub struct Rights {
+    routed: HashMap<String, Vec<Rule>>,
+    unrouted: Vec<Rule>,
+}
+
+impl Rights {
+    pub fn register(&mut self, routes: Routes) -> Router<Arc<AppState>> {
+        for rule in routes.routed {
+            self.routed.entry(rule.pattern.clone()).or_default().push(rule);
+        }
+        self.unrouted.extend(routes.unrouted);
+        routes.router
+    }
+
+    /// The access that was declared with the route that the router chose. A route that was not registered is for admins.
+    pub fn need(&self, request: &Request) -> Need {
+        let method = request.method();
+        if let Some(route) = request.extensions().get::<MatchedPath>() {
+            let Some(rules) = self.routed.get(route.as_str()) else { return Need::Admin };
+            let rule = |method: &Method| rules.iter().find(|rule| rule.method == *method);
+            let get = || rule(&Method::GET).filter(|_| *method == Method::HEAD);
+            if let Some(rule) = rule(method).or_else(get) {
+                return rule.need;
+            }
+        }
+        self.need_without_handler(method.is_safe(), request.uri().path())
+    }
+
+    /// The closest pattern decides, so that refusals do not reveal which routes exist.
+    fn need_without_handler(&self, reads: bool, path: &str) -> Need {
+        let rules = self.routed.values().flatten().chain(&self.unrouted);
+        let rules = rules.filter(|rule| rule.method.is_safe() == reads);
+        let closest = rules.filter_map(|rule| Some((rule.fit(path)?, rule.need))).max();
+        closest.map_or(if reads { Need::Watching } else { Need::Admin }, |(_, need)| need)
     }
 }

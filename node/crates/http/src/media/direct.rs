@@ -16,6 +16,7 @@ use crate::{
     auth::{self, client::client, gate::visibility_of, guard::check},
     media::{address, bytes::ANY_DATA, piece_of},
     outside,
+    routes::FILE_DATA,
     state::AppState,
 };
 
@@ -51,7 +52,7 @@ pub(crate) fn find(
     (method, path, asked): (&Method, &str, &HeaderMap),
 ) -> Option<OpenFile> {
     let wanted = wanted(method, path)?;
-    check(&state.auth, client(from, asked), method, path, asked).ok()?;
+    check(&state.auth, FILE_DATA, client(from, asked), method, path, asked).ok()?;
     if state.visibility.may_hold_back() || visibility_of(state, path).ok()? != Visibility::Public {
         return None;
     }
