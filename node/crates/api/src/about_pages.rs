@@ -14,7 +14,6 @@ use horahora_http::{
 
 use crate::types::people::HousePage;
 
-/// `GET /api/v1/pages/{page}`
 pub(crate) async fn one(State(state): Shared, Path(name): Path<String>) -> Result<Json<HousePage>, ApiError> {
     let (name, _) = known_page(&name)?;
     let own = state.accounts.about_pages.get(name)?;
@@ -25,7 +24,6 @@ pub(crate) async fn one(State(state): Shared, Path(name): Path<String>) -> Resul
     }))
 }
 
-/// `PUT /api/v1/pages/{page}` `{"text"}`
 pub(crate) async fn set(
     State(state): Shared,
     Path(name): Path<String>,

@@ -10,46 +10,46 @@ use axum::{
 };
 use horahora_accounts::{SessionView, UserRow};
 use horahora_http::{
-    auth::{client, session::session_cookie, sign_up::Credentials},
+    auth::{client, session::session_cookie, sign_up},
     error::ApiError,
     state::Shared,
 };
-use serde::Deserialize;
 
 use crate::{
     library::shelves,
     lists::lists_of,
-    types::people::{Account, Export, LoginLink, Person, Session},
+    types::{
+        bodies::{Credentials, NewPerson, Password, Passwords},
+        people::{Account, Export, LoginLink, Person, Session},
+    },
 };
 
-/// `POST /api/v1/session`
 pub(crate) async fn api_log_in(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
     Json(typed): Json<Credentials>,
 ) -> Result<Response, ApiError> {
+    let typed = sign_up::Credentials::of(&typed.name, &typed.password);
     let (person, cookie) = state.logins.log_in(&typed, &from, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
-/// `DELETE /api/v1/account/session`
 pub(crate) async fn api_log_out(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     let cookie = state.logins.end_session(&headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
-/// `POST /api/v1/people`
 pub(crate) async fn api_sign_up(
     State(state): Shared,
     headers: HeaderMap,
-    Json(typed): Json<Credentials>,
+    Json(NewPerson { name, password, code, account }): Json<NewPerson>,
 ) -> Result<Response, ApiError> {
+    let typed = sign_up::Credentials { name, password, code, account, next: String::new() };
     let (person, cookie) = state.logins.create(&typed, &headers).await?;
     Ok((StatusCode::CREATED, [(header::SET_COOKIE, cookie)], Json(Person::from(&person))).into_response())
 }
 
-/// `GET /api/v1/account`
 pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Account>, ApiError> {
     let person = state.auth.me(&headers)?;
     let sessions = state.accounts.sessions.list(&person.id)?;
@@ -64,15 +64,6 @@ pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Jso
     Ok(Json(Account { id, name, rank, since, locked, sessions }))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Passwords {
-    old: String,
-    new: String,
-    password: String,
-}
-
-/// `POST /api/v1/account/password` `{"old", "new"}`
 pub(crate) async fn api_password(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
@@ -88,7 +79,6 @@ pub(crate) async fn api_password(
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 
-/// `DELETE /api/v1/account/sessions/{session}`
 pub(crate) async fn end_session(
     State(state): Shared,
     Path(session): Path<String>,
@@ -98,7 +88,6 @@ pub(crate) async fn end_session(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `GET /api/v1/account/export`
 pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<Json<Export>, ApiError> {
     let person = state.auth.in_person(&headers)?;
     let secret_key =
@@ -109,12 +98,11 @@ pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<J
     Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings }))
 }
 
-/// `DELETE /api/v1/account` `{"password"}`
 pub(crate) async fn remove(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    Json(typed): Json<Passwords>,
+    Json(typed): Json<Password>,
 ) -> Result<Response, ApiError> {
     let person = state.auth.me(&headers)?;
     state.logins.remove(&person, &typed.password, &client::client(from.ip(), &headers).to_string()).await?;
@@ -134,7 +122,6 @@ impl From<&UserRow> for Person {
     }
 }
 
-/// `POST /api/v1/login-links`: creates a login link.
 pub(crate) async fn login_link(State(state): Shared) -> Json<LoginLink> {
     Json(LoginLink { path: format!("/login?key={}", state.auth.login_key()) })
 }

@@ -1,35 +1,29 @@
 //! Approval of videos, and the rules of a group.
 
-use std::collections::BTreeSet;
-
 use axum::{
     Json,
     extract::{Path, Query, State},
 };
-use bytes::Bytes;
 use horahora_http::{
     auth::audit::ActionText,
     error::ApiError,
+    schemas,
     services::approvals::{self, ApprovalsQuery, Judgement, STANDING, exceptions},
     state::Shared,
 };
 use horahora_ledger::{approval::VerdictRow, feeds::membership};
-use horahora_protocol::{
-    approval::{Approve, Category, Ruling},
-    community::Talk,
-};
+use horahora_protocol::approval::Ruling;
 use horahora_storage::tables::VideoRow;
-use serde::Deserialize as _;
 
 use crate::{
-    read,
+    body::Body,
     types::{
         self,
         approvals::{CreatorCount, Judged, NameCount, Standing, TagCount, Waiting},
+        bodies::NewRules,
     },
 };
 
-/// `GET /api/v1/approvals`
 pub(crate) async fn queue(
     State(state): Shared,
     Query(asked): Query<ApprovalsQuery>,
@@ -83,9 +77,9 @@ impl From<VerdictRow> for Standing {
         Self {
             subject: row.subject,
             ruling: match row.ruling {
-                Ruling::Approved => types::approvals::Ruling::Approved,
-                Ruling::Refused => types::approvals::Ruling::Refused,
-                Ruling::Open => types::approvals::Ruling::Open,
+                Ruling::Approved => schemas::Ruling::Approved,
+                Ruling::Refused => schemas::Ruling::Refused,
+                Ruling::Open => schemas::Ruling::Open,
             },
             reason: row.reason,
             at: row.at.0,
@@ -94,21 +88,16 @@ impl From<VerdictRow> for Standing {
     }
 }
 
-/// `POST /api/v1/approvals`
 pub(crate) async fn judge(
     State(state): Shared,
-    body: Bytes,
+    body: Body<Judgement>,
 ) -> Result<(axum::Extension<ActionText>, Json<Judged>), ApiError> {
-    let said: Judgement = serde_json::from_slice(&body).map_err(|error| {
-        let example = r#"{"ruling": "approved", "videos": ["niconico:sm9"]}"#;
-        ApiError::bad("bad-verdict", format!("Send JSON such as {example}: {error}."))
-    })?;
+    let said = body.read_strictly("bad-verdict")?;
     let view = state.memberships.group_or_own(&said.group)?;
     let (subjects, done) = state.approvals.judge(&view.id, said).await?;
     Ok((axum::Extension(done), Json(Judged { subjects: subjects as u64 })))
 }
 
-/// `GET /api/v1/groups/{group}/rules`
 pub(crate) async fn rules(
     State(state): Shared,
     Path(group): Path<String>,
@@ -116,46 +105,28 @@ pub(crate) async fn rules(
     Ok(Json(state.memberships.group(&group)?.group.rules.clone().into()))
 }
 
-/// `POST /api/v1/groups/{group}/rules`
 pub(crate) async fn set_rules(
     State(state): Shared,
     Path(group): Path<String>,
-    body: Bytes,
+    body: Body<NewRules>,
 ) -> Result<Json<types::groups::Rules>, ApiError> {
     let view = state.memberships.group(&group)?;
-    let asked = read(&body)?;
+    let new = body.read("bad-rules")?;
     let mut rules = view.group.rules.clone();
-    let bad = |error: serde_json::Error| {
-        let message = format!(
-            "Invalid rules: {error}. `approve` and `show` must be never, new-creators or always; `categories` a list of {{\"name\", \
-                \"words\"}}; `needed` a number from 1; `copies` a number from 0; `exceptions` a list of texts such as 3 tag:音MAD; \
-                `off` a list of comments, danmaku, votes and views."
-        );
-        ApiError::bad("bad-rules", message)
-    };
-    if !asked["approve"].is_null() {
-        rules.approve = Approve::deserialize(&asked["approve"]).map_err(bad)?;
+    rules.approve = new.approve.unwrap_or(rules.approve);
+    rules.categories = new.categories.unwrap_or(rules.categories);
+    rules.show = new.show.unwrap_or(rules.show);
+    rules.copies = new.copies.unwrap_or(rules.copies);
+    rules.off = new.off.unwrap_or(rules.off);
+    if let Some(needed) = new.needed {
+        rules.further = needed
+            .checked_sub(1)
+            .ok_or_else(|| ApiError::bad("bad-rules", "`needed` must be at least 1."))?;
     }
-    if !asked["categories"].is_null() {
-        rules.categories = Vec::<Category>::deserialize(&asked["categories"]).map_err(bad)?;
-    }
-    if !asked["show"].is_null() {
-        rules.show = Approve::deserialize(&asked["show"]).map_err(bad)?;
-    }
-    if !asked["needed"].is_null() {
-        let needed = u32::deserialize(&asked["needed"]).map_err(bad)?.checked_sub(1);
-        rules.further = needed.ok_or_else(|| ApiError::bad("bad-rules", "`needed` must be at least 1."))?;
-    }
-    if !asked["copies"].is_null() {
-        rules.copies = u32::deserialize(&asked["copies"]).map_err(bad)?;
-    }
-    if !asked["exceptions"].is_null() {
-        let texts = Vec::<String>::deserialize(&asked["exceptions"]).map_err(bad)?;
+    if let Some(texts) = new.exceptions {
         rules.exceptions = exceptions(texts.iter().map(String::as_str))?;
     }
-    if !asked["off"].is_null() {
-        rules.off = BTreeSet::<Talk>::deserialize(&asked["off"]).map_err(bad)?;
-    }
+
     membership::set_rules(&state.feeds, &view.id, rules.clone()).await?;
     Ok(Json(rules.into()))
 }

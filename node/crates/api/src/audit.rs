@@ -13,7 +13,6 @@ use horahora_storage::tables::ActionRow;
 
 use crate::types::{Page, people::Action};
 
-/// `GET /api/v1/audit?after&limit`
 pub(crate) async fn list(
     State(state): Shared,
     Query(query): Query<Paging>,

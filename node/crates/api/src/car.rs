@@ -25,7 +25,7 @@ use serde::Deserialize;
 
 use crate::types::videos::Imported;
 
-/// `GET /api/v1/archive.car`: exports the complete videos on this node, or those that a search finds.
+/// Exports the complete videos on this node, or those that a search finds.
 pub(crate) async fn export(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -36,7 +36,7 @@ pub(crate) async fn export(
     Ok(file(&name, write(state.blobs.clone(), roots, Follow::Manifest, Arc::default())))
 }
 
-/// `POST /api/v1/archive.car`: imports the videos of a CAR file.
+/// Imports the videos of a CAR file.
 pub(crate) async fn import(
     State(state): Shared,
     Query(into): Query<ImportQuery>,

@@ -14,12 +14,10 @@ use horahora_http::{
 
 use crate::types::cleanup::{CleanupProtected, CleanupRules, CleanupVideo, NewCleanup};
 
-/// `GET /api/v1/settings/cleanup`
 pub(crate) async fn show(State(state): Shared) -> Result<Json<CleanupRules>, ApiError> {
     Ok(Json(cleanup_rules(&state, state.cleaner.cleanup().rules()?).await?))
 }
 
-/// `POST /api/v1/settings/cleanup` `{watched_days?, newest?, unwatched_days?, last_copies?, gone?, preview?}`
 pub(crate) async fn set(State(state): Shared, Json(new): Json<NewCleanup>) -> Result<Response, ApiError> {
     let NewCleanup { watched_days, newest, unwatched_days, last_copies, gone, preview } = new;
     if newest == Some(0) || unwatched_days == Some(0) {

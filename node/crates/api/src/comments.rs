@@ -15,18 +15,17 @@ use horahora_http::{
     services::comments::post_id,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
-use horahora_protocol::community::{Place, Vote, What};
+use horahora_protocol::community::{Place, What};
 use horahora_storage::tables::SaidRow;
-use serde::Deserialize;
 
 use crate::types::{
     Id,
+    bodies::{NewComment, NewDanmaku, NewVote, Reason},
     talk::{AllDanmaku, Comment, Comments, Views, Voted, Votes},
 };
 
 const WHITE: u32 = 0xff_ffff;
 
-/// `GET /api/v1/videos/{video}/comments`
 pub(crate) async fn comments(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -44,14 +43,6 @@ pub(crate) async fn comments(
     }))
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewComment {
-    #[serde(default)]
-    text: String,
-    reply_to: Option<String>,
-}
-
-/// `POST /api/v1/videos/{video}/comments`
 pub(crate) async fn comment(
     State(state): Shared,
     Path(id): Path<String>,
@@ -64,29 +55,17 @@ pub(crate) async fn comment(
     Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Removed {
-    reason: String,
-}
-
-/// `DELETE /api/v1/comments/{act}`: removes your own comment, or any as a moderator.
+/// Removes your own comment, or any as a moderator.
 pub(crate) async fn remove_comment(
     State(state): Shared,
     Path(id): Path<String>,
     headers: HeaderMap,
-    Json(removed): Json<Removed>,
+    Json(removed): Json<Reason>,
 ) -> Result<Response, ApiError> {
     let done = state.comments.remove(&headers, &post_id(&id)?, &removed.reason).await?;
     Ok((StatusCode::NO_CONTENT, done.map(axum::Extension), ()).into_response())
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewVote {
-    vote: Vote,
-}
-
-/// `POST /api/v1/videos/{video}/vote`
 pub(crate) async fn vote(
     State(state): Shared,
     Path(id): Path<String>,
@@ -99,7 +78,7 @@ pub(crate) async fn vote(
     Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote.into() }))
 }
 
-/// `GET /api/v1/videos/{video}/danmaku`: danmaku comments by users, in the form that players read.
+/// Danmaku comments by users, in the form that players read.
 pub(crate) async fn danmaku(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -110,16 +89,6 @@ pub(crate) async fn danmaku(
     Ok(Json(AllDanmaku { form: "plain".to_owned(), comments }))
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewDanmaku {
-    at_ms: u64,
-    #[serde(default)]
-    text: String,
-    colour: Option<u32>,
-    place: Option<Place>,
-}
-
-/// `POST /api/v1/videos/{video}/danmaku`
 pub(crate) async fn add_danmaku(
     State(state): Shared,
     Path(id): Path<String>,
@@ -133,7 +102,7 @@ pub(crate) async fn add_danmaku(
     Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
 }
 
-/// `POST /api/v1/videos/{video}/view`: counts a view.
+/// Counts a view.
 pub(crate) async fn view(
     State(state): Shared,
     ConnectInfo(from): ConnectInfo<SocketAddr>,

@@ -16,7 +16,6 @@ use crate::{
     videos::videos_for,
 };
 
-/// `GET /api/v1/creators/{site}/{id}?after&limit`
 pub(crate) async fn one(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,

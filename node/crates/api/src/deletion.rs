@@ -10,7 +10,6 @@ use horahora_http::{error::ApiError, services::cleaner::Deletion, state::Shared}
 
 use crate::types::measures::Freed;
 
-/// `DELETE /api/v1/videos/{video}` `{"reason", "last", "versions", "wanted"}`
 pub(crate) async fn api(
     State(state): Shared,
     Path(id): Path<String>,

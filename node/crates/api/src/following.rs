@@ -9,14 +9,12 @@ use horahora_http::{
     error::ApiError,
     state::{Shared, viewer::CurrentViewer},
 };
-use serde::Deserialize;
 
 use crate::{
-    types::{Items, people::Followed, videos::Video},
+    types::{Items, bodies::Search, people::Followed, videos::Video},
     videos::videos_for,
 };
 
-/// `GET /api/v1/account/following`
 pub(crate) async fn list(
     State(state): Shared,
     headers: HeaderMap,
@@ -26,7 +24,6 @@ pub(crate) async fn list(
     Ok(Json(Items { items: items.collect() }))
 }
 
-/// `GET /api/v1/account/following/videos`
 pub(crate) async fn videos(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -36,27 +33,19 @@ pub(crate) async fn videos(
     Ok(Json(Items { items: videos_for(&state, viewer, &rows)? }))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Named {
-    search: String,
-}
-
-/// `POST /api/v1/account/following` `{"search"}`
 pub(crate) async fn follow(
     State(state): Shared,
     headers: HeaderMap,
-    Json(named): Json<Named>,
+    Json(named): Json<Search>,
 ) -> Result<StatusCode, ApiError> {
     state.following.set_followed(&headers, &named.search, true)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/following` `{"search"}`
 pub(crate) async fn unfollow(
     State(state): Shared,
     headers: HeaderMap,
-    Json(named): Json<Named>,
+    Json(named): Json<Search>,
 ) -> Result<StatusCode, ApiError> {
     state.following.set_followed(&headers, &named.search, false)?;
     Ok(StatusCode::NO_CONTENT)

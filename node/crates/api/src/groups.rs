@@ -2,7 +2,6 @@
 
 use axum::{
     Json,
-    body::Bytes,
     extract::{Path, Query, State},
     http::StatusCode,
     response::{IntoResponse, Response},
@@ -13,18 +12,17 @@ use horahora_http::{
     services::memberships::TicketPreview,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
-use horahora_ledger::{events::Event, feeds::{DEFAULT_EXTRA_COPIES, membership},
-    groups::View,
-};
+use horahora_ledger::{events::Event, feeds::membership, groups::View};
 use horahora_net::{Joining, find_holders, join_group};
-use horahora_protocol::{NodeId, group::Role, message::Copies};
+use horahora_protocol::{NodeId, message::Copies};
 use serde::Deserialize;
 
 use crate::{
+    body::Body,
     members::member_for,
-    read,
     types::{
         Nothing,
+        bodies::{NewGroup, NewRole, NewTicket, Ticket},
         groups::{Brought, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Policy, Waits},
     },
 };
@@ -32,7 +30,6 @@ use crate::{
 /// Default validity of a ticket: one week.
 const EXPIRES_S: u64 = 7 * 24 * 3600;
 
-/// `GET /api/v1/groups`
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -55,28 +52,19 @@ pub(crate) async fn list(
     Ok(Json(all))
 }
 
-/// `POST /api/v1/groups {"name", "private", "copies"}`
 pub(crate) async fn create(
     State(state): Shared,
-    body: Bytes,
+    body: Body<NewGroup>,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
-    let body = read(&body)?;
-    let name = body["name"].as_str().unwrap_or_default();
-    let copies = match &body["copies"] {
-        serde_json::Value::Null => Some(DEFAULT_EXTRA_COPIES),
-        copies => copies.as_u64().and_then(|copies| u32::try_from(copies).ok()),
-    };
-    let copies =
-        copies.ok_or_else(|| ApiError::bad("bad-rules", "`copies` must be a whole number, 0 or more."))?;
-    let id = membership::create(&state.feeds, name, body["private"] == true, copies).await?;
+    let NewGroup { name, private, copies } = body.read("bad-rules")?;
+    let id = membership::create(&state.feeds,& name, private, copies).await?;
     state.events.emit(Event::Nodes);
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))
 }
 
-/// `POST /api/v1/groups/join {"ticket"}`
-pub(crate) async fn join(State(state): Shared, body: Bytes) -> Result<Response, ApiError> {
-    let ticket = read(&body)?["ticket"].as_str().unwrap_or_default().to_owned();
+pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Response, ApiError> {
+    let ticket = body.read("bad-ticket")?.ticket;
     match join_group(&state.sync, &ticket).await? {
         Joining::Joined(group) => {
             let name = state.groups.get(&group).map(|view| view.name.clone());
@@ -90,7 +78,6 @@ pub(crate) async fn join(State(state): Shared, body: Bytes) -> Result<Response, 
     }
 }
 
-/// `GET /api/v1/groups/{group}/members`
 pub(crate) async fn members(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -100,50 +87,24 @@ pub(crate) async fn members(
     Ok(Json(state.peers.members(&view).await?.iter().map(|member| member_for(member, viewer)).collect()))
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Invitation {
-    #[serde(default = "member")]
-    role: Role,
-    expires_s: Option<u64>,
-    #[serde(default = "one")]
-    uses: u32,
-}
-
-fn member() -> Role {
-    Role::Member
-}
-
-fn one() -> u32 {
-    1
-}
-
-/// `POST /api/v1/groups/{group}/invites {"role", "expires_s", "uses"}`
 pub(crate) async fn invite(
     State(state): Shared,
     Path(group): Path<String>,
-    body: Bytes,
+    body: Body<NewTicket>,
 ) -> Result<(StatusCode, Json<MadeTicket>), ApiError> {
-    let asked: Invitation = serde_json::from_slice(&body).map_err(|error| {
-        ApiError::bad(
-            "bad-invitation",
-            format!("Send JSON such as {{\"role\": \"member\", \"uses\": 1}}: {error}."),
-        )
-    })?;
+    let asked = body.read_strictly("bad-invitation")?;
     let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
     let (ticket, expires) = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses)?;
     Ok((StatusCode::CREATED, Json(MadeTicket { ticket, expires_at: expires.0 })))
 }
 
-/// `POST /api/v1/groups/{group}/members/{node} {"role"}`
 pub(crate) async fn rule(
     State(state): Shared,
     Path((group, node)): Path<(String, String)>,
-    body: Bytes,
+    body: Body<NewRole>,
 ) -> Result<Json<Nothing>, ApiError> {
-    let role = serde_json::from_value(read(&body)?["role"].clone())
-        .map_err(|_| ApiError::bad("bad-role", "`role` must be admin, member or follower."))?;
+    let role = body.read("bad-role")?.role;
     state.memberships.set_role(&group, &node, role).await?;
     Ok(Json(Nothing {}))
 }
@@ -154,7 +115,6 @@ pub(crate) struct BringOptions {
     keep_public: bool,
 }
 
-/// `POST /api/v1/groups/{group}/bring`
 pub(crate) async fn bring(
     State(state): Shared,
     Path(group): Path<String>,
@@ -169,12 +129,14 @@ pub(crate) async fn bring(
     ))
 }
 
-/// `POST /api/v1/groups/preview {"ticket"}`
-pub(crate) async fn preview(State(state): Shared, body: Bytes) -> Result<Json<TicketPreview>, ApiError> {
-    Ok(Json(state.memberships.preview(read(&body)?["ticket"].as_str().unwrap_or_default()).await?))
+pub(crate) async fn preview(
+    State(state): Shared,
+    body: Body<Ticket>,
+) -> Result<Json<TicketPreview>, ApiError> {
+    Ok(Json(state.memberships.preview(&body.read("bad-ticket")?.ticket).await?))
 }
 
-/// `DELETE /api/v1/groups/{group}`: removes a group that this node is not in.
+/// Removes a group that this node is not in.
 pub(crate) async fn forget(
     State(state): Shared,
     Path(group): Path<String>,
@@ -183,7 +145,6 @@ pub(crate) async fn forget(
     Ok(Json(Nothing {}))
 }
 
-/// `GET /api/v1/groups/{group}/policy`
 pub(crate) async fn policy(
     State(state): Shared,
     Path(group): Path<String>,
@@ -191,21 +152,16 @@ pub(crate) async fn policy(
     Ok(Json(Policy { members_invite: state.memberships.group(&group)?.group.members_invite }))
 }
 
-/// `POST /api/v1/groups/{group}/policy {"members_invite"}`
 pub(crate) async fn set_policy(
     State(state): Shared,
     Path(group): Path<String>,
-    body: Bytes,
+    body: Body<Policy>,
 ) -> Result<Json<Policy>, ApiError> {
-    let asked = read(&body)?;
-    let Some(members_invite) = asked["members_invite"].as_bool() else {
-        return Err(ApiError::bad("bad-policy", "Send {\"members_invite\": true} or false."));
-    };
+    let Policy { members_invite } = body.read("bad-policy")?;
     state.memberships.set_policy(&group, members_invite).await?;
     Ok(Json(Policy { members_invite }))
 }
 
-/// `GET /api/v1/videos/{video}/who`
 pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Result<Json<Vec<Has>>, ApiError> {
     let id = video
         .parse()

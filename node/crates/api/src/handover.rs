@@ -36,7 +36,6 @@ pub(crate) struct Options {
     wait_s: Option<u64>,
 }
 
-/// `POST /api/v1/groups/{group}/leave`
 pub(crate) async fn leave(
     State(state): Shared,
     Path(group): Path<String>,
@@ -45,7 +44,6 @@ pub(crate) async fn leave(
     respond(&state, (state.memberships.group(&group)?.id, state.key.node_id()), &options).await
 }
 
-/// `DELETE /api/v1/groups/{group}/members/{node}`
 pub(crate) async fn remove(
     State(state): Shared,
     Path((group, node)): Path<(String, String)>,
@@ -54,7 +52,6 @@ pub(crate) async fn remove(
     respond(&state, state.memberships.other_member(&group, &node)?, &options).await
 }
 
-/// `GET /api/v1/groups/{group}/members/{node}/handover`
 pub(crate) async fn show(
     State(state): Shared,
     Path((group, node)): Path<(String, String)>,
@@ -74,7 +71,6 @@ pub(crate) async fn show(
     Ok(Json(describe(&state, &progress)))
 }
 
-/// `DELETE /api/v1/groups/{group}/members/{node}/handover`
 pub(crate) async fn cancel(
     State(state): Shared,
     Path((group, node)): Path<(String, String)>,

@@ -21,7 +21,6 @@ use tokio_util::io::ReaderStream;
 
 use crate::types::measures::{self, Health, LeftWith, LostParts, Scrubbed};
 
-/// `GET /api/v1/health`
 pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> {
     state.tools.test().await;
     let (now, findings) = state.health.examine().await?;
@@ -56,7 +55,6 @@ impl From<Sample> for measures::Sample {
     }
 }
 
-/// `GET /api/v1/backup`
 pub(crate) async fn download(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     // A backup contains the node's key, so a stolen access token must not be enough. The node's own token belongs to no user.
     if state.auth.who(&headers).person.is_some() {
@@ -85,7 +83,7 @@ pub(crate) async fn download(State(state): Shared, headers: HeaderMap) -> Result
     Ok((told, body).into_response())
 }
 
-/// `POST /api/v1/backup`: stores a small backup on other members.
+/// Stores a small backup on other members.
 pub(crate) async fn leave(
     State(state): Shared,
 ) -> Result<(axum::Extension<ActionText>, Json<LeftWith>), ApiError> {
@@ -102,12 +100,10 @@ pub(crate) async fn leave(
     Ok((done, Json(left)))
 }
 
-/// `GET /api/v1/scrub`
 pub(crate) async fn scrub(State(state): Shared) -> Result<Json<Scrubbed>, ApiError> {
     Ok(Json(scrubbed(&state, &state.scrub.round()?.unwrap_or_default())))
 }
 
-/// `POST /api/v1/scrub`
 pub(crate) async fn scrub_now(State(state): Shared) -> Result<(StatusCode, Json<Scrubbed>), ApiError> {
     Ok((StatusCode::ACCEPTED, Json(scrubbed(&state, &state.scrub.now()?))))
 }

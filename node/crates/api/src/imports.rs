@@ -2,7 +2,6 @@
 
 use axum::{
     Json,
-    body::Bytes,
     extract::{Query, State},
     http::StatusCode,
 };
@@ -10,26 +9,25 @@ use horahora_archive::jobs::{Preview, PreviewedVideo, Standing};
 use horahora_http::{error::ApiError, state::Shared};
 use horahora_sources::to_path;
 use serde::Deserialize;
-use serde_json::json;
 
 use crate::{
-    requests::{group_of, read},
+    body::Body,
+    requests::group_of,
     types::{
         Id,
+        bodies::Import,
         imports::{Archived, FoundVideo, ImportPreview},
         requests::LeftOutPart,
     },
 };
 
-/// `POST /api/v1/imports`
-pub(crate) async fn import(State(state): Shared, body: Bytes) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let body = read(&body)?;
-    let Some(dir) = body["dir"].as_str() else {
-        let message = "Send {\"dir\": \"/path\"} with a folder or file on the node's host.";
-        return Err(ApiError::bad("no-such-folder", message));
-    };
-    let group = group_of(&state, &body).await?;
-    let id = state.requests.import(&to_path(dir.to_owned()), group).await?;
+pub(crate) async fn import(
+    State(state): Shared,
+    body: Body<Import>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let Import { dir, group } = body.read("no-such-folder")?;
+    let group = group_of(&state, group.as_deref()).await?;
+    let id = state.requests.import(&to_path(dir), group).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 
@@ -40,7 +38,6 @@ pub(crate) struct Asked {
     group: Option<String>,
 }
 
-/// `GET /api/v1/imports`
 pub(crate) async fn preview(
     State(state): Shared,
     Query(asked): Query<Asked>,
@@ -49,7 +46,7 @@ pub(crate) async fn preview(
         let message = "Add ?dir=/path with a folder or file on the node's host.";
         return Err(ApiError::bad("no-such-folder", message));
     };
-    let group = group_of(&state, &json!({ "group": asked.group })).await?;
+    let group = group_of(&state, asked.group.as_deref()).await?;
     Ok(Json(state.requests.preview_import(&to_path(dir), group).await?.into()))
 }
 

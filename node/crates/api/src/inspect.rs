@@ -26,7 +26,6 @@ pub(crate) struct InspectQuery {
     offline: bool,
 }
 
-/// `GET /api/v1/inspect?url=…&offline=true`
 pub(crate) async fn inspect(
     State(state): Shared,
     Query(InspectQuery { url, offline }): Query<InspectQuery>,

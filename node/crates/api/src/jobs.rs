@@ -17,7 +17,7 @@ use crate::types::{
     requests::{self, Job, JobFailure, JobStanding, OwnJob, SharedJob},
 };
 
-/// `GET /api/v1/jobs`: open jobs.
+/// Open jobs.
 pub(crate) async fn jobs(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,

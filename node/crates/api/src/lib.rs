@@ -1,12 +1,10 @@
 //! The JSON API. Its rules are in docs/API.md.
 
-use horahora_http::error::ApiError;
-use serde_json::Value;
-
 mod about_pages;
 mod account;
 mod approvals;
 mod audit;
+mod body;
 mod car;
 mod cleanup;
 mod comments;
@@ -49,8 +47,3 @@ mod tokens;
 mod types;
 mod uploads;
 mod videos;
-
-fn read(body: &[u8]) -> Result<Value, ApiError> {
-    serde_json::from_slice(body)
-        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))
-}

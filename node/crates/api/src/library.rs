@@ -14,14 +14,13 @@ use horahora_http::{
 };
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::tables::VideoRow;
-use serde::Deserialize;
 
 use crate::types::{
+    bodies::Rest,
     people::{self, Kept, OnShelf, Shelves},
     progress::Played,
 };
 
-/// `GET /api/v1/account/favourites?from`
 pub(crate) async fn favourites(
     State(state): Shared,
     Query(view): Query<ShelfQuery>,
@@ -30,7 +29,6 @@ pub(crate) async fn favourites(
     shelf(&state, &headers, PersonalList::Favourites, view.from)
 }
 
-/// `PUT /api/v1/account/favourites/{video}`
 pub(crate) async fn keep_favourite(
     State(state): Shared,
     Path(id): Path<String>,
@@ -42,7 +40,6 @@ pub(crate) async fn keep_favourite(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/favourites/{video}`
 pub(crate) async fn drop_favourite(
     State(state): Shared,
     Path(id): Path<String>,
@@ -51,7 +48,6 @@ pub(crate) async fn drop_favourite(
     off_shelf(&state, &headers, PersonalList::Favourites, &id)
 }
 
-/// `GET /api/v1/account/later?from`
 pub(crate) async fn later(
     State(state): Shared,
     Query(view): Query<ShelfQuery>,
@@ -60,7 +56,6 @@ pub(crate) async fn later(
     shelf(&state, &headers, PersonalList::Later, view.from)
 }
 
-/// `PUT /api/v1/account/later/{video}`
 pub(crate) async fn keep_for_later(
     State(state): Shared,
     Path(id): Path<String>,
@@ -71,7 +66,6 @@ pub(crate) async fn keep_for_later(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/later/{video}`
 pub(crate) async fn drop_later(
     State(state): Shared,
     Path(id): Path<String>,
@@ -80,7 +74,6 @@ pub(crate) async fn drop_later(
     off_shelf(&state, &headers, PersonalList::Later, &id)
 }
 
-/// `GET /api/v1/account/history?from`
 pub(crate) async fn history(
     State(state): Shared,
     Query(view): Query<ShelfQuery>,
@@ -89,12 +82,6 @@ pub(crate) async fn history(
     shelf(&state, &headers, PersonalList::History, view.from)
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Rest {
-    paused: bool,
-}
-
-/// `POST /api/v1/account/history` `{"paused"}`
 pub(crate) async fn rest(
     State(state): Shared,
     headers: HeaderMap,
@@ -104,13 +91,11 @@ pub(crate) async fn rest(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/history`
 pub(crate) async fn clear_history(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
     state.accounts.lists.remove(&state.auth.me(&headers)?.id, PersonalList::History, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/history/{video}`
 pub(crate) async fn forget(
     State(state): Shared,
     Path(id): Path<String>,

@@ -11,48 +11,32 @@ use horahora_http::{
     state::{AppState, Shared},
 };
 use horahora_storage::tables::ListRow;
-use serde::Deserialize;
 
-use crate::types::{Items, people::List};
+use crate::types::{Items, bodies::NewList, people::List};
 
-/// `GET /api/v1/account/lists`
 pub(crate) async fn mine(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<List>>, ApiError> {
     Ok(Json(Items { items: lists_of(&state, &state.auth.me(&headers)?)? }))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Wanted {
-    name: Option<String>,
-    about: Option<String>,
-    public: Option<bool>,
-    videos: Option<Vec<String>>,
+fn list_change(NewList { name, about, public, videos }: NewList) -> Result<ListChange, ApiError> {
+    let one = |text: String| {
+        text.parse().map_err(|_| ApiError::bad("unknown-video", format!("{text} is not a video ID.")))
+    };
+    let videos = videos.map(|videos| videos.into_iter().map(one).collect()).transpose()?;
+    Ok(ListChange { name, about, public, videos, ..ListChange::default() })
 }
 
-impl Wanted {
-    fn read(self) -> Result<ListChange, ApiError> {
-        let one = |text: String| {
-            text.parse().map_err(|_| ApiError::bad("unknown-video", format!("{text} is not a video ID.")))
-        };
-        let videos = self.videos.map(|videos| videos.into_iter().map(one).collect()).transpose()?;
-        let Self { name, about, public, .. } = self;
-        Ok(ListChange { name, about, public, videos, ..ListChange::default() })
-    }
-}
-
-/// `POST /api/v1/account/lists` `{"name", "about", "public", "videos"}`
 pub(crate) async fn api_make(
     State(state): Shared,
     headers: HeaderMap,
-    Json(wanted): Json<Wanted>,
+    Json(wanted): Json<NewList>,
 ) -> Result<(StatusCode, Json<List>), ApiError> {
     let me = state.auth.me(&headers)?;
-    let id = state.accounts.playlists.create(&me, wanted.read()?).await?;
+    let id = state.accounts.playlists.create(&me, list_change(wanted)?).await?;
     let row = state.accounts.playlists.get(&id, Some(&me.id))?;
     Ok((StatusCode::CREATED, Json(list(id, row))))
 }
 
-/// `GET /api/v1/lists/{list}`
 pub(crate) async fn one(
     State(state): Shared,
     Path(id): Path<String>,
@@ -63,18 +47,17 @@ pub(crate) async fn one(
     Ok(Json(list(id, row)))
 }
 
-/// `POST /api/v1/lists/{list}`: changes the given fields. `videos` replaces the whole list.
+/// Changes the given fields. `videos` replaces the whole list.
 pub(crate) async fn api_change(
     State(state): Shared,
     Path(id): Path<String>,
     headers: HeaderMap,
-    Json(wanted): Json<Wanted>,
+    Json(wanted): Json<NewList>,
 ) -> Result<Json<List>, ApiError> {
-    let row = state.accounts.playlists.change(&state.auth.me(&headers)?.id, &id, wanted.read()?).await?;
+    let row = state.accounts.playlists.change(&state.auth.me(&headers)?.id, &id, list_change(wanted)?).await?;
     Ok(Json(list(id, row)))
 }
 
-/// `DELETE /api/v1/lists/{list}`
 pub(crate) async fn remove(
     State(state): Shared,
     Path(id): Path<String>,

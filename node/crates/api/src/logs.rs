@@ -13,7 +13,6 @@ use horahora_system::logs::Line;
 
 use crate::types::measures::{Log, LogLine};
 
-/// `GET /api/v1/logs?level&q&before`
 pub(crate) async fn list(State(state): Shared, Query(asked): Query<LogQuery>) -> Result<Json<Log>, ApiError> {
     let lines = state.logs.last(&asked.wanted()?, LINES_PER_PAGE);
     let next = (lines.len() == LINES_PER_PAGE).then(|| lines.last().map(|line| line.number)).flatten();

@@ -8,19 +8,18 @@ use axum::{
 };
 use horahora_http::{
     error::ApiError,
-    services::decisions::{Hide, NewMeasure, node_of, spelled, threshold_text},
+    services::decisions::{NewMeasure, node_of, spelled, threshold_text},
     state::Shared,
 };
 use horahora_ledger::measures::EffectiveMeasure;
-use horahora_protocol::moderation::{Action, Target};
 use horahora_storage::tables::MeasureRow;
 
 use crate::types::{
     Items,
-    measures::{Against, MeasureAction, MeasureStanding, Measures, ModerationList, Threshold, Weight, Word},
+    bodies::Hide,
+    measures::{MeasureStanding, Measures, ModerationList, Threshold, Weight, Word},
 };
 
-/// `GET /api/v1/measures`
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Measures>, ApiError> {
     let mut lists = Vec::new();
     for list in state.measures.lists()? {
@@ -37,7 +36,6 @@ pub(crate) async fn list(State(state): Shared) -> Result<Json<Measures>, ApiErro
     Ok(Json(Measures { threshold: standings.threshold()?, lists, standing }))
 }
 
-/// `POST /api/v1/measures`
 pub(crate) async fn decide(
     State(state): Shared,
     headers: HeaderMap,
@@ -47,7 +45,6 @@ pub(crate) async fn decide(
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 
-/// `GET /api/v1/measures/lists/{node}`
 pub(crate) async fn words(
     State(state): Shared,
     Path(node): Path<String>,
@@ -63,7 +60,6 @@ pub(crate) async fn words(
     Ok(Json(Items { items: words.into_iter().map(word).collect() }))
 }
 
-/// `PUT /api/v1/measures/lists/{node}` `{"weight"}`
 pub(crate) async fn weigh(
     State(state): Shared,
     Path(node): Path<String>,
@@ -73,7 +69,6 @@ pub(crate) async fn weigh(
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 
-/// `PUT /api/v1/measures/threshold` `{"threshold"}`
 pub(crate) async fn threshold(
     State(state): Shared,
     Json(Threshold { threshold }): Json<Threshold>,
@@ -83,7 +78,6 @@ pub(crate) async fn threshold(
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 
-/// `POST /api/v1/videos/{video}/hidden` `{"reason"}`
 pub(crate) async fn hide(
     State(state): Shared,
     Path(id): Path<String>,
@@ -101,7 +95,6 @@ pub(crate) async fn hide(
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 
-/// `DELETE /api/v1/videos/{video}/hidden`
 pub(crate) async fn show(
     State(state): Shared,
     Path(id): Path<String>,
@@ -123,27 +116,6 @@ impl From<EffectiveMeasure> for MeasureStanding {
             nodes: measure.nodes.iter().map(ToString::to_string).collect(),
             by: measure.by,
             told: measure.told,
-        }
-    }
-}
-
-impl From<&Target> for Against {
-    fn from(target: &Target) -> Self {
-        match target {
-            Target::Video(_) => Self::Video,
-            Target::Creator { .. } => Self::Creator,
-            Target::Person(_) => Self::Person,
-            Target::Node(_) => Self::Node,
-        }
-    }
-}
-
-impl From<Action> for MeasureAction {
-    fn from(action: Action) -> Self {
-        match action {
-            Action::Lift => Self::Lift,
-            Action::Hide => Self::Hide,
-            Action::TakeDown => Self::TakeDown,
         }
     }
 }

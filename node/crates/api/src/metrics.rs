@@ -30,7 +30,6 @@ const FORM: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 type Labelled = Family<Vec<(String, String)>, Gauge>;
 
-/// `GET /metrics`
 pub(crate) async fn metrics(State(state): Shared) -> Result<Response, ApiError> {
     let read = tokio::task::spawn_blocking(move || measure(&state)).await;
     let text = read.map_err(ApiError::ours)??;

@@ -4,7 +4,6 @@ use std::sync::LazyLock;
 
 use axum::{
     Json,
-    body::Bytes,
     extract::State,
     response::{IntoResponse, Response},
 };
@@ -19,23 +18,23 @@ use horahora_system::{
     process::Strength,
     tools::{self, hardware::Hardware},
 };
-use serde_json::Value;
 
 use crate::{
+    body::Body,
     groups::group_in_short,
     types::{
+        bodies::Verified,
         groups::{Announced, Disk, NodeInfo, ToolStatus},
         requests::Report,
     },
 };
 
-/// `GET /healthz`. The header `x-horahora-life` has a random value that changes at each start.
+/// The header `x-horahora-life` has a random value that changes at each start.
 pub(crate) async fn healthz() -> Response {
     static LIFE: LazyLock<String> = LazyLock::new(|| identity::token()[..16].to_owned());
     ([("x-horahora-life", LIFE.as_str())], "ok\n").into_response()
 }
 
-/// `GET /api/v1/node`
 pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentViewer) -> Json<NodeInfo> {
     let found = state.tools.now();
     let version = |name: &&str| found.as_ref().and_then(|tools| tools.versions.get(*name).cloned());
@@ -69,11 +68,8 @@ pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentVie
     })
 }
 
-/// `POST /api/v1/verify {"video"?}`
-pub(crate) async fn verify(State(state): Shared, body: Bytes) -> Result<Json<Report>, ApiError> {
-    let body: Value = serde_json::from_slice(&body)
-        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
-    let only = body["video"].as_str().map(video_id).transpose()?;
+pub(crate) async fn verify(State(state): Shared, body: Body<Verified>) -> Result<Json<Report>, ApiError> {
+    let only = body.read("bad-video-id")?.video.as_deref().map(video_id).transpose()?;
     let check::Report { entries, manifests, blobs, bytes, strays, problems } =
         check::verify(&state.store, &state.blobs, &state.feeds, only.as_ref()).await?;
     Ok(Json(Report { entries, manifests, blobs, bytes, strays, problems }))

@@ -2,7 +2,6 @@
 
 use axum::{
     Json,
-    body::Bytes,
     extract::{Path, State},
     http::StatusCode,
 };
@@ -12,14 +11,16 @@ use horahora_http::{
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_net::Offence;
-use serde_json::Value;
 
-use crate::types::{
-    Nothing,
-    groups::{self, AddedNode, Holds, Nodes},
+use crate::{
+    body::Body,
+    types::{
+        Nothing,
+        bodies::NewNode,
+        groups::{self, AddedNode, Holds, Nodes},
+    },
 };
 
-/// `GET /api/v1/nodes`
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -31,18 +32,14 @@ pub(crate) async fn list(
     Ok(Json(Nodes { items, refusals }))
 }
 
-/// `POST /api/v1/nodes {"address"}`
 pub(crate) async fn add(
     State(state): Shared,
-    body: Bytes,
+    body: Body<NewNode>,
 ) -> Result<(StatusCode, Json<AddedNode>), ApiError> {
-    let body: Value = serde_json::from_slice(&body)
-        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
-    let node = state.net.add(body["address"].as_str().unwrap_or_default()).await?;
+    let node = state.net.add(&body.read("bad-address")?.address).await?;
     Ok((StatusCode::ACCEPTED, Json(AddedNode { node_id: node.to_string() })))
 }
 
-/// `DELETE /api/v1/nodes/{node}`
 pub(crate) async fn forget(
     State(state): Shared,
     Path(node): Path<String>,

@@ -18,6 +18,7 @@ use utoipa::{
     openapi::{
         ComponentsBuilder, InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, PathItem, PathsBuilder,
         RefOr, Schema, Server,
+        schema::AdditionalProperties,
         security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
         tag::TagBuilder,
     },
@@ -46,12 +47,11 @@ static TEXT: LazyLock<String> = LazyLock::new(|| {
     scope(Lang::En, || document(Texts(&api_text))).to_json().expect("the document only has texts and numbers")
 });
 
-/// `GET /api/v1/openapi.json`: the document.
 pub(crate) async fn json() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str()).into_response()
 }
 
-/// `GET /api`: the document as a web page, in the viewer's language.
+/// The document as a web page, in the viewer's language.
 pub(crate) async fn page(State(state): State<Arc<AppState>>, headers: HeaderMap) -> Html<String> {
     Html(horahora_web::api(&page::view(&document(Texts(&api_text)), page_frame(&state, &headers))))
 }
@@ -70,7 +70,7 @@ fn document(texts: Texts<'_>) -> OpenApi {
         }
     }
     for (name, schema) in asked {
-        let schema = texts.schema(&name, schema);
+        let schema = texts.schema(&name, extensible(schema));
         components = components.schema(name, schema);
     }
     for (name, schema) in given {
@@ -106,6 +106,14 @@ fn whole(name: &str, mut schema: RefOr<Schema>) -> RefOr<Schema> {
     if let RefOr::T(Schema::Object(object)) = &mut schema {
         let always = |property: &&String| !SOMETIMES.contains(&(name, property.as_str()));
         object.required = object.properties.keys().filter(always).cloned().collect();
+    }
+    schema
+}
+
+/// Removes the mark of `deny_unknown_fields`. Released documents do not have it, and generated clients would change.
+fn extensible(mut schema: RefOr<Schema>) -> RefOr<Schema> {
+    if let RefOr::T(Schema::Object(object)) = &mut schema {
+        object.additional_properties.take_if(|rule| matches!(**rule, AdditionalProperties::FreeForm(false)));
     }
     schema
 }

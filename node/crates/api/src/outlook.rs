@@ -16,7 +16,6 @@ pub(crate) struct OutlookQuery {
     copies: u32,
 }
 
-/// `GET /api/v1/groups/{group}/outlook?copies=N`
 pub(crate) async fn api(
     State(state): Shared,
     Path(group): Path<String>,

@@ -5,77 +5,57 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::{AccountError, InvitationRow, RegistrationPolicy, SignUp, Uploaders};
+use horahora_accounts::{AccountError, InvitationRow, RegistrationPolicy};
 use horahora_http::{
     error::ApiError,
     services::logins::{LOCK_REASON, person_id, read_rank},
     state::Shared,
 };
-use serde::Deserialize;
 use serde_json::Value;
 
 use crate::types::{
     Items,
+    bodies::{NewHouse, NewInvitation, PersonChange},
     people::{House, Invitation, MadeInvitation, Person},
 };
 
-/// `GET /api/v1/people`
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<Person>>, ApiError> {
     let all = state.accounts.all()?;
     Ok(Json(Items { items: all.iter().map(Person::from).collect() }))
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Ruling {
-    rank: Option<String>,
-    /// A reason locks the account, `false` unlocks it.
-    locked: Option<Value>,
-    password: Option<String>,
-}
-
-/// `POST /api/v1/people/{person}`
 pub(crate) async fn rule(
     State(state): Shared,
     Path(id): Path<String>,
-    Json(ruling): Json<Ruling>,
+    Json(change): Json<PersonChange>,
 ) -> Result<Json<Person>, ApiError> {
     let id = person_id(&id)?;
-    if let Some(rank) = &ruling.rank {
+    if let Some(rank) = &change.rank {
         state.accounts.set_rank(&id, read_rank(rank)?)?;
     }
-    match &ruling.locked {
+    match &change.locked {
         Some(Value::String(reason)) => state.accounts.set_banned(&id, Some(reason.clone()))?,
         Some(Value::Bool(locked)) => {
             state.accounts.set_banned(&id, locked.then(|| LOCK_REASON.to_owned()))?
         }
         _ => {}
     }
-    if let Some(password) = &ruling.password {
+    if let Some(password) = &change.password {
         state.accounts.set_password(&id, password).await?;
     }
     state.store.durable().await?;
     Ok(Json(Person::from(&state.accounts.get(&id)?.ok_or(AccountError::Unknown)?)))
 }
 
-/// `DELETE /api/v1/people/{person}`
 pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>) -> Result<StatusCode, ApiError> {
     state.accounts.remove(&person_id(&id)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `GET /api/v1/house`
 pub(crate) async fn house(State(state): Shared) -> Result<Json<House>, ApiError> {
     Ok(Json(state.accounts.access_policy()?.into()))
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewHouse {
-    sign_up: Option<SignUp>,
-    visitors: Option<bool>,
-    uploads: Option<Uploaders>,
-}
-
-/// `POST /api/v1/house`
 pub(crate) async fn set_house(
     State(state): Shared,
     Json(new): Json<NewHouse>,
@@ -90,21 +70,12 @@ pub(crate) async fn set_house(
     Ok(Json(house.into()))
 }
 
-/// `GET /api/v1/invitations`
 pub(crate) async fn invitations(State(state): Shared) -> Result<Json<Items<Invitation>>, ApiError> {
     let all = state.accounts.invitations.valid()?;
     let one = |row: &InvitationRow| Invitation { rank: row.rank.into(), uses: row.uses, until: row.until.0 };
     Ok(Json(Items { items: all.iter().map(one).collect() }))
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct NewInvitation {
-    rank: Option<String>,
-    uses: Option<u32>,
-    days: Option<u64>,
-}
-
-/// `POST /api/v1/invitations`
 pub(crate) async fn invite(
     State(state): Shared,
     headers: HeaderMap,

@@ -18,7 +18,7 @@ use horahora_system::clock;
 
 use crate::types::progress::{KeptPosition, KeptPositions, PlaybackReport, Position, Positions};
 
-/// `GET /api/v1/account/progress?from`: the unfinished videos.
+/// The unfinished videos.
 pub(crate) async fn list(
     State(state): Shared,
     Query(view): Query<ShelfQuery>,
@@ -34,7 +34,7 @@ pub(crate) async fn list(
     }))
 }
 
-/// `PUT /api/v1/account/progress` `{"items"}`: takes over positions that a browser kept before the login.
+/// Takes over positions that a browser kept before the login.
 pub(crate) async fn take_over(
     State(state): Shared,
     headers: HeaderMap,
@@ -50,13 +50,12 @@ pub(crate) async fn take_over(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/account/progress`: forgets all positions and watched marks.
+/// Forgets all positions and watched marks.
 pub(crate) async fn forget_all(State(state): Shared, headers: HeaderMap) -> Result<StatusCode, ApiError> {
     state.accounts.positions.forget(&state.auth.me(&headers)?.id, None)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `GET /api/v1/account/progress/{video}`
 pub(crate) async fn one(
     State(state): Shared,
     Path(id): Path<String>,
@@ -66,7 +65,6 @@ pub(crate) async fn one(
     position_response(&state, &person, state.videos.visible(&headers, &id)?)
 }
 
-/// `PUT /api/v1/account/progress/{video}` `{"position_ms", "duration_ms", "watched", "at"}`
 pub(crate) async fn report(
     State(state): Shared,
     Path(id): Path<String>,
@@ -88,7 +86,6 @@ pub(crate) async fn report(
     position_response(&state, &person, video)
 }
 
-/// `DELETE /api/v1/account/progress/{video}`
 pub(crate) async fn forget(
     State(state): Shared,
     Path(id): Path<String>,

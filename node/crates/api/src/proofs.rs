@@ -16,7 +16,6 @@ use horahora_storage::tables::VideoRow;
 
 use crate::types::groups::{Audit, HolderState};
 
-/// `POST /api/v1/nodes/{node}/audit`
 pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Result<Json<Audit>, ApiError> {
     let unknown = || ApiError::not_found("unknown-node", "There is no known node with this ID.");
     let node: NodeId = node.parse().map_err(|_| unknown())?;
@@ -34,7 +33,6 @@ pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Res
     }))
 }
 
-/// `GET /api/v1/videos/{video}/holders`
 pub(crate) async fn holders(
     State(state): Shared,
     Path(id): Path<String>,

@@ -10,29 +10,21 @@ use horahora_http::{
     state::{AppState, Shared},
 };
 use horahora_net::bandwidth::Why;
-use serde::Deserialize;
 
-use crate::types::requests::{Metered, Rests};
+use crate::types::{
+    bodies::Pause,
+    requests::{Metered, Rests},
+};
 
-/// Length of a new pause.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct Begin {
-    /// Hours. Without them the pause lasts until a user ends it.
-    hours: Option<f64>,
-}
-
-/// `GET /api/v1/rest`
 pub(crate) async fn show(State(state): Shared) -> Json<Rests> {
     Json(rests(&state))
 }
 
-/// `POST /api/v1/rest` `{hours?}`
-pub(crate) async fn begin(State(state): Shared, Json(begin): Json<Begin>) -> Result<Response, ApiError> {
+pub(crate) async fn begin(State(state): Shared, Json(begin): Json<Pause>) -> Result<Response, ApiError> {
     let done = state.settings.pause(begin.hours)?;
     Ok((axum::Extension(done), Json(rests(&state))).into_response())
 }
 
-/// `DELETE /api/v1/rest`
 pub(crate) async fn end(State(state): Shared) -> Result<Response, ApiError> {
     let done = state.settings.resume()?;
     Ok((axum::Extension(done), Json(rests(&state))).into_response())

@@ -15,7 +15,6 @@ use horahora_subtitles::replies::Reply;
 
 use crate::types::measures::{self, Replies};
 
-/// `GET /api/v1/videos/{video}/replies`
 pub(crate) async fn list(State(state): Shared, Path(id): Path<String>) -> Result<Json<Replies>, ApiError> {
     let video = state.videos.get(&id)?;
     let site = video.id.site().to_owned();

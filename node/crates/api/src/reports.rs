@@ -5,21 +5,16 @@ use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_http::{
-    auth::audit::ActionText,
-    error::ApiError,
-    services::reports::{GivenAnswer, Reported},
-    state::Shared,
-};
+use horahora_http::{auth::audit::ActionText, error::ApiError, services::reports::Reported, state::Shared};
 use horahora_storage::tables::ReportRow;
 use serde::Deserialize;
 
 use crate::types::{
     Id, Items,
+    bodies::Answered,
     talk::{ReportAnswer, UserReport},
 };
 
-/// `POST /api/v1/videos/{video}/reports` `{"kind", "text", "comment"}`
 pub(crate) async fn report(
     State(state): Shared,
     Path(id): Path<String>,
@@ -37,7 +32,6 @@ pub(crate) struct ReportsQuery {
     state: String,
 }
 
-/// `GET /api/v1/reports?state`
 pub(crate) async fn list(
     State(state): Shared,
     Query(which): Query<ReportsQuery>,
@@ -51,7 +45,7 @@ pub(crate) async fn list(
     Ok(Json(Items { items: all.iter().map(|(id, row)| user_report(id, row)).collect() }))
 }
 
-/// `GET /api/v1/account/reports`: the user's own reports, with their answers.
+/// The user's own reports, with their answers.
 pub(crate) async fn mine(
     State(state): Shared,
     headers: HeaderMap,
@@ -61,12 +55,11 @@ pub(crate) async fn mine(
     Ok(Json(Items { items: all.iter().map(|(id, row)| user_report(id, row)).collect() }))
 }
 
-/// `POST /api/v1/reports/{report}` `{"text"}`: the answer.
 pub(crate) async fn answer(
     State(state): Shared,
     Path(id): Path<String>,
     headers: HeaderMap,
-    Json(said): Json<GivenAnswer>,
+    Json(said): Json<Answered>,
 ) -> Result<(axum::Extension<ActionText>, Json<UserReport>), ApiError> {
     let (row, done) = state.reports.answer(&headers, &id, &said.text).await?;
     Ok((axum::Extension(done), Json(user_report(&id, &row))))

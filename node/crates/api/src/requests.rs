@@ -2,7 +2,6 @@
 
 use axum::{
     Json,
-    body::Bytes,
     extract::{Path, Query, State},
     http::StatusCode,
 };
@@ -22,14 +21,19 @@ use horahora_protocol::{
     group::GroupId,
     request::{Options, Priority, Stand},
 };
-use serde_json::Value;
 
-use crate::types::{self, Id, Nothing, Page, requests::RequestedVideo};
+use crate::{
+    body::Body,
+    types::{
+        self, Id, Nothing, Page,
+        bodies::{NewRequest, RequestChange},
+        requests::RequestedVideo,
+    },
+};
 
 /// Number of parts that a list of requests names for each request, of those that cannot be archived.
 const LEFT_OUT_NAMED: usize = 5;
 
-/// `GET /api/v1/requests`
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -45,22 +49,20 @@ pub(crate) async fn list(
     Ok(Json(Page { items, next: next.as_deref().map(cursor_text) }))
 }
 
-/// `POST /api/v1/requests`
-pub(crate) async fn submit(State(state): Shared, body: Bytes) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let body = read(&body)?;
-    let Some(url) = body["url"].as_str() else {
-        return Err(ApiError::bad("missing-url", "Send {\"url\": \"https://…\"} with the link as text."));
+pub(crate) async fn submit(
+    State(state): Shared,
+    body: Body<NewRequest>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let NewRequest { url, group, options } = body.read("missing-url")?;
+    let group = group_of(&state, group.as_deref()).await?;
+    let wish = |known| match &options {
+        Some(wanted) => apply_options(wanted, known),
+        None => Ok(known),
     };
-    let group = group_of(&state, &body).await?;
-    let wish = |known| match &body["options"] {
-        Value::Null => Ok(known),
-        wanted => apply_options(wanted, known),
-    };
-    let id = state.archiving.request_pasted(url, group, wish).await?;
+    let id = state.archiving.request_pasted(&url, group, wish).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 
-/// `GET /api/v1/requests/{id}`
 pub(crate) async fn one(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -69,7 +71,6 @@ pub(crate) async fn one(
     request_now(&state, viewer, &request_id(&id)?).map(Json)
 }
 
-/// `GET /api/v1/requests/{id}/videos`
 pub(crate) async fn videos(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -93,39 +94,25 @@ pub(crate) async fn videos(
     Ok(Json(Page { items, next: next.as_deref().map(cursor_text) }))
 }
 
-/// `POST /api/v1/requests/{id}`
 pub(crate) async fn change(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
-    body: Bytes,
+    body: Body<RequestChange>,
 ) -> Result<Json<types::requests::Request>, ApiError> {
-    let (id, body) = (request_id(&id)?, read(&body)?);
+    let id = request_id(&id)?;
     let view = state.requests.get(&id)?.ok_or_else(unknown_request)?;
-    let stand = match body["stand"].as_str() {
-        None if body["stand"].is_null() => None,
-        Some("active") => Some(Stand::Active),
-        Some("paused") => Some(Stand::Paused),
-        Some("removed") => Some(Stand::Removed),
-        _ => {
-            return Err(ApiError::bad("bad-stand", "`stand` must be \"active\", \"paused\" or \"removed\"."));
-        }
-    };
-    let options = match &body["options"] {
-        Value::Null => None,
-        wanted => Some(apply_options(wanted, view.options)?),
-    };
+    let RequestChange { stand, options } = body.read("bad-stand")?;
+    let options = options.map(|wanted| apply_options(&wanted, view.options)).transpose()?;
     state.requests.change(&id, stand, options).await?;
     request_now(&state, viewer, &id).map(Json)
 }
 
-/// `DELETE /api/v1/requests/{id}`
 pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>) -> Result<Json<Nothing>, ApiError> {
     state.requests.change(&request_id(&id)?, Some(Stand::Removed), None).await?;
     Ok(Json(Nothing {}))
 }
 
-/// `POST /api/v1/requests/{id}/retry`
 pub(crate) async fn retry(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
@@ -217,15 +204,10 @@ impl From<Priority> for types::requests::Priority {
     }
 }
 
-pub(crate) fn read(body: &[u8]) -> Result<Value, ApiError> {
-    serde_json::from_slice(body)
-        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))
-}
-
-/// The group in a request body, or the default one.
-pub(crate) async fn group_of(state: &AppState, body: &Value) -> Result<Option<GroupId>, ApiError> {
-    match &body["group"] {
-        Value::Null => Ok(state.memberships.joined_groups().await.first().map(|view| view.id)),
-        group => state.memberships.destination(group.as_str().unwrap_or("?")),
+/// The group that a request names, or the default one.
+pub(crate) async fn group_of(state: &AppState, name: Option<&str>) -> Result<Option<GroupId>, ApiError> {
+    match name {
+        None => Ok(state.memberships.joined_groups().await.first().map(|view| view.id)),
+        Some(name) => state.memberships.destination(name),
     }
 }

@@ -8,7 +8,10 @@ use horahora_http::{
         Routes,
     },
     oembed::{self, Embedded},
-    services::{memberships::TicketPreview, publishing::NewAudience},
+    services::{
+        accounts::NewToken, approvals::Judgement, cleaner::Deletion, decisions::NewMeasure,
+        memberships::TicketPreview, publishing::NewAudience, reports::Reported, settings::PageText,
+    },
 };
 use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
@@ -130,7 +133,7 @@ fn requests() -> Vec<Op> {
     let mut all = vec![
         get("/api/v1/requests", Watching, requests::list).paged().gives::<Page<Request>>(200),
         post("/api/v1/requests", Trusted, requests::submit)
-            .looks_into::<bodies::NewRequest>()
+            .checks::<bodies::NewRequest>()
             .gives::<Id>(202)
             .fails(400, LINK_ERRORS)
             .fails(400, "missing-url, bad-option")
@@ -138,7 +141,7 @@ fn requests() -> Vec<Op> {
             .fails(404, "unknown-group"),
         get("/api/v1/requests/{request}", Watching, requests::one).gives::<Request>(200),
         post("/api/v1/requests/{request}", Moderator, requests::change)
-            .looks_into::<bodies::RequestChange>()
+            .checks::<bodies::RequestChange>()
             .gives::<Request>(200)
             .fails(400, "bad-stand, bad-option")
             .fails(403, "not-a-member"),
@@ -166,7 +169,7 @@ fn imports() -> Vec<Op> {
             .fails(404, "unknown-group")
             .fails(502, "site-failed"),
         post("/api/v1/imports", Admin, imports::import)
-            .looks_into::<bodies::Import>()
+            .checks::<bodies::Import>()
             .gives::<Id>(202)
             .fails(400, "no-such-folder")
             .fails(403, "not-a-member")
@@ -207,14 +210,14 @@ fn approvals() -> Vec<Op> {
             .fails(400, "bad-request, bad-verdict")
             .fails(404, "unknown-group"),
         post("/api/v1/approvals", Moderator, approvals::judge)
-            .looks_into::<bodies::Judgement>()
+            .checks::<Judgement>()
             .gives::<Judged>(200)
             .fails(400, "bad-verdict")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
         get("/api/v1/sites", Admin, sites::list).gives::<Items<Site>>(200),
         put("/api/v1/sites/{site}/cookies", Admin, sites::keep_cookies)
-            .looks_into::<bodies::Cookies>()
+            .checks::<bodies::Cookies>()
             .done()
             .fails(400, "bad-site, bad-cookies"),
         delete("/api/v1/sites/{site}/cookies", Admin, sites::forget_cookies).done().fails(400, "bad-site"),
@@ -250,7 +253,7 @@ fn videos() -> Vec<Op> {
             .fails(400, "bad-search"),
         get("/api/v1/videos/{video}", Watching, videos::video).gives::<VideoInFull>(200),
         delete("/api/v1/videos/{video}", Admin, deletion::api)
-            .takes::<bodies::Deletion>()
+            .takes::<Deletion>()
             .gives::<Freed>(200)
             .fails(400, "reason-needed")
             .fails(409, "last-copy, video-wanted, busy"),
@@ -323,7 +326,7 @@ fn talk() -> Vec<Op> {
             .fails(429, "too-much"),
         post("/api/v1/videos/{video}/view", Watching, comments::view).done(),
         post("/api/v1/videos/{video}/reports", Viewer, reports::report)
-            .takes::<bodies::NewReport>()
+            .takes::<Reported>()
             .gives::<Id>(201)
             .fails(400, "bad-report")
             .fails(403, "account-needed")
@@ -351,7 +354,7 @@ fn measures() -> Vec<Op> {
     vec![
         get("/api/v1/measures", Moderator, measures::list).gives::<Measures>(200),
         post("/api/v1/measures", Moderator, measures::decide)
-            .takes::<bodies::NewMeasure>()
+            .takes::<NewMeasure>()
             .done()
             .fails(400, "bad-change, reason-needed, bad-video-id, bad-creator, bad-node-id")
             .fails(403, "not-a-member")
@@ -429,7 +432,7 @@ fn account() -> Vec<Op> {
             .gives::<Items<Token>>(200)
             .fails(403, "session-needed"),
         post("/api/v1/account/tokens", Viewer, tokens::make)
-            .takes::<bodies::NewToken>()
+            .takes::<NewToken>()
             .gives::<MadeToken>(201)
             .fails(400, "bad-token")
             .fails(403, "session-needed")
@@ -598,7 +601,7 @@ fn house() -> Vec<Op> {
             .gives::<HousePage>(200)
             .fails(404, "unknown-path"),
         put("/api/v1/pages/{page}", Admin, about_pages::set)
-            .takes::<bodies::NewPage>()
+            .takes::<PageText>()
             .done()
             .fails(400, "bad-text")
             .fails(404, "unknown-path"),
@@ -638,7 +641,7 @@ fn node() -> Vec<Op> {
         get("/api/v1/scrub", Admin, health::scrub).gives::<Scrubbed>(200),
         post("/api/v1/scrub", Admin, health::scrub_now).gives::<Scrubbed>(202),
         post("/api/v1/verify", Admin, node::verify)
-            .looks_into::<bodies::Verified>()
+            .checks::<bodies::Verified>()
             .gives::<Report>(200)
             .fails(400, "bad-video-id"),
         get("/api/v1/events", Watching, events::events).gives_a(200, "text/event-stream", text()),
@@ -679,7 +682,7 @@ fn groups() -> Vec<Op> {
     let mut all = vec![
         get("/api/v1/nodes", Watching, nodes::list).gives::<Nodes>(200),
         post("/api/v1/nodes", Admin, nodes::add)
-            .looks_into::<bodies::NewNode>()
+            .checks::<bodies::NewNode>()
             .gives::<AddedNode>(202)
             .fails(400, "bad-address"),
         delete("/api/v1/nodes/{node}", Admin, nodes::forget).gives::<Nothing>(200).fails(404, "unknown-node"),
@@ -689,17 +692,17 @@ fn groups() -> Vec<Op> {
             .fails(409, "nothing-to-prove"),
         get("/api/v1/groups", Watching, groups::list).gives_list::<GroupState>(),
         post("/api/v1/groups", Admin, groups::create)
-            .looks_into::<bodies::NewGroup>()
+            .checks::<bodies::NewGroup>()
             .gives::<MadeGroup>(201)
             .fails(400, "bad-name, bad-rules, too-many-groups"),
         post("/api/v1/groups/join", Admin, groups::join)
-            .looks_into::<bodies::Ticket>()
+            .checks::<bodies::Ticket>()
             .gives::<Joined>(200)
             .gives::<Waits>(202)
             .fails(400, "bad-ticket, too-many-groups")
             .fails(409, "ticket-expired, ticket-refused"),
         post("/api/v1/groups/preview", Admin, groups::preview)
-            .looks_into::<bodies::Ticket>()
+            .checks::<bodies::Ticket>()
             .gives::<TicketPreview>(200)
             .fails(400, "bad-ticket")
             .fails(409, "ticket-expired"),
@@ -717,7 +720,7 @@ fn one_group() -> Vec<Op> {
     vec![
         get("/api/v1/groups/{group}/members", Watching, groups::members).gives_list::<Member>(),
         post("/api/v1/groups/{group}/members/{node}", Admin, groups::rule)
-            .looks_into::<bodies::NewRole>()
+            .checks::<bodies::NewRole>()
             .gives::<Nothing>(200)
             .fails(400, "bad-role, bad-node-id")
             .fails(403, "not-allowed"),
@@ -730,7 +733,7 @@ fn one_group() -> Vec<Op> {
             .fails(400, "bad-node-id")
             .fails(403, "not-allowed"),
         post("/api/v1/groups/{group}/invites", Admin, groups::invite)
-            .looks_into::<bodies::NewTicket>()
+            .checks::<bodies::NewTicket>()
             .gives::<MadeTicket>(201)
             .fails(400, "bad-invitation")
             .fails(403, "not-allowed"),
@@ -747,7 +750,7 @@ fn one_group() -> Vec<Op> {
             .fails(403, "not-allowed"),
         get("/api/v1/groups/{group}/policy", Watching, groups::policy).gives::<Policy>(200),
         post("/api/v1/groups/{group}/policy", Admin, groups::set_policy)
-            .looks_into::<Policy>()
+            .checks::<Policy>()
             .gives::<Policy>(200)
             .fails(400, "bad-policy")
             .fails(403, "not-allowed"),
@@ -757,7 +760,7 @@ fn one_group() -> Vec<Op> {
             .fails(403, "not-a-member"),
         get("/api/v1/groups/{group}/rules", Watching, approvals::rules).gives::<Rules>(200),
         post("/api/v1/groups/{group}/rules", Admin, approvals::set_rules)
-            .looks_into::<bodies::NewRules>()
+            .checks::<bodies::NewRules>()
             .gives::<Rules>(200)
             .fails(400, "bad-rules")
             .fails(403, "not-allowed"),

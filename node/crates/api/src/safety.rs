@@ -25,7 +25,6 @@ impl SafetyFilter {
     }
 }
 
-/// `GET /api/v1/safety`
 pub(crate) async fn api(State(state): Shared) -> Result<Json<ArchiveSafety>, ApiError> {
     let (summary, mut states) = (state.copies.summary().await?, Vec::new());
     for safety in SafetyState::ALL {

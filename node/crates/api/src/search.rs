@@ -13,7 +13,6 @@ use horahora_search::Length;
 
 use crate::{types::videos, videos::videos_for};
 
-/// `GET /api/v1/search`
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,

@@ -1,7 +1,5 @@
 //! Settings in `config.toml`, and the restart that some changes need.
 
-use std::collections::BTreeMap;
-
 use axum::{
     Json,
     extract::State,
@@ -18,10 +16,10 @@ use horahora_web::tr;
 
 use crate::types::{
     Items, Nothing,
+    bodies::NewSettings,
     people::{self, Changed},
 };
 
-/// `GET /api/v1/settings`
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<people::Setting>>, ApiError> {
     let now = settings::read(&state.config.data_dir)?;
     let (all, waiting) = (settings::all(), state.config.waiting()?);
@@ -36,10 +34,9 @@ pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<people::Sett
     Ok(Json(Items { items: all.map(item).collect() }))
 }
 
-/// `POST /api/v1/settings` `{KEY: TEXT or null, …}`
 pub(crate) async fn set(
     State(state): Shared,
-    Json(new): Json<BTreeMap<String, Option<String>>>,
+    Json(NewSettings(new)): Json<NewSettings>,
 ) -> Result<Response, ApiError> {
     let text = |(key, text): (String, Option<String>)| {
         // Some keys switch a function off, but the web interface shows a checkbox that switches it on.
@@ -60,7 +57,6 @@ pub(crate) async fn set(
     Ok(answer)
 }
 
-/// `POST /api/v1/restart`
 pub(crate) async fn restart() -> Response {
     let done = axum::Extension(ActionText::new(|| tr("did-again")));
     (StatusCode::ACCEPTED, done, axum::Extension(RestartAfterwards), Json(Nothing {})).into_response()

@@ -20,7 +20,6 @@ use crate::{
 /// Maximum number of videos that a response names.
 const MAX_NAMED: usize = 50;
 
-/// `GET /api/v1/sharing`
 pub(crate) async fn show(State(state): Shared) -> Result<Json<PublicContent>, ApiError> {
     let content = state.sharing.public_content().await?;
     Ok(Json(PublicContent {
@@ -31,7 +30,6 @@ pub(crate) async fn show(State(state): Shared) -> Result<Json<PublicContent>, Ap
     }))
 }
 
-/// `POST /api/v1/sharing/withdraw {"only_personal"}`
 pub(crate) async fn withdraw(
     State(state): Shared,
     Json(body): Json<Withdrawal>,
@@ -39,7 +37,6 @@ pub(crate) async fn withdraw(
     Ok(Json(Withdrawn { videos: state.publishing.withdraw_all(body.only_personal).await? as u64 }))
 }
 
-/// `POST /api/v1/videos/{video}/visibility {"group"}`
 pub(crate) async fn set(
     State(state): Shared,
     Path(id): Path<String>,

@@ -5,34 +5,31 @@ use axum::{
     extract::{Path, State},
     http::StatusCode,
 };
-use bytes::Bytes;
 use horahora_http::{error::ApiError, state::Shared};
 use horahora_sources::SiteView;
-use serde_json::Value;
 
-use crate::types::{
-    Items,
-    requests::{Site, SiteTest, SiteTestStep},
+use crate::{
+    body::Body,
+    types::{
+        Items,
+        bodies::Cookies,
+        requests::{Site, SiteTest, SiteTestStep},
+    },
 };
 
-/// `GET /api/v1/sites`
 pub(crate) async fn list(State(state): Shared) -> Json<Items<Site>> {
     Json(Items { items: state.requests.ingest().sites().into_iter().map(Into::into).collect() })
 }
 
-/// `PUT /api/v1/sites/{site}/cookies` `{"cookies": "…"}`
 pub(crate) async fn keep_cookies(
     State(state): Shared,
     Path(site): Path<String>,
-    body: Bytes,
+    body: Body<Cookies>,
 ) -> Result<StatusCode, ApiError> {
-    let body: Value = serde_json::from_slice(&body)
-        .map_err(|error| ApiError::bad("invalid-json", format!("The body is not valid JSON: {error}.")))?;
-    state.archiving.save_cookies(&site, body["cookies"].as_str().unwrap_or_default())?;
+    state.archiving.save_cookies(&site, &body.read("bad-cookies")?.cookies)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /api/v1/sites/{site}/cookies`
 pub(crate) async fn forget_cookies(
     State(state): Shared,
     Path(site): Path<String>,
@@ -41,13 +38,13 @@ pub(crate) async fn forget_cookies(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `POST /api/v1/sites/{site}/resume`: ends the pause of a site now.
+/// Ends the pause of a site now.
 pub(crate) async fn resume(State(state): Shared, Path(site): Path<String>) -> Result<StatusCode, ApiError> {
     state.archiving.resume_site(&site);
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `POST /api/v1/sites/{site}/test`: tries a well-known video without archiving it.
+/// Tries a well-known video without archiving it.
 pub(crate) async fn test(State(state): Shared, Path(site): Path<String>) -> Result<Json<SiteTest>, ApiError> {
     let test = horahora_sources::SiteTest::run(state.requests.ingest(), &site).await;
     let no_test =

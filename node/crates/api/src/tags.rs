@@ -7,20 +7,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_http::{error::ApiError, state::Shared};
-use serde::Deserialize;
 
-/// Tags to add and remove.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Corrected {
-    videos: Vec<String>,
-    #[serde(default)]
-    add: Vec<String>,
-    #[serde(default)]
-    remove: Vec<String>,
-}
+use crate::types::bodies::Corrected;
 
-/// `POST /api/v1/tags`
 pub(crate) async fn correct(State(state): Shared, Json(said): Json<Corrected>) -> Result<Response, ApiError> {
     let done = state.decisions.retag(&said.videos, said.add, said.remove).await?;
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())

@@ -13,7 +13,6 @@ use crate::types::{
     people::{MadeToken, Token},
 };
 
-/// `GET /api/v1/account/tokens`
 pub(crate) async fn list(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<Token>>, ApiError> {
     let all = state.accounts.tokens.list(&state.auth.in_person(&headers)?.id)?;
     let item = |(id, row): (String, TokenRow)| Token {
@@ -27,7 +26,6 @@ pub(crate) async fn list(State(state): Shared, headers: HeaderMap) -> Result<Jso
     Ok(Json(Items { items: all.into_iter().map(item).collect() }))
 }
 
-/// `POST /api/v1/account/tokens` `{"name", "may", "days"}`
 pub(crate) async fn make(
     State(state): Shared,
     headers: HeaderMap,
@@ -37,7 +35,6 @@ pub(crate) async fn make(
     Ok((StatusCode::CREATED, Json(MadeToken { token })))
 }
 
-/// `DELETE /api/v1/account/tokens/{token}`
 pub(crate) async fn end(
     State(state): Shared,
     Path(id): Path<String>,

@@ -25,7 +25,11 @@ use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio_util::io::ReaderStream;
 
-use crate::types::{Items, talk};
+use crate::types::{
+    Items,
+    bodies::{UploadVerdict, UploadWords},
+    talk,
+};
 
 const VERSION: &str = "1.0.0";
 const EXTENSIONS: &str = "creation,creation-with-upload,expiration,termination";
@@ -37,7 +41,7 @@ const METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const EXPIRES: HeaderName = HeaderName::from_static("upload-expires");
 const OVERRIDE: HeaderName = HeaderName::from_static("x-http-method-override");
 
-/// `OPTIONS /api/v1/uploads`: the supported versions and extensions.
+/// The supported versions and extensions.
 pub(crate) async fn supported_versions() -> Response {
     let told = [
         (RESUMABLE, VERSION.to_owned()),
@@ -48,7 +52,7 @@ pub(crate) async fn supported_versions() -> Response {
     (StatusCode::NO_CONTENT, told).into_response()
 }
 
-/// `POST /api/v1/uploads`: starts an upload. `Upload-Metadata` has `filename`, and optionally `title`, `description`, `tags`
+/// Starts an upload. `Upload-Metadata` has `filename`, and optionally `title`, `description`, `tags`
 /// (comma-separated) and `group`. With `details` = `file`, the title comes from the file. The body can already have the first
 /// part of the file.
 pub(crate) async fn begin(State(state): Shared, headers: HeaderMap, body: Body) -> Response {
@@ -100,7 +104,7 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
     Ok(response)
 }
 
-/// `HEAD /api/v1/uploads/{upload}`: the number of bytes received.
+/// The number of bytes received.
 pub(crate) async fn head(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
     let stand = async {
         check_version(&headers)?;
@@ -116,7 +120,7 @@ pub(crate) async fn head(State(state): Shared, Path(id): Path<String>, headers: 
     with_version(stand.await)
 }
 
-/// `PATCH /api/v1/uploads/{upload}`: receives the next part.
+/// Receives the next part.
 pub(crate) async fn append(
     State(state): Shared,
     Path(id): Path<String>,
@@ -139,7 +143,6 @@ pub(crate) async fn append(
     with_version(piece.await)
 }
 
-/// `DELETE /api/v1/uploads/{upload}`
 pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>, headers: HeaderMap) -> Response {
     let removed = || {
         check_version(&headers)?;
@@ -185,7 +188,7 @@ pub(crate) struct UploadsQuery {
     of: String,
 }
 
-/// `GET /api/v1/uploads?of`: the user's own uploads, or those that wait for a moderator.
+/// The user's own uploads, or those that wait for a moderator.
 pub(crate) async fn list(
     State(state): Shared,
     Query(which): Query<UploadsQuery>,
@@ -206,7 +209,6 @@ pub(crate) async fn list(
     Ok(Json(Items { items: all.into_iter().map(answer).collect() }))
 }
 
-/// `GET /api/v1/uploads/{upload}`
 pub(crate) async fn one(
     State(state): Shared,
     Path(id): Path<String>,
@@ -215,16 +217,7 @@ pub(crate) async fn one(
     Ok(Json(answer(state.user_uploads.get(&headers, &id)?)))
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct UploadFields {
-    title: String,
-    description: String,
-    tags: Vec<String>,
-    group: String,
-}
-
-/// `POST /api/v1/uploads/{upload}`: sets the details. With a method override it does what the other method does, for clients
+/// Sets the details. With a method override it does what the other method does, for clients
 /// behind a proxy that only allows POST.
 pub(crate) async fn post(shared: Shared, Path(id): Path<String>, request: Request) -> Response {
     let headers = request.headers().clone();
@@ -233,28 +226,27 @@ pub(crate) async fn post(shared: Shared, Path(id): Path<String>, request: Reques
         "PATCH" => append(shared, Path(id), headers, request.into_body()).await,
         "DELETE" => remove(shared, Path(id), headers).await,
         "HEAD" => head(shared, Path(id), headers).await,
-        _ => match Json::<UploadFields>::from_request(request, &()).await {
+        _ => match Json::<UploadWords>::from_request(request, &()).await {
             Ok(Json(said)) => describe(&shared.0, &id, &headers, said).await.into_response(),
             Err(error) => error.into_response(),
         },
     }
 }
 
-/// `POST /api/v1/uploads/{upload}` `{"title", "description", "tags", "group"}`
 async fn describe(
     state: &Arc<AppState>,
     id: &str,
     headers: &HeaderMap,
-    said: UploadFields,
+    said: UploadWords,
 ) -> Result<Json<talk::Upload>, ApiError> {
     state.user_uploads.get(headers, id)?;
-    let UploadFields { title, description, tags, group } = said;
+    let UploadWords { title, description, tags, group } = said;
     let group = upload_group(state, group).await;
     let words = state.user_uploads.in_group(Words { title, description, tags, group: None }, &group)?;
     Ok(Json(answer(state.uploads.describe(id, words).await?)))
 }
 
-/// `PUT /api/v1/uploads/{upload}/thumbnail`: a JPEG, PNG or WebP image.
+/// The body is a JPEG, PNG or WebP image.
 pub(crate) async fn thumbnail(
     State(state): Shared,
     Path(id): Path<String>,
@@ -267,24 +259,16 @@ pub(crate) async fn thumbnail(
     Ok(StatusCode::NO_CONTENT)
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Verdict {
-    approved: bool,
-    #[serde(default)]
-    reason: String,
-}
-
-/// `POST /api/v1/uploads/{upload}/verdict` `{"approved", "reason"}`
 pub(crate) async fn judge(
     State(state): Shared,
     Path(id): Path<String>,
-    Json(verdict): Json<Verdict>,
+    Json(verdict): Json<UploadVerdict>,
 ) -> Result<Response, ApiError> {
     let (upload, done) = state.user_uploads.judge(&id, verdict.approved, &verdict.reason).await?;
     Ok((axum::Extension(done), Json(answer(upload))).into_response())
 }
 
-/// `GET /api/v1/uploads/{upload}/file`: the received data, for its sender and for moderators.
+/// The received data, for its sender and for moderators.
 pub(crate) async fn file(
     State(state): Shared,
     Path(id): Path<String>,

@@ -84,7 +84,6 @@ pub(crate) async fn video(
     Ok(Json(VideoInFull { video, more, content: told.map(content) }))
 }
 
-/// `POST /api/v1/videos/{id}/look`
 pub(crate) async fn look(
     State(state): Shared,
     Path(id): Path<String>,
@@ -98,7 +97,6 @@ pub(crate) async fn look(
     Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
 }
 
-/// `POST /api/v1/videos/{id}/redo`
 pub(crate) async fn redo(
     State(state): Shared,
     Path(id): Path<String>,
@@ -111,7 +109,6 @@ pub(crate) async fn redo(
     Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
 }
 
-/// `POST /api/v1/videos/{id}/keep`
 pub(crate) async fn keep(
     State(state): Shared,
     Path(id): Path<String>,
@@ -120,7 +117,6 @@ pub(crate) async fn keep(
     Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))
 }
 
-/// `DELETE /api/v1/videos/{id}/keep`
 pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Result<Json<Id>, ApiError> {
     let row = state.videos.get(&id)?;
     state.jobs.let_go(&row).await?;

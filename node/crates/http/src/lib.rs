@@ -14,6 +14,7 @@ pub mod outside;
 pub mod params;
 pub mod queries;
 pub mod routes;
+pub mod schemas;
 pub mod services;
 pub mod setting_names;
 pub mod state;

@@ -55,10 +55,10 @@ pub(super) fn routes() -> Routes {
         .post("/jellyfin/sessions/playing/stopped", Viewer, reports::stopped)
         .post("/jellyfin/sessions/playing/ping", Viewer, reports::nothing)
         .post("/jellyfin/playingitems/{item}", Viewer, reports::nothing)
-        .delete("/jellyfin/playingitems/{id}", Viewer, reports::old_stopped)
+        .delete("/jellyfin/playingitems/{item}", Viewer, reports::old_stopped)
         .post("/jellyfin/playingitems/{item}/progress", Viewer, reports::old_progress)
         .post("/jellyfin/users/{user}/playingitems/{item}", Viewer, reports::nothing)
-        .delete("/jellyfin/users/{user}/playingitems/{id}", Viewer, reports::old_stopped)
+        .delete("/jellyfin/users/{user}/playingitems/{item}", Viewer, reports::old_stopped)
         .post("/jellyfin/users/{user}/playingitems/{item}/progress", Viewer, reports::old_progress)
 }
 

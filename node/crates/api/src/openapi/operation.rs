@@ -136,13 +136,13 @@ impl Op {
         op
     }
 
-    /// Adds a JSON body that is parsed as a whole. Wrong fields are answered with 422.
+    /// Adds a body that the handler reads with `axum::Json`. Wrong fields are answered with 422.
     pub(crate) fn takes<T: ToSchema>(self) -> Self {
-        self.looks_into::<T>().fails(422, "bad-body")
+        self.checks::<T>().fails(422, "bad-body")
     }
 
-    /// Adds a JSON body whose fields are read one by one.
-    pub(crate) fn looks_into<T: ToSchema>(self) -> Self {
+    /// Adds a body that the handler reads with [`crate::body::Body`].
+    pub(crate) fn checks<T: ToSchema>(self) -> Self {
         self.json::<T>().fails(400, "invalid-json").fails(413, "too-large")
     }
 

@@ -1,26 +1,14 @@
 //! Response bodies for videos that wait for approval. The descriptions of types and fields are in `web/locales/api`.
 
+use horahora_http::schemas::{Ruling, Step};
 use horahora_protocol::approval::{self, Subject};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::types::groups;
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Ruling {
-    /// Allowed.
-    Approved,
-    /// Rejected.
-    Refused,
-    /// Withdraws the earlier decision.
-    Open,
-}
-
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Queue {
     pub(crate) group: String,
-    #[schema(value_type = groups::Step)]
+    #[schema(value_type = Step)]
     pub(crate) step: approval::Step,
     pub(crate) needed: u64,
     pub(crate) waiting: u64,

@@ -1,33 +1,39 @@
-//! Request bodies of the API. The descriptions of types and fields are in `web/locales/api`.
+//! Request bodies of the API, except those that services read. The descriptions of types and fields are in `web/locales/api`.
+//!
+//! Some required fields have a default, so that a missing field gives the same error as an empty one.
 
-#![expect(dead_code, reason = "request bodies are read field by field, so that an error can name the field")]
-
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_http::services::comments::Place;
+use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
+use horahora_protocol::{approval, community, group, request};
+use serde::{Deserialize, Deserializer, de::DeserializeOwned};
+use serde_json::Value;
 use utoipa::{
     PartialSchema, ToSchema,
     openapi::{OneOfBuilder, RefOr, Schema},
 };
 
 use crate::types::{
-    approvals::Ruling,
-    groups::{Admitted, Approve, Category, Role, Step, Talk},
-    measures::{Against, MeasureAction},
-    people::{May, Rank, SignUp, Uploaders},
+    groups::{Admitted, Approve, Category, Role, Talk},
+    people::{Rank, SignUp, Uploaders},
     requests::{Priority, Stand},
-    talk::{Kind, Vote},
+    talk::Vote,
 };
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRequest {
     #[schema(example = "https://www.nicovideo.jp/watch/sm9")]
     pub(crate) url: String,
+    #[serde(default, deserialize_with = "group_name")]
     pub(crate) group: Option<String>,
-    pub(crate) options: Option<WantedOptions>,
+    #[schema(value_type = Option<WantedOptions>)]
+    pub(crate) options: Option<Value>,
 }
 
+// `apply_options` reads these fields, because forms send them too.
 #[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct WantedOptions {
     pub(crate) follow: bool,
     pub(crate) newest: Option<u32>,
@@ -51,157 +57,118 @@ impl PartialSchema for Since {
 
 impl ToSchema for Since {}
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct RequestChange {
-    pub(crate) stand: Option<Stand>,
-    pub(crate) options: Option<WantedOptions>,
+    #[schema(value_type = Option<Stand>)]
+    pub(crate) stand: Option<request::Stand>,
+    #[schema(value_type = Option<WantedOptions>)]
+    pub(crate) options: Option<Value>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Import {
     pub(crate) dir: String,
+    #[serde(default, deserialize_with = "group_name")]
     pub(crate) group: Option<String>,
 }
 
-#[derive(ToSchema)]
-pub(crate) struct Judgement {
-    #[schema(required = false)]
-    pub(crate) group: String,
-    pub(crate) ruling: Ruling,
-    #[schema(required = false)]
-    pub(crate) videos: Vec<String>,
-    #[schema(required = false)]
-    pub(crate) creators: Vec<CreatorName>,
-    #[schema(required = false)]
-    pub(crate) tags: Vec<String>,
-    #[schema(required = false)]
-    pub(crate) reason: String,
-    #[schema(required = false)]
-    pub(crate) step: Step,
-}
-
-#[derive(ToSchema)]
-pub(crate) struct NewMeasure {
-    pub(crate) kind: Against,
-    pub(crate) id: String,
-    pub(crate) action: MeasureAction,
-    #[schema(required = false)]
-    pub(crate) reason: String,
-    #[schema(required = false)]
-    pub(crate) tell: bool,
-}
-
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Corrected {
     #[schema(min_items = 1, max_items = 200)]
     pub(crate) videos: Vec<String>,
-    #[schema(required = false, max_items = 32)]
+    #[serde(default)]
+    #[schema(max_items = 32)]
     pub(crate) add: Vec<String>,
-    #[schema(required = false, max_items = 32)]
+    #[serde(default)]
+    #[schema(max_items = 32)]
     pub(crate) remove: Vec<String>,
 }
 
-#[derive(ToSchema)]
-pub(crate) struct CreatorName {
-    pub(crate) site: String,
-    pub(crate) id: String,
-}
-
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Cookies {
     pub(crate) cookies: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Pause {
     #[schema(exclusive_minimum = 0.0, maximum = 8760.0)]
     pub(crate) hours: Option<f64>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Verified {
+    #[serde(default, deserialize_with = "or_default")]
     pub(crate) video: Option<String>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Hide {
-    #[schema(min_length = 1)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub(crate) reason: String,
 }
 
-#[derive(ToSchema)]
-pub(crate) struct Deletion {
-    pub(crate) reason: String,
-    #[schema(required = false)]
-    pub(crate) last: bool,
-    #[schema(required = false)]
-    pub(crate) versions: Vec<String>,
-    #[schema(required = false)]
-    pub(crate) wanted: bool,
-}
-
-#[derive(ToSchema)]
-pub(crate) struct NewReport {
-    pub(crate) kind: Kind,
-    #[schema(required = false)]
-    pub(crate) text: String,
-    pub(crate) comment: Option<String>,
-}
-
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Answered {
-    #[schema(min_length = 1)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub(crate) text: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewComment {
-    #[schema(min_length = 1)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub(crate) text: String,
     pub(crate) reply_to: Option<String>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewDanmaku {
     pub(crate) at_ms: u64,
-    #[schema(min_length = 1)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub(crate) text: String,
     #[schema(maximum = 4_294_967_295_u64)]
     pub(crate) colour: Option<u32>,
-    pub(crate) place: Option<Place>,
+    #[schema(value_type = Option<Place>)]
+    pub(crate) place: Option<community::Place>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewVote {
-    pub(crate) vote: Vote,
+    #[schema(value_type = Vote)]
+    pub(crate) vote: community::Vote,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Reason {
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) reason: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct UploadWords {
-    #[schema(min_length = 1)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub(crate) title: String,
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) description: String,
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) tags: Vec<String>,
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) group: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct UploadVerdict {
     pub(crate) approved: bool,
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) reason: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewList {
     #[schema(min_length = 1)]
     pub(crate) name: Option<String>,
@@ -210,63 +177,70 @@ pub(crate) struct NewList {
     pub(crate) videos: Option<Vec<String>>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Credentials {
+    #[serde(default)]
+    #[schema(required = true)]
     pub(crate) name: String,
+    #[serde(default)]
+    #[schema(required = true)]
     pub(crate) password: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewPerson {
-    #[schema(min_length = 2, max_length = 32)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 2, max_length = 32)]
     pub(crate) name: String,
-    #[schema(min_length = 8, max_length = 256)]
+    #[serde(default)]
+    #[schema(required = true, min_length = 8, max_length = 256)]
     pub(crate) password: String,
-    #[schema(required = false)]
+    #[serde(default)]
     pub(crate) code: String,
-    #[schema(required = false, value_type = Object)]
-    pub(crate) account: Option<String>,
+    #[serde(default)]
+    #[schema(value_type = Object)]
+    pub(crate) account: Option<Value>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Passwords {
+    #[serde(default)]
+    #[schema(required = true)]
     pub(crate) old: String,
+    #[serde(default)]
+    #[schema(required = true)]
     pub(crate) new: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Password {
+    #[serde(default)]
+    #[schema(required = true)]
     pub(crate) password: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Search {
-    #[schema(min_length = 1, example = "q=piano&site=niconico")]
+    #[serde(default)]
+    #[schema(required = true, min_length = 1, example = "q=piano&site=niconico")]
     pub(crate) search: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Rest {
     pub(crate) paused: bool,
 }
 
-#[derive(ToSchema)]
-pub(crate) struct NewToken {
-    #[schema(min_length = 1)]
-    pub(crate) name: String,
-    pub(crate) may: May,
-    #[schema(minimum = 1, maximum = 3650)]
-    pub(crate) days: Option<u64>,
-}
-
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct PersonChange {
-    pub(crate) rank: Option<Rank>,
-    pub(crate) locked: Option<Lock>,
+    #[schema(value_type = Option<Rank>)]
+    pub(crate) rank: Option<String>,
+    #[schema(value_type = Option<Lock>)]
+    pub(crate) locked: Option<Value>,
     pub(crate) password: Option<String>,
 }
 
-/// A reason, or `false`.
+/// A reason locks the account, `false` unlocks it.
 pub(crate) struct Lock;
 
 impl PartialSchema for Lock {
@@ -277,76 +251,106 @@ impl PartialSchema for Lock {
 
 impl ToSchema for Lock {}
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewInvitation {
-    pub(crate) rank: Option<Rank>,
+    #[schema(value_type = Option<Rank>)]
+    pub(crate) rank: Option<String>,
     #[schema(minimum = 1, maximum = 1000)]
     pub(crate) uses: Option<u32>,
     #[schema(minimum = 1, maximum = 365)]
     pub(crate) days: Option<u64>,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewHouse {
-    pub(crate) sign_up: Option<SignUp>,
+    #[schema(value_type = Option<SignUp>)]
+    pub(crate) sign_up: Option<horahora_accounts::SignUp>,
     pub(crate) visitors: Option<bool>,
-    pub(crate) uploads: Option<Uploaders>,
+    #[schema(value_type = Option<Uploaders>)]
+    pub(crate) uploads: Option<horahora_accounts::Uploaders>,
 }
 
-#[derive(ToSchema)]
-pub(crate) struct NewPage {
-    pub(crate) text: String,
-}
+#[derive(Deserialize, ToSchema)]
+pub(crate) struct NewSettings(pub(crate) BTreeMap<String, Option<String>>);
 
-#[derive(ToSchema)]
-pub(crate) struct NewSettings(BTreeMap<String, Option<String>>);
-
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewNode {
     #[schema(example = "/ip4/192.0.2.7/tcp/4150/p2p/12D3KooWKRyzVWW6ChFjQjK4miCty85Niy48tpPV95XdKu1BcvMA")]
     pub(crate) address: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewGroup {
-    #[schema(min_length = 1)]
+    #[serde(default, deserialize_with = "or_default")]
+    #[schema(required = true, min_length = 1)]
     pub(crate) name: String,
-    #[schema(required = false)]
+    #[serde(default, deserialize_with = "or_default")]
     pub(crate) private: bool,
-    #[schema(required = false, maximum = 4294967295_u32)]
+    #[serde(default = "default_copies")]
+    #[schema(maximum = 4294967295_u32)]
     pub(crate) copies: u32,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct Ticket {
     pub(crate) ticket: String,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRole {
-    pub(crate) role: Role,
+    #[schema(value_type = Role)]
+    pub(crate) role: group::Role,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct NewTicket {
-    #[schema(required = false)]
-    pub(crate) role: Admitted,
+    #[serde(default = "member")]
+    #[schema(value_type = Admitted)]
+    pub(crate) role: group::Role,
     #[schema(minimum = 1)]
     pub(crate) expires_s: Option<u64>,
-    #[schema(minimum = 1, required = false)]
+    #[serde(default = "one")]
+    #[schema(minimum = 1)]
     pub(crate) uses: u32,
 }
 
-#[derive(ToSchema)]
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRules {
-    pub(crate) approve: Option<Approve>,
-    pub(crate) categories: Option<Vec<Category>>,
-    pub(crate) show: Option<Approve>,
+    #[schema(value_type = Option<Approve>)]
+    pub(crate) approve: Option<approval::Approve>,
+    #[schema(value_type = Option<Vec<Category>>)]
+    pub(crate) categories: Option<Vec<approval::Category>>,
+    #[schema(value_type = Option<Approve>)]
+    pub(crate) show: Option<approval::Approve>,
     #[schema(minimum = 1)]
     pub(crate) needed: Option<u32>,
     pub(crate) copies: Option<u32>,
     pub(crate) exceptions: Option<Vec<String>>,
-    pub(crate) off: Option<Vec<Talk>>,
+    #[schema(value_type = Option<Vec<Talk>>)]
+    pub(crate) off: Option<BTreeSet<community::Talk>>,
+}
+
+fn default_copies() -> u32 {
+    DEFAULT_EXTRA_COPIES
+}
+
+fn member() -> group::Role {
+    group::Role::Member
+}
+
+fn one() -> u32 {
+    1
+}
+
+/// A value of the wrong type counts as missing.
+fn or_default<'de, D: Deserializer<'de>, T: DeserializeOwned + Default>(field: D) -> Result<T, D::Error> {
+    Ok(serde_json::from_value(Value::deserialize(field)?).unwrap_or_default())
+}
+
+/// A value that is not a text names an unknown group, never the default one.
+fn group_name<'de, D: Deserializer<'de>>(field: D) -> Result<Option<String>, D::Error> {
+    Ok(Some(Value::deserialize(field)?.as_str().unwrap_or("?").to_owned()))
 }
 
 fn either(one: RefOr<Schema>, other: RefOr<Schema>) -> RefOr<Schema> {

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{approval, community, group};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -153,7 +153,7 @@ pub(crate) struct Brought {
     pub(crate) left_out: u64,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub(crate) struct Policy {
     pub(crate) members_invite: bool,
 }
@@ -185,15 +185,6 @@ impl From<approval::Rules> for Rules {
             off: rules.off,
         }
     }
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Step {
-    /// Before a video is downloaded.
-    Fetch,
-    /// Before a downloaded video is shown to everyone.
-    Show,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

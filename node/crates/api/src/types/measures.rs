@@ -1,32 +1,9 @@
 //! Request and response bodies for moderation measures, logs, health and repair. The descriptions of types and fields are in
 //! `web/locales/api`.
 
+use horahora_http::schemas::{Against, MeasureAction};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Against {
-    /// One video, by video id.
-    Video,
-    /// All videos by a creator, as `site/id`.
-    Creator,
-    /// Everything a user writes, by public key.
-    Person,
-    /// Everything from a node and its users, by node id.
-    Node,
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum MeasureAction {
-    /// Show the content, regardless of the blocklists.
-    Lift,
-    /// Show it to moderators only.
-    Hide,
-    /// Show it to nobody and do not send it to other nodes.
-    TakeDown,
-}
 
 #[derive(Debug, Deserialize, ToSchema)]
 pub(crate) struct Weight {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use horahora_accounts::RegistrationPolicy;
+use horahora_http::schemas::May;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,33 +26,6 @@ pub(crate) enum Rank {
 impl From<horahora_accounts::Rank> for Rank {
     fn from(rank: horahora_accounts::Rank) -> Self {
         match rank {
-            horahora_accounts::Rank::Viewer => Self::Viewer,
-            horahora_accounts::Rank::Trusted => Self::Trusted,
-            horahora_accounts::Rank::Moderator => Self::Moderator,
-            horahora_accounts::Rank::Admin => Self::Admin,
-        }
-    }
-}
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum May {
-    /// Read-only access.
-    Read,
-    /// Role `viewer`.
-    Viewer,
-    /// Role `trusted`.
-    Trusted,
-    /// Role `moderator`.
-    Moderator,
-    /// Role `admin`.
-    Admin,
-}
-
-impl From<horahora_accounts::Scope> for May {
-    fn from(scope: horahora_accounts::Scope) -> Self {
-        match scope.rank {
-            _ if scope.reads => Self::Read,
             horahora_accounts::Rank::Viewer => Self::Viewer,
             horahora_accounts::Rank::Trusted => Self::Trusted,
             horahora_accounts::Rank::Moderator => Self::Moderator,

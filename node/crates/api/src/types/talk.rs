@@ -1,43 +1,12 @@
 //! Response bodies for comments, danmaku, votes, reports and uploads. The descriptions of types and fields are in
 //! `web/locales/api`.
 
-use horahora_http::services::comments::Danmaku;
+use horahora_http::{schemas::Kind, services::comments::Danmaku};
 use horahora_protocol::community;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::types::groups::Talk;
-
-#[derive(Debug, Serialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Kind {
-    /// The video does not play.
-    Broken,
-    /// The video violates a person's rights.
-    Rights,
-    /// The video harms a person.
-    Harm,
-    /// The video is illegal.
-    Unlawful,
-    /// The video is advertising.
-    Spam,
-    /// Anything else, explained in the text.
-    Other,
-}
-
-impl From<&str> for Kind {
-    /// Converts the kind of a stored report, one of `moderation::KINDS`.
-    fn from(kind: &str) -> Self {
-        match kind {
-            "broken" => Self::Broken,
-            "rights" => Self::Rights,
-            "harm" => Self::Harm,
-            "unlawful" => Self::Unlawful,
-            "spam" => Self::Spam,
-            _ => Self::Other,
-        }
-    }
-}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct UserReport {

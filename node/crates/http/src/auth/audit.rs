@@ -9,7 +9,6 @@ use axum::{
     middleware::Next,
     response::Response,
 };
-
 use horahora_web::{Lang, Text, scope, tr};
 
 use crate::{

@@ -10,10 +10,12 @@ use horahora_protocol::{
 };
 use horahora_web::tr;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
+    schemas,
     state::NodeParts,
 };
 
@@ -49,12 +51,12 @@ impl ApprovalsQuery {
     }
 }
 
-/// A decision about videos, creators or tags.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Judgement {
     #[serde(default)]
     pub group: String,
+    #[schema(value_type = schemas::Ruling)]
     pub ruling: String,
     #[serde(default)]
     pub videos: Vec<String>,
@@ -65,10 +67,11 @@ pub struct Judgement {
     #[serde(default)]
     pub reason: String,
     #[serde(default)]
+    #[schema(value_type = schemas::Step)]
     pub step: String,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreatorName {
     pub site: String,

@@ -25,6 +25,7 @@ use horahora_system::{clock, disk::size, tasks::Tasks};
 use horahora_web::{Lang, THUMBNAIL_WIDTHS, Text, scope, tr};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
+use utoipa::ToSchema;
 
 use crate::{
     auth::audit::{ActionText, CLEANUP, why},
@@ -46,15 +47,19 @@ const MAKE_WAY_INTERVAL: Duration = Duration::from_secs(10);
 /// Time until the freed space is measured.
 const MEASURED: Duration = Duration::from_secs(60);
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 pub struct Deletion {
+    #[serde(default)]
+    #[schema(required = true)]
     pub reason: String,
-    /// Whether to delete the shown version even if no other member has it, or a user wants it.
+    // Whether to delete the shown version even if no other member has it, or a user wants it.
+    #[serde(default)]
     pub last: bool,
-    /// Captures whose versions are deleted even if no other member has them.
+    // Captures whose versions are deleted even if no other member has them.
+    #[serde(default)]
     pub versions: Vec<String>,
-    /// Whether to delete the video even if a user wants it.
+    // Whether to delete the video even if a user wants it.
+    #[serde(default)]
     pub wanted: bool,
 }
 

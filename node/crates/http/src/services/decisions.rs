@@ -14,25 +14,31 @@ use horahora_protocol::{
 };
 use horahora_web::tr;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
+    schemas::{Against, MeasureAction},
     services::videos::Videos,
     state::{NodeParts, auth::Auth},
 };
 
-/// A new measure, from a form or from JSON.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 pub struct NewMeasure {
-    /// Type of the target: `video`, `creator`, `person` or `node`.
+    #[serde(default)]
+    #[schema(required = true, value_type = Against)]
     pub kind: String,
-    /// Id of the target: a video id, `site/id`, or a key.
+    // A video ID, `site/id`, or a key.
+    #[serde(default)]
+    #[schema(required = true)]
     pub id: String,
-    /// Action: `hide`, `take-down` or `lift`.
+    #[serde(default)]
+    #[schema(required = true, value_type = MeasureAction)]
     pub action: String,
+    #[serde(default)]
     pub reason: String,
+    #[serde(default)]
     pub tell: bool,
 }
 

@@ -7,6 +7,7 @@ use horahora_accounts::{AccountError, AccountExport, AccountSource, Accounts, Ra
 use horahora_protocol::NodeId;
 use horahora_storage::db::Store;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use crate::{
     auth::{
@@ -15,6 +16,7 @@ use crate::{
         sign_up::Credentials,
     },
     error::ApiError,
+    schemas::May,
     state::{
         NodeParts,
         auth::{self, Auth},
@@ -29,12 +31,15 @@ pub const LOCK_REASON: &str = "The node's admin locked this account.";
 /// Default validity of a token in days.
 const DEFAULT_TOKEN_DAYS: u64 = 365;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 pub struct NewToken {
+    #[serde(default)]
+    #[schema(required = true, min_length = 1)]
     pub name: String,
-    /// `read` or a role.
+    #[serde(default)]
+    #[schema(required = true, value_type = May)]
     pub may: String,
+    #[schema(minimum = 1, maximum = 3650)]
     pub days: Option<u64>,
 }
 

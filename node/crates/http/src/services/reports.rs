@@ -14,20 +14,25 @@ use horahora_storage::tables::ReportRow;
 use horahora_web::tr;
 use serde::Deserialize;
 
+use utoipa::ToSchema;
+
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
+    schemas::Kind,
     services::videos::Videos,
     state::{NodeParts, auth::Auth},
 };
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[schema(as = NewReport)]
 pub struct Reported {
-    /// Type of the report.
+    #[serde(default)]
+    #[schema(required = true, value_type = Kind)]
     kind: String,
+    #[serde(default)]
     text: String,
-    /// Id of the reported comment. Without it the report is about the video.
+    // Without a comment the report is about the video.
     comment: Option<String>,
 }
 

@@ -10,6 +10,8 @@ use horahora_net::bandwidth::QuietHours;
 use horahora_web::tr;
 use serde::Deserialize;
 
+use utoipa::ToSchema;
+
 use crate::{auth::audit::ActionText, error::ApiError, state::NodeParts};
 
 /// Maximum size of a page in bytes.
@@ -19,9 +21,11 @@ const HOUR_MS: f64 = 3_600_000.0;
 /// Maximum length of a pause. Without a length it has no end.
 const LONGEST_H: f64 = 24.0 * 365.0;
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[schema(as = NewPage)]
 pub struct PageText {
+    #[serde(default)]
+    #[schema(required = true)]
     pub text: String,
 }
 
