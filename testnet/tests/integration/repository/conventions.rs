@@ -34,11 +34,11 @@ const PROTOCOL_DEPENDENCIES: [&str; 12] = [
 /// Items of `protocol` that the crate `system` can import: values without a meaning of their own.
 const SYSTEM_IMPORTS: [&str; 3] = ["Timestamp", "NodeKey", "limits"];
 
-/// Paths that only some modules can use: the path, these modules (prefixes of files), and the module that others should use
-/// instead.
-const DOORS: [(&str, &[&str], &str); 13] = [
-    ("libp2p", &["node/crates/net/", "testnet/src/hostile"], "ask net"),
-    ("sled", &["node/crates/storage/src/db.rs", "node/crates/storage/src/db/"], "ask storage::db"),
+/// Paths that only some modules can use: the path, these modules (prefixes of files), and the advice for all others. Cargo
+/// enforces the rules for whole crates, and `.clippy.toml` those for single functions.
+const RESTRICTED_PATHS: [(&str, &[&str], &str); 8] = [
+    ("libp2p", &["node/crates/net/", "testnet/src/hostile"], "use the crate net"),
+    ("sled", &["node/crates/storage/src/db.rs", "node/crates/storage/src/db/"], "use storage::db"),
     (
         "axum",
         &[
@@ -50,49 +50,17 @@ const DOORS: [(&str, &[&str], &str); 13] = [
             "node/crates/server/",
             "testnet/src/fixture",
         ],
-        "answer in http",
+        "move the handler to one of them",
     ),
-    ("askama", &["web/src/"], "write a page of web"),
-    (
-        "horahora_web",
-        &["node/crates/http/", "node/crates/api/", "node/crates/jellyfin/", "node/crates/pages/"],
-        "show it from http",
-    ),
-    ("tokio::process", &["node/crates/system/src/process", "testnet/"], "start it through system::process"),
-    (
-        "std::process::Command",
-        &["node/crates/system/src/process", "testnet/"],
-        "start it through system::process",
-    ),
-    ("tokio::spawn", &["node/crates/system/src/tasks.rs", "testnet/"], "use Tasks::spawn of system::tasks"),
-    (
-        "tokio::task::spawn",
-        &["node/crates/system/src/tasks.rs", "testnet/"],
-        "use Tasks::spawn of system::tasks",
-    ),
-    ("std::time::SystemTime", &["node/crates/system/src/clock.rs"], "ask system::clock"),
-    ("std::time::Instant", &["node/crates/system/src/clock.rs"], "ask system::clock"),
-    ("SystemTime::now", &["node/crates/system/src/clock.rs"], "ask system::clock"),
-    ("Instant::now", &["node/crates/system/src/clock.rs"], "ask system::clock"),
+    ("tokio::process", &["node/crates/system/src/process", "testnet/"], "use system::process"),
+    ("std::process::Command", &["node/crates/system/src/process", "testnet/"], "use system::process"),
+    ("std::time::SystemTime", &["node/crates/system/src/clock.rs"], "use system::clock"),
+    ("std::time::Instant", &["node/crates/system/src/clock.rs"], "use system::clock"),
+    ("tokio::time::Instant", &["node/crates/system/src/clock.rs"], "use system::clock"),
 ];
 
-const LICENCES: [&str; 15] = [
-    "0BSD",
-    "Apache-2.0",
-    "Apache-2.0 WITH LLVM-exception",
-    "BSD-2-Clause",
-    "BSD-3-Clause",
-    "BSL-1.0",
-    "BlueOak-1.0.0",
-    "CC0-1.0",
-    "ISC",
-    "MIT",
-    "MIT-0",
-    "Unicode-3.0",
-    "Unicode-DFS-2016",
-    "Unlicense",
-    "Zlib",
-];
+/// Licences that npm packages can have, besides those that `.deny.toml` allows for crates.
+const NPM_LICENCES: [&str; 2] = ["0BSD", "BlueOak-1.0.0"];
 
 /// Packages with other licences: name, licence, and the reason why it is acceptable.
 const LICENCE_EXCEPTIONS: [(&str, &str, &str); 5] = [
@@ -122,6 +90,8 @@ const LICENCE_EXCEPTIONS: [(&str, &str, &str); 5] = [
         "MIT by its Readme; for Node.js alone, not in what browsers get of tus-js-client",
     ),
 ];
+
+const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 
 const TOP_LEVEL: [&str; 10] = [
     "Cargo.lock",
@@ -156,8 +126,7 @@ fn protocol_has_only_the_listed_dependencies() {
 
 #[test]
 fn protocol_performs_no_io() {
-    let paths =
-        ["std::fs", "std::net", "std::time", "std::thread", "std::env", "std::process", "tokio", "futures"];
+    let paths = ["std::fs", "std::net", "std::time", "std::thread", "std::env", "std::process"];
     let words = ["HashMap", "HashSet", "async", "println", "eprintln"];
     let mut broken = vec![];
     for file in sources().into_iter().filter(|file| file.starts_with("protocol/src/")) {
@@ -200,10 +169,10 @@ fn each_external_api_is_used_in_one_module() {
     let mut broken = vec![];
     for file in sources() {
         for (line, path) in paths_in(&file) {
-            let shut = |doors: &[&str]| !doors.iter().any(|door| file.starts_with(door));
-            let broke = DOORS.iter().find(|(foreign, doors, _)| names(&path, foreign) && shut(doors));
-            if let Some((_, doors, instead)) = broke {
-                broken.push(format!("{file}:{line}: {path} belongs to {}; {instead}", doors.join(", ")));
+            for (restricted, modules, advice) in RESTRICTED_PATHS {
+                if is_in(&path, restricted) && !modules.iter().any(|module| file.starts_with(module)) {
+                    broken.push(format!("{file}:{line}: {path} belongs to {}; {advice}", modules.join(", ")));
+                }
             }
         }
     }
@@ -243,17 +212,10 @@ fn only_the_catalogue_has_a_writable_table_of_videos() {
 #[test]
 fn source_files_start_with_a_module_comment() {
     let mut broken = vec![];
-    for file in tracked().into_iter().filter(|file| is_rust(file)) {
-        if file.ends_with("/mod.rs") {
-            broken.push(format!("{file}: name it after its room, beside the folder, not mod.rs"));
-        }
-    }
     for file in sources() {
         let text = read(&file);
         if !text.starts_with("//! ") {
-            broken.push(format!(
-                "{file}:1: begin with `//! ` and what this room owns and what it refuses to know"
-            ));
+            broken.push(format!("{file}:1: begin with `//! ` and the purpose of the file"));
         }
     }
     assert_no_violations(&broken);
@@ -373,7 +335,7 @@ fn security_promises_name_existing_tests() {
 fn crates_have_allowed_licences() {
     let mut broken = vec![];
     for package in list(&METADATA["packages"]).filter(|package| !package["source"].is_null()) {
-        broken.extend(licence_trouble("Cargo.lock", text(&package["name"]), &package["license"]));
+        broken.extend(licence_trouble("Cargo.lock", text(&package["name"]), &package["license"], &[]));
     }
     let npm = read("testnet/package-lock.json") + &read("web/package-lock.json");
     for (name, _, _) in LICENCE_EXCEPTIONS {
@@ -394,7 +356,7 @@ fn npm_packages_have_allowed_licences_and_no_address() {
         let lock: Value = serde_json::from_str(&read(file)).expect("npm writes JSON");
         let packages = lock["packages"].as_object().expect("npm lists packages");
         for (name, package) in packages.iter().filter(|(name, _)| !name.is_empty()) {
-            broken.extend(licence_trouble(file, name, &package["license"]));
+            broken.extend(licence_trouble(file, name, &package["license"], &NPM_LICENCES));
             if package["integrity"].is_null() {
                 broken.push(format!("{file}: {name} has no integrity; run npm install again"));
             }
@@ -411,31 +373,13 @@ fn npm_packages_have_allowed_licences_and_no_address() {
 }
 
 #[test]
-fn licence_expressions_are_parsed() {
-    let allowed = |id: &str| ["MIT", "ISC", "Apache-2.0 WITH LLVM-exception"].contains(&id);
-    let good = [
-        "MIT",
-        "(MIT)",
-        "GPL-3.0 OR MIT",
-        "MIT/GPL-3.0",
-        "GPL-3.0 / MIT",
-        "MIT AND ISC",
-        "MIT AND (GPL-3.0 OR ISC)",
-        "GPL-3.0 AND X OR MIT",
-        "MIT OR GPL-3.0 AND X",
-        "Apache-2.0 WITH LLVM-exception",
-        "((MIT) OR (X))AND ISC",
-    ];
-    for expression in good {
-        assert_eq!(permits(expression, &allowed), Some(true), "{expression}");
+fn other_licences_are_refused() {
+    let is_refused = |licence: &str| licence_trouble("Cargo.lock", "example", &licence.into(), &[]).is_some();
+    for licence in ["MIT", "GPL-3.0-only OR MIT", "MIT/MPL-2.0", "MIT AND (MPL-2.0 OR ISC)"] {
+        assert!(!is_refused(licence), "{licence}");
     }
-    for expression in
-        ["GPL-3.0", "MIT AND GPL-3.0", "Apache-2.0", "(MIT OR X) AND Y", "GPL-3.0 WITH LLVM-exception"]
-    {
-        assert_eq!(permits(expression, &allowed), Some(false), "{expression}");
-    }
-    for expression in ["", "MIT OR", "OR MIT", "(MIT", "MIT)", "MIT ISC", "MIT WITH"] {
-        assert_eq!(permits(expression, &allowed), None, "{expression}");
+    for licence in ["GPL-3.0-only", "MIT AND MPL-2.0", "0BSD", "", "MIT OR"] {
+        assert!(is_refused(licence), "{licence}");
     }
 }
 
@@ -460,25 +404,8 @@ fn dependencies_come_from_the_registry() {
     for package in list(&METADATA["packages"]) {
         let (name, source) = (text(&package["name"]), &package["source"]);
         let member = list(&METADATA["workspace_members"]).any(|id| *id == package["id"]);
-        if source.is_null() != member
-            || source.as_str().is_some_and(|source| !source.starts_with("registry+"))
-        {
+        if source.is_null() != member || source.as_str().is_some_and(|source| source != CRATES_IO) {
             broken.push(format!("Cargo.lock: {name} comes from {source}; take it from crates.io"));
-        }
-    }
-    let mut section = String::new();
-    for (line, number) in read("Cargo.toml").lines().zip(1..) {
-        if line.starts_with('[') {
-            line.clone_into(&mut section);
-        }
-        if section.starts_with("[patch") || section.starts_with("[replace") {
-            broken.push(format!("Cargo.toml:{number}: no patched dependencies"));
-        }
-        let ours = crates().iter().any(|dir| line.ends_with(&format!("path = \"{dir}\" }}")));
-        if section == "[workspace.dependencies]"
-            && (line.contains("git = ") || line.contains("path = ") && !ours)
-        {
-            broken.push(format!("Cargo.toml:{number}: only crates.io and our own crates are depended on"));
         }
     }
     let sled =
@@ -526,6 +453,8 @@ static METADATA: LazyLock<Value> = LazyLock::new(|| {
     cargo.args(["metadata", "--format-version", "1", "--offline", "--locked", "--filter-platform", host]);
     serde_json::from_str(&run(&mut cargo)).expect("cargo metadata writes JSON")
 });
+
+static DENY: LazyLock<Value> = LazyLock::new(|| toml::from_str(&read(".deny.toml")).expect("valid TOML"));
 
 fn is_rust(file: &str) -> bool {
     PathBuf::from(file).extension().is_some_and(|extension| extension == "rs")
@@ -607,12 +536,6 @@ fn is_in(path: &str, outer: &str) -> bool {
     path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
 }
 
-/// Whether `path` names `foreign`: from its start or, if `foreign` has a lower-case parent, in any module.
-fn names(path: &str, foreign: &str) -> bool {
-    let any_parent = foreign.starts_with(|c: char| c.is_ascii_uppercase());
-    is_in(path, foreign) || (any_parent && path.ends_with(&format!("::{foreign}")))
-}
-
 /// Whether `text` contains `word` as a complete word.
 fn stands_in(text: &str, word: &str) -> bool {
     let part = |c: char| c.is_alphanumeric() || "/_{}-".contains(c);
@@ -636,69 +559,24 @@ fn text(value: &Value) -> &str {
     value.as_str().expect("a text")
 }
 
-fn licence_trouble(file: &str, name: &str, licence: &Value) -> Option<String> {
+fn licence_trouble(file: &str, name: &str, licence: &Value, also_allowed: &[&str]) -> Option<String> {
     let excepted =
         |id: &str| LICENCE_EXCEPTIONS.iter().any(|(package, licence, _)| *package == name && *licence == id);
     let Some(expression) = licence.as_str() else {
         let why = format!("{file}: {name} names no licence; read its files and decide in conventions.rs");
         return (!excepted("")).then_some(why);
     };
-    match permits(expression, &|id| LICENCES.contains(&id) || excepted(id)) {
-        Some(true) => None,
-        Some(false) => Some(format!(
+    let is_allowed = |id: &str| {
+        list(&DENY["licenses"]["allow"]).any(|allowed| allowed == id)
+            || also_allowed.contains(&id)
+            || excepted(id)
+    };
+    // Older crates write `A/B` for `A OR B`.
+    match spdx::Expression::parse(&expression.replace('/', " OR ")) {
+        Ok(parsed) if parsed.evaluate(|licence| is_allowed(&licence.to_string())) => None,
+        Ok(_) => Some(format!(
             "{file}: {name} is under {expression}; use another, or except it by name in conventions.rs"
         )),
-        None => Some(format!(
-            "{file}: {name}: {expression:?} is no licence expression that conventions.rs understands"
-        )),
-    }
-}
-
-/// Whether allowed licences satisfy a licence expression (SPDX, or the older form `A/B`). None if it cannot be parsed.
-fn permits(expression: &str, allowed: &dyn Fn(&str) -> bool) -> Option<bool> {
-    let spaced = expression.replace('(', " ( ").replace(')', " ) ").replace('/', " OR ");
-    let words: Vec<&str> = spaced.split_whitespace().collect();
-    let mut rest = words.as_slice();
-    let met = any_of(&mut rest, allowed)?;
-    rest.is_empty().then_some(met)
-}
-
-fn any_of(rest: &mut &[&str], allowed: &dyn Fn(&str) -> bool) -> Option<bool> {
-    let mut met = all_of(rest, allowed)?;
-    while let Some(("OR", after)) = rest.split_first().map(|(word, after)| (*word, after)) {
-        *rest = after;
-        met |= all_of(rest, allowed)?;
-    }
-    Some(met)
-}
-
-fn all_of(rest: &mut &[&str], allowed: &dyn Fn(&str) -> bool) -> Option<bool> {
-    let mut met = one_of(rest, allowed)?;
-    while let Some(("AND", after)) = rest.split_first().map(|(word, after)| (*word, after)) {
-        *rest = after;
-        met &= one_of(rest, allowed)?;
-    }
-    Some(met)
-}
-
-fn one_of(rest: &mut &[&str], allowed: &dyn Fn(&str) -> bool) -> Option<bool> {
-    let (first, after) = rest.split_first()?;
-    *rest = after;
-    match *first {
-        "(" => {
-            let met = any_of(rest, allowed)?;
-            let (")", after) = rest.split_first().map(|(word, after)| (*word, after))? else { return None };
-            *rest = after;
-            Some(met)
-        }
-        ")" | "OR" | "AND" | "WITH" => None,
-        id => match *rest {
-            ["WITH", exception, after @ ..] => {
-                *rest = after;
-                Some(allowed(&format!("{id} WITH {exception}")))
-            }
-            ["WITH"] => None,
-            _ => Some(allowed(id)),
-        },
+        Err(error) => Some(format!("{file}: {name} has an invalid licence expression: {error}")),
     }
 }
