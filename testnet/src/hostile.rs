@@ -4,13 +4,7 @@
 //! `forge` creates records with wrong signatures, `attack` actively misbehaves, and `kind` names all attacks for the command
 //! line.
 
-use std::{
-    collections::BTreeSet,
-    fmt,
-    future::Future,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeSet, fmt, future::Future, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, anyhow, bail};
 use futures::StreamExt;
@@ -22,6 +16,7 @@ use libp2p::{
     tcp, yamux,
 };
 use libp2p_stream::Control;
+use parking_lot::Mutex;
 use tokio::{
     sync::{mpsc, oneshot, watch},
     task::JoinSet,
@@ -133,13 +128,13 @@ impl Hostile {
 
     /// Changes how the peer answers from now on.
     pub fn behave(&self, change: impl FnOnce(&mut Manner)) {
-        change(&mut locked(&self.manner));
+        change(&mut self.manner.lock());
     }
 
     /// Number of blob requests and questions received so far.
     #[must_use]
     pub fn asked(&self) -> u64 {
-        locked(&self.manner).asked
+        self.manner.lock().asked
     }
 
     /// TCP address for other nodes.
@@ -373,8 +368,4 @@ async fn within<T>(what: &str, work: impl Future<Output = T>) -> Result<T> {
     timeout(PATIENCE, work)
         .await
         .with_context(|| format!("within {PATIENCE:?} it did not happen that {what}"))
-}
-
-fn locked(manner: &Mutex<Manner>) -> MutexGuard<'_, Manner> {
-    manner.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,6 @@
 //! Answers of the malicious peer to questions and blob requests.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures::{AsyncWriteExt, StreamExt};
 use horahora_protocol::{
@@ -10,13 +10,14 @@ use horahora_protocol::{
 };
 use libp2p::{Stream, identity::Keypair};
 use libp2p_stream::IncomingStreams;
+use parking_lot::Mutex;
 use serde_bytes::ByteBuf;
 use tokio::task::JoinSet;
 
 use super::{
     Liar,
     forge::{broken, next_entry, padded_growing, signed, signed_by},
-    key_of, locked,
+    key_of,
     story::{Chronicle, Story, entry_of, genesis, presence},
     wire::{self, Reply},
 };
@@ -128,13 +129,13 @@ pub(super) struct Answerer {
 impl Answerer {
     /// The false report of copies, if there is one.
     pub(super) fn liar(&self) -> Option<Liar> {
-        locked(&self.manner).liar.clone()
+        self.manner.lock().liar.clone()
     }
 
     /// The answer to a question, or none to leave it open.
     pub(super) fn answer(&self, request: &[u8]) -> Option<Reply> {
         let (says, story) = {
-            let mut manner = locked(&self.manner);
+            let mut manner = self.manner.lock();
             manner.asked += 1;
             (manner.says, Arc::clone(&manner.story))
         };
@@ -285,7 +286,7 @@ async fn serve(mut stream: Stream, manner: Arc<Mutex<Manner>>) -> anyhow::Result
             continue;
         };
         let (wants, story) = {
-            let mut manner = locked(&manner);
+            let mut manner = manner.lock();
             manner.asked += 1;
             (manner.wants, Arc::clone(&manner.story))
         };

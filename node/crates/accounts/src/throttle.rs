@@ -1,12 +1,10 @@
 //! Limits failed login attempts and other requests. The counts are only in memory, so a restart resets them.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use horahora_protocol::Timestamp;
 use horahora_system::clock;
+use parking_lot::Mutex;
 
 /// Number of failed attempts before further ones are blocked.
 pub(super) const TRIES: u32 = 8;
@@ -27,7 +25,7 @@ pub struct Throttle(Mutex<BTreeMap<String, Count>>);
 impl Throttle {
     /// The remaining time of a block in ms. None if the key is not blocked.
     pub(super) fn blocked(&self, key: &str) -> Option<u64> {
-        let count = self.locked().get(key).copied().filter(|count| count.number >= TRIES)?;
+        let count = self.0.lock().get(key).copied().filter(|count| count.number >= TRIES)?;
         PAUSE_MS.checked_sub(clock::steady().ms_since(count.since)).filter(|left| *left > 0)
     }
 
@@ -43,18 +41,18 @@ impl Throttle {
 
     /// Removes one attempt from the count because it succeeded.
     pub(super) fn undo(&self, key: &str) {
-        if let Some(count) = self.locked().get_mut(key) {
+        if let Some(count) = self.0.lock().get_mut(key) {
             count.number = count.number.saturating_sub(1);
         }
     }
 
     /// Resets the count after a successful attempt.
     pub(super) fn forget(&self, key: &str) {
-        self.locked().remove(key);
+        self.0.lock().remove(key);
     }
 
     fn count(&self, key: &str, during_ms: u64) -> u32 {
-        let (mut counts, now) = (self.locked(), clock::steady());
+        let (mut counts, now) = (self.0.lock(), clock::steady());
         if counts.len() >= KEYS && !counts.contains_key(key) {
             counts.retain(|_, count| now.ms_since(count.since) < PAUSE_MS);
             if counts.len() >= KEYS {
@@ -68,9 +66,5 @@ impl Throttle {
         }
         count.number += 1;
         count.number
-    }
-
-    fn locked(&self) -> MutexGuard<'_, BTreeMap<String, Count>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

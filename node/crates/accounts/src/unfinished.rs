@@ -1,13 +1,11 @@
 //! Caches the unfinished videos of the users who were active last. The start page shows them, and finding them in the database
 //! means reading all positions of the user.
 
-use std::{
-    num::NonZeroUsize,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{num::NonZeroUsize, sync::Arc};
 
 use horahora_protocol::{NodeId, VideoId};
 use lru::LruCache;
+use parking_lot::Mutex;
 
 use super::Progress;
 
@@ -46,7 +44,7 @@ impl Default for Unfinished {
 impl Unfinished {
     /// The list of a user. `read` reads it from the database.
     pub(super) fn of<E>(&self, user: &NodeId, read: impl FnOnce() -> Result<Videos, E>) -> Result<Videos, E> {
-        let known = self.all().users.get(user).cloned();
+        let known = self.0.lock().users.get(user).cloned();
         let change = match known {
             Some(Kept { videos: Some(videos), .. }) => return Ok(videos),
             Some(Kept { change, .. }) => change,
@@ -55,7 +53,7 @@ impl Unfinished {
         let videos = read()?;
         // A list that changed while it was read may be outdated.
         if videos.len() <= LONGEST
-            && let Some(kept) = self.all().users.get_mut(user).filter(|kept| kept.change == change)
+            && let Some(kept) = self.0.lock().users.get_mut(user).filter(|kept| kept.change == change)
         {
             kept.videos = Some(videos.clone());
         }
@@ -64,15 +62,11 @@ impl Unfinished {
 
     /// Forgets the list of a user after a change in the database. Returns the number of the change.
     pub(super) fn changed(&self, user: &NodeId) -> u64 {
-        let mut all = self.all();
+        let mut all = self.0.lock();
         all.changes += 1;
         let change = all.changes;
         all.users.put(*user, Kept { change, videos: None });
         change
-    }
-
-    fn all(&self) -> MutexGuard<'_, All> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -57,7 +57,7 @@ pub(crate) async fn create(
     body: Body<NewGroup>,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
     let NewGroup { name, private, copies } = body.read("bad-rules")?;
-    let id = membership::create(&state.feeds,& name, private, copies).await?;
+    let id = membership::create(&state.feeds, &name, private, copies).await?;
     state.events.emit(Event::Nodes);
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))

@@ -54,7 +54,8 @@ pub(crate) async fn api_change(
     headers: HeaderMap,
     Json(wanted): Json<NewList>,
 ) -> Result<Json<List>, ApiError> {
-    let row = state.accounts.playlists.change(&state.auth.me(&headers)?.id, &id, list_change(wanted)?).await?;
+    let row =
+        state.accounts.playlists.change(&state.auth.me(&headers)?.id, &id, list_change(wanted)?).await?;
     Ok(Json(list(id, row)))
 }
 

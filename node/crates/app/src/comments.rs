@@ -1,11 +1,7 @@
 //! Comments, danmaku, votes and views of this node's users. They are sent to the groups of the video, and shown together with
 //! those from other members.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use horahora_accounts::{Throttle, UserRow};
 use horahora_ledger::{
@@ -29,6 +25,7 @@ use horahora_storage::{
     },
 };
 use horahora_system::{clock, tasks::Tasks};
+use parking_lot::Mutex;
 use thiserror::Error;
 
 /// Delay before new views are sent to other nodes.
@@ -103,13 +100,13 @@ impl Community {
         tasks.spawn("views", async move {
             loop {
                 tokio::time::sleep(VIEWS_DELAY).await;
-                let unsent_views = std::mem::take(&mut *community.unsent_views());
+                let unsent_views = std::mem::take(&mut *community.unsent_views.lock());
                 if unsent_views.is_empty() {
                     continue;
                 }
                 if let Err(error) = community.send_views(&unsent_views).await {
                     tracing::warn!("could not send view counts: {error}");
-                    community.unsent_views().extend(unsent_views);
+                    community.unsent_views.lock().extend(unsent_views);
                 }
                 tokio::time::sleep(VIEWS_INTERVAL).await;
             }
@@ -189,7 +186,7 @@ impl Community {
         let now = tally.viewed_on(&me) + 1;
         tally.count(me, now);
         self.store.put(&TALLIES, video.as_str().as_bytes(), &tally)?;
-        self.unsent_views().insert(video.clone());
+        self.unsent_views.lock().insert(video.clone());
         Ok(())
     }
 
@@ -257,10 +254,6 @@ impl Community {
             self.events.emit(Event::Posts(Some(video)));
         }
         Ok(())
-    }
-
-    fn unsent_views(&self) -> MutexGuard<'_, BTreeSet<VideoId>> {
-        self.unsent_views.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn send_views(&self, unsent_views: &BTreeSet<VideoId>) -> Result<(), CommunityError> {

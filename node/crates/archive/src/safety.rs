@@ -1,11 +1,6 @@
 //! The safety state of videos. Pages, commands, metrics, notifications and deletions all get it from [`Census::assess`].
 
-use std::{
-    cell::RefCell,
-    collections::BTreeMap,
-    str::FromStr,
-    sync::{Arc, Mutex},
-};
+use std::{cell::RefCell, collections::BTreeMap, str::FromStr, sync::Arc};
 
 use horahora_ledger::catalogue::{Catalogue, Version, is_same_length};
 use horahora_net::Net;
@@ -18,6 +13,7 @@ use horahora_system::{
     clock::{self, DAY_MS},
     disk::StorageQuota,
 };
+use parking_lot::Mutex;
 use serde::Serialize;
 
 mod summary;

@@ -50,7 +50,7 @@ pub(super) fn routes() -> Routes {
         .get("/jellyfin/users/{user}/items/root", Viewer, root)
         .get("/jellyfin/items/{item}", Viewer, one)
         .delete("/jellyfin/items/{item}", Viewer, remove)
-        .get("/jellyfin/users/{user}/items/{item}", Viewer,one)
+        .get("/jellyfin/users/{user}/items/{item}", Viewer, one)
         .get("/jellyfin/items/{item}/ancestors", Viewer, ancestors)
         .get("/jellyfin/items/{item}/collections", Viewer, collections)
         .get("/jellyfin/items/{item}/similar", Viewer, similar)

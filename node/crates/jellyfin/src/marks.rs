@@ -29,16 +29,16 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .post("/jellyfin/userfavoriteitems/{item}", Viewer, favour)
         .delete("/jellyfin/userfavoriteitems/{item}", Viewer, drop_favourite)
-        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer,favour)
-        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer,drop_favourite)
+        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, favour)
+        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, drop_favourite)
         .post("/jellyfin/userplayeditems/{item}", Viewer, watched)
         .delete("/jellyfin/userplayeditems/{item}", Viewer, unwatched)
-        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer,watched)
-        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer,unwatched)
+        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer, watched)
+        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer, unwatched)
         .get("/jellyfin/useritems/{item}/userdata", Viewer, marks)
         .post("/jellyfin/useritems/{item}/userdata", Viewer, set)
-        .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer,marks)
-        .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer,set)
+        .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer, marks)
+        .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer, set)
 }
 
 async fn favour(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {

@@ -1,11 +1,7 @@
 //! The apps that are in use: their list, and remote control of one app by another. Users see and
 //! control only their own apps.
 
-use std::{
-    collections::BTreeMap,
-    num::NonZeroUsize,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, num::NonZeroUsize, sync::Arc};
 
 use axum::{
     Extension, Json,
@@ -22,6 +18,7 @@ use horahora_http::{
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use horahora_system::{clock, identity};
 use lru::LruCache;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -123,7 +120,7 @@ impl Sessions {
     pub(super) fn seen(&self, person: &UserRow, token: &str, device: &Device) -> Session {
         let id = id(token);
         let seen = (clock::now(), clock::steady());
-        let mut all = self.all();
+        let mut all = self.0.lock();
         let new = || Session {
             id,
             person: person.id,
@@ -165,12 +162,12 @@ impl Sessions {
     }
 
     pub(super) fn end(&self, token: &str) {
-        self.all().pop(&id(token));
+        self.0.lock().pop(&id(token));
     }
 
     /// Ends the earlier sessions of a device that logs in again.
     pub(super) fn replace(&self, person: &NodeId, device: &Device) {
-        let mut all = self.all();
+        let mut all = self.0.lock();
         let same = |one: &Session| {
             one.person == *person && (&one.device.app, &one.device.id) == (&device.app, &device.id)
         };
@@ -190,14 +187,14 @@ impl Sessions {
     }
 
     fn change(&self, id: ItemId, change: impl FnOnce(&mut Session)) {
-        if let Some(session) = self.all().get_mut(&id) {
+        if let Some(session) = self.0.lock().get_mut(&id) {
             change(session);
         }
     }
 
     /// The apps of a user, last used first.
     fn of(&self, person: &NodeId) -> Vec<Session> {
-        let all = self.all();
+        let all = self.0.lock();
         all.iter()
             .map(|(_, session)| session)
             .filter(|one| one.person == *person && one.is_listed())
@@ -242,10 +239,6 @@ impl Sessions {
         let data =
             json!({ "Name": named(&GENERAL, name)?, "Arguments": arguments, "ControllingUserId": from });
         self.send(asker, to, "GeneralCommand", &data)
-    }
-
-    fn all(&self) -> MutexGuard<'_, LruCache<ItemId, Session>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

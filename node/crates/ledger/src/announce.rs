@@ -6,12 +6,13 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
 use horahora_protocol::Timestamp;
 use horahora_system::clock;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// Maximum number of announced keys. Announcing more would take longer than the interval on a home connection.
@@ -27,7 +28,7 @@ pub struct DhtAnnouncer(Arc<Inner>);
 impl DhtAnnouncer {
     /// Adds keys to announce, unless their level is too detailed for the budget.
     pub fn add(&self, granularity: Granularity, keys: impl IntoIterator<Item = Vec<u8>>) {
-        let (mut known, now) = (self.keys(), clock::steady());
+        let (mut known, now) = (self.0.keys.lock(), clock::steady());
         for key in keys {
             known.add(granularity, key, now);
         }
@@ -38,29 +39,29 @@ impl DhtAnnouncer {
     /// Current level of detail.
     #[must_use]
     pub fn granularity(&self) -> Granularity {
-        self.keys().granularity()
+        self.0.keys.lock().granularity()
     }
 
     /// Number of announced keys, and number of all keys.
     #[must_use]
     pub fn told(&self) -> (usize, usize) {
-        let keys = self.keys();
+        let keys = self.0.keys.lock();
         (keys.all().filter(|(_, at)| at.is_some()).count(), keys.len())
     }
 
     /// Takes up to `most` keys that are due.
     pub fn take(&self, most: usize) -> Vec<Vec<u8>> {
-        self.keys().take(most, clock::steady())
+        self.0.keys.lock().take(most, clock::steady())
     }
 
     /// Records that a key was announced.
     pub fn announced(&self, key: &[u8]) {
-        self.keys().announced(key, clock::now());
+        self.0.keys.lock().announced(key, clock::now());
     }
 
     /// Queues a key again after its announcement failed.
     pub fn put_back(&self, key: Vec<u8>) {
-        self.keys().due.push_back(key);
+        self.0.keys.lock().due.push_back(key);
     }
 
     /// Waits until there are new keys, or at most for `most`.
@@ -72,7 +73,7 @@ impl DhtAnnouncer {
     /// an equal share each time.
     pub fn renew(&self, interval_ms: u64, looks: usize) {
         let now = clock::now();
-        let mut keys = self.keys();
+        let mut keys = self.0.keys.lock();
         let share = keys.len() / looks + 1;
         let old = |at: &Option<Timestamp>| at.is_some_and(|at| now.ms_since(at) > interval_ms);
         let due: Vec<_> =
@@ -82,10 +83,6 @@ impl DhtAnnouncer {
                 keys.due.push_back(key);
             }
         }
-    }
-
-    fn keys(&self) -> MutexGuard<'_, Keys> {
-        self.0.keys.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -228,7 +225,7 @@ mod tests {
             );
             let mut due = std::collections::BTreeSet::new();
             loop {
-                let batch = announcer.keys().take(8, Timestamp(u64::MAX));
+                let batch = announcer.0.keys.lock().take(8, Timestamp(u64::MAX));
                 if batch.is_empty() {
                     break;
                 }

@@ -14,7 +14,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, PoisonError, RwLock},
+    sync::Arc,
 };
 
 use horahora_protocol::{
@@ -29,6 +29,7 @@ use horahora_storage::{
     tables::copies_key,
 };
 use horahora_system::clock;
+use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
@@ -149,7 +150,7 @@ impl Copies {
     /// Removes the reports of nodes for which `counts` is false.
     pub fn forget(&self, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Result<(), StoreError> {
         let mut batch = Batch::default();
-        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.write();
         for (group, nodes) in &mut *all {
             nodes.retain(|node, _| {
                 let stays = *node == self.me || counts(group, node);
@@ -182,7 +183,7 @@ impl Copies {
 
     /// Records whether this node has a complete copy of a capture, for each of the capture's groups.
     pub fn set_own(&self, groups: &[GroupId], capture: &Cid, whole: bool) {
-        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.write();
         let mut changed = false;
         for group in groups {
             changed |= all.entry(*group).or_default().entry(self.me).or_default().held.set(capture, whole);
@@ -200,7 +201,7 @@ impl Copies {
                 own.entry(*group).or_default().held.set(capture, true);
             }
         }
-        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.write();
         let mut changed = false;
         for group in all.keys().copied().chain(own.keys().copied()).collect::<BTreeSet<_>>() {
             let (nodes, now) = (all.entry(group).or_default(), own.remove(&group));
@@ -216,7 +217,7 @@ impl Copies {
     /// Nodes with a complete copy of a capture, in any group for which `counts` is true.
     #[must_use]
     pub fn holders(&self, capture: &Cid, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Vec<NodeId> {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         let mut holders = Vec::new();
         for (group, nodes) in &*all {
             for (node, known) in nodes {
@@ -230,7 +231,7 @@ impl Copies {
 
     /// Records that a node published a capture. A node publishes only what it has, but its next report arrives later.
     pub fn note_published(&self, group: &GroupId, node: &NodeId, capture: &Cid, at: Timestamp) {
-        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.write();
         let known = all.get_mut(group).and_then(|nodes| nodes.get_mut(node));
         if let Some(known) = known.filter(|known| at.plus_ms(REPORT_DELAY_MS) > known.row.at) {
             known.published.insert(mark(capture), at);
@@ -240,7 +241,7 @@ impl Copies {
     /// Whether the author of a capture has not reported its copies since it made the capture at `made`.
     #[must_use]
     pub fn is_unreported(&self, group: &GroupId, author: &NodeId, capture: &Cid, made: Timestamp) -> bool {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         all.get(group).and_then(|nodes| nodes.get(author)).is_none_or(|known| {
             let is_newer = known.row.at < made || known.published.contains_key(&mark(capture));
             is_newer && !known.row.refuses(&[*capture])
@@ -250,7 +251,7 @@ impl Copies {
     /// Whether a node has reported that it deleted one of these captures.
     #[must_use]
     pub fn is_deleted_somewhere(&self, groups: &[GroupId], captures: &[Cid]) -> bool {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         let mut nodes = groups.iter().filter_map(|group| all.get(group)).flat_map(BTreeMap::values);
         nodes.any(|known| known.row.refuses(captures))
     }
@@ -260,7 +261,7 @@ impl Copies {
     #[must_use]
     pub fn digest(&self, group: &GroupId, counts: impl Fn(&NodeId) -> bool) -> blake3::Hash {
         let mut hash = blake3::Hasher::new();
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         // A node without copies may not have reported yet.
         let holds = |(node, known): &(&NodeId, &NodeCopies)| known.held.count() > 0 && counts(node);
         for (node, known) in all.get(group).into_iter().flatten().filter(holds) {
@@ -272,7 +273,7 @@ impl Copies {
     /// Latest reports of all nodes of a group.
     #[must_use]
     pub fn nodes(&self, group: &GroupId) -> BTreeMap<NodeId, CopiesRow> {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         let nodes = all.get(group).into_iter().flatten();
         nodes.map(|(node, known)| (*node, known.row.clone())).collect()
     }
@@ -280,7 +281,7 @@ impl Copies {
     /// Prints of the known copies of a node in a group, for [`horahora_protocol::message::Request::Kept`].
     #[must_use]
     pub fn known(&self, group: &GroupId, node: &NodeId) -> Vec<u8> {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         all.get(group).and_then(|nodes| nodes.get(node)).map(|known| known.held.prints()).unwrap_or_default()
     }
 
@@ -293,7 +294,7 @@ impl Copies {
         status: OwnStatus,
         known: &[u8],
     ) -> (Vec<u8>, Vec<ToldShelf>) {
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.read();
         let own = all.get(group).and_then(|nodes| nodes.get(&self.me)).map(|own| own.held.clone());
         drop(all);
         let own = own.unwrap_or_default();
@@ -316,7 +317,7 @@ impl Copies {
 
     /// Stores the report of another node.
     pub fn apply(&self, said: &Holdings, shelves: &[ToldShelf]) -> Result<CopiesUpdate, StoreError> {
-        let mut all = self.all.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.write();
         let nodes = all.entry(said.group).or_default();
         let others = nodes.iter().filter(|(node, _)| **node != said.node);
         let others: usize = others.map(|(_, other)| other.held.count()).sum();

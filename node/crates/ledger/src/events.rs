@@ -2,14 +2,12 @@
 //!
 //! Nothing here is stored. A page that misses events requests the current state again.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
 use horahora_storage::tables::State;
 use horahora_system::{clock, tools::ToolStatus};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::broadcast;
 
@@ -118,7 +116,7 @@ impl Default for Events {
 impl Events {
     /// Sends an event to all open pages.
     pub fn emit(&self, event: Event) {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).insert(event.name(), clock::steady());
+        self.last.lock().insert(event.name(), clock::steady());
         // Sending fails if no page is open, which is fine.
         let _ = self.sender.send(event);
     }
@@ -128,7 +126,7 @@ impl Events {
     #[must_use]
     pub fn ages_ms(&self) -> BTreeMap<&'static str, u64> {
         let now = clock::steady();
-        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = self.last.lock();
         last.iter().map(|(name, at)| (*name, now.0.saturating_sub(at.0))).collect()
     }
 
@@ -139,7 +137,7 @@ impl Events {
 
     /// Sets the progress of a job. Pages are notified if the change is visible.
     pub fn progress(&self, job: &str, fraction: f64, step: Step) {
-        let mut running = self.running();
+        let mut running = self.running.lock();
         // The texts are compared, because their numbers are rounded.
         let looks_the_same = |shown: &Progress| {
             (shown.fraction - fraction).abs() < MIN_CHANGE && shown.step.to_string() == step.to_string()
@@ -156,15 +154,11 @@ impl Events {
     /// The progress of a job. None if it is not running.
     #[must_use]
     pub fn of(&self, job: &str) -> Option<Progress> {
-        self.running().get(job).cloned()
+        self.running.lock().get(job).cloned()
     }
 
     /// Removes a job that has ended.
     pub fn end(&self, job: &str) {
-        self.running().remove(job);
-    }
-
-    fn running(&self) -> MutexGuard<'_, BTreeMap<String, Progress>> {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+        self.running.lock().remove(job);
     }
 }

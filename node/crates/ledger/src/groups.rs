@@ -3,10 +3,7 @@
 //! The state of each group is kept in memory and recomputed when a feed has a change. The rules are in the `protocol`
 //! crate.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::{
     Cid, NodeId, NodeKey, Timestamp, Verified,
@@ -24,6 +21,7 @@ use horahora_storage::{
         entry_of,
     },
 };
+use parking_lot::Mutex;
 
 /// The widest audience of some content. Earlier variants are wider.
 #[derive(
@@ -177,30 +175,30 @@ impl Groups {
             note_fork(&mut view, &proof);
         }
         view.fold();
-        self.locked().entry(view.id).or_insert_with(|| Arc::new(view));
+        self.known.lock().entry(view.id).or_insert_with(|| Arc::new(view));
         Ok(())
     }
 
     /// Removes a group.
     pub fn remove(&self, group: &GroupId) {
-        self.locked().remove(group);
+        self.known.lock().remove(group);
     }
 
     /// State of a group.
     #[must_use]
     pub fn get(&self, group: &GroupId) -> Option<Arc<View>> {
-        self.locked().get(group).cloned()
+        self.known.lock().get(group).cloned()
     }
 
     /// States of all groups.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<View>> {
-        self.locked().values().cloned().collect()
+        self.known.lock().values().cloned().collect()
     }
 
     /// Whether a condition holds for any group.
     pub fn any(&self, is_so: impl Fn(&View) -> bool) -> bool {
-        self.locked().values().any(|view| is_so(view))
+        self.known.lock().values().any(|view| is_so(view))
     }
 
     /// Whether a node may read the content of a group.
@@ -332,7 +330,7 @@ impl Groups {
     }
 
     fn change(&self, group: &GroupId, change: impl FnOnce(&mut View)) -> Option<(Arc<View>, Arc<View>)> {
-        let mut known = self.locked();
+        let mut known = self.known.lock();
         let before = known.get(group)?.clone();
         let mut view = (*before).clone();
         change(&mut view);
@@ -340,10 +338,6 @@ impl Groups {
         let after = Arc::new(view);
         known.insert(*group, Arc::clone(&after));
         Some((before, after))
-    }
-
-    fn locked(&self) -> MutexGuard<'_, BTreeMap<GroupId, Arc<View>>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -2,10 +2,7 @@
 //!
 //! Kept in memory only. Nodes announce progress in small gossip records. A node that missed some requests them.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::{
     Cid, NodeId, NodeKey, Timestamp, Verified, VideoId,
@@ -16,6 +13,7 @@ use horahora_protocol::{
     summary::Summary,
 };
 use horahora_system::clock;
+use parking_lot::Mutex;
 
 /// Maximum number of unfinished captures tracked for all other nodes. Each takes up to a few MB.
 const MAX_OTHERS: usize = 64;
@@ -120,12 +118,12 @@ impl CapturesInProgress {
             records: Vec::new(),
             heard: now,
         };
-        self.locked().insert(draft.capture, making);
+        self.captures.lock().insert(draft.capture, making);
     }
 
     /// Updates the details of an own capture after its thumbnail was stored.
     pub fn poster(&self, draft: &Manifest) {
-        if let Some(making) = self.locked().get_mut(&draft.capture) {
+        if let Some(making) = self.captures.lock().get_mut(&draft.capture) {
             making.small = draft.blobs().iter().map(|blob| blob.cid).collect();
             making.summary = Summary { bytes: 0, ..Summary::of(draft) };
         }
@@ -133,28 +131,30 @@ impl CapturesInProgress {
 
     /// Adds a rendition to an own capture once its init segment exists.
     pub fn head(&self, capture: &Cid, head: &Rendition) {
-        if let Some(making) = self.locked().get_mut(capture) {
+        if let Some(making) = self.captures.lock().get_mut(capture) {
             making.rungs.insert(head.id.clone(), Rendition { segments: Vec::new(), ..head.clone() });
         }
     }
 
     /// Adds a segment to a rendition of an own capture.
     pub fn grown(&self, capture: &Cid, rung: &str, segment: Segment) {
-        if let Some(rung) = self.locked().get_mut(capture).and_then(|making| making.rungs.get_mut(rung)) {
+        if let Some(rung) =
+            self.captures.lock().get_mut(capture).and_then(|making| making.rungs.get_mut(rung))
+        {
             rung.segments.push(segment);
         }
     }
 
     /// Sets the progress of an own capture, from 0 to 1.
     pub fn progress(&self, capture: &Cid, fraction: f64) {
-        if let Some(making) = self.locked().get_mut(capture) {
+        if let Some(making) = self.captures.lock().get_mut(capture) {
             making.permille = (fraction.clamp(0.0, 1.0) * 1000.0) as u16;
         }
     }
 
     /// Removes a capture that is complete or was given up.
     pub fn end(&self, capture: &Cid) {
-        self.locked().remove(capture);
+        self.captures.lock().remove(capture);
     }
 
     /// Signed records with the progress of own captures since the last call, for gossip in their groups.
@@ -162,7 +162,8 @@ impl CapturesInProgress {
     pub fn news(&self) -> Vec<(GroupId, Vec<u8>)> {
         let now = clock::now();
         let mut records = Vec::new();
-        for (capture, making) in self.locked().iter_mut().filter(|(_, m)| m.node == self.key.node_id()) {
+        for (capture, making) in self.captures.lock().iter_mut().filter(|(_, m)| m.node == self.key.node_id())
+        {
             let told = std::mem::take(&mut making.told);
             let quiet = now.ms_since(making.at) < BEAT_MS;
             for group in making.groups.clone() {
@@ -183,7 +184,7 @@ impl CapturesInProgress {
         if record.node == self.key.node_id() {
             return AppliedRecord::Old;
         }
-        let mut captures = self.locked();
+        let mut captures = self.captures.lock();
         let known = captures.get(&record.capture);
         if known.is_some_and(|known| known.node != record.node || known.run > record.run) {
             return AppliedRecord::Old;
@@ -212,13 +213,13 @@ impl CapturesInProgress {
     /// Groups of an unfinished capture, or `None` if it is unknown.
     #[must_use]
     pub fn groups(&self, capture: &Cid) -> Option<Vec<GroupId>> {
-        self.locked().get(capture).map(|making| making.groups.clone())
+        self.captures.lock().get(capture).map(|making| making.groups.clone())
     }
 
     /// Whether a blob is part of an unfinished capture.
     #[must_use]
     pub fn has(&self, capture: &Cid, blob: &Cid) -> bool {
-        let captures = self.locked();
+        let captures = self.captures.lock();
         let Some(making) = captures.get(capture) else { return false };
         let in_rung = |rung: &Rendition| {
             rung.init.cid == *blob || rung.segments.iter().any(|segment| segment.cid == *blob)
@@ -235,7 +236,7 @@ impl CapturesInProgress {
         run: Timestamp,
         have: &BTreeMap<String, u32>,
     ) -> Vec<Vec<u8>> {
-        let captures = self.locked();
+        let captures = self.captures.lock();
         let Some(making) = captures.get(capture) else { return Vec::new() };
         let none = BTreeMap::new();
         let have = if making.run == run { have } else { &none };
@@ -261,7 +262,7 @@ impl CapturesInProgress {
     /// Playable part of another node's capture, or `None` if it is unknown.
     #[must_use]
     pub fn elsewhere(&self, capture: &Cid) -> Option<Elsewhere> {
-        let captures = self.locked();
+        let captures = self.captures.lock();
         let making = captures.get(capture).filter(|making| making.node != self.key.node_id())?;
         Some(Elsewhere {
             node: making.node,
@@ -278,7 +279,7 @@ impl CapturesInProgress {
     pub fn silent(&self) -> Vec<(Cid, VideoId, NodeId)> {
         let (now, me) = (clock::now(), self.key.node_id());
         let mut gone = Vec::new();
-        self.locked().retain(|capture, making| {
+        self.captures.lock().retain(|capture, making| {
             let silent = making.node != me && now.ms_since(making.heard) > OFFLINE_MS;
             if silent {
                 gone.push((*capture, making.video.clone(), making.node));
@@ -286,10 +287,6 @@ impl CapturesInProgress {
             !silent
         });
         gone
-    }
-
-    fn locked(&self) -> MutexGuard<'_, BTreeMap<Cid, UnfinishedCapture>> {
-        self.captures.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

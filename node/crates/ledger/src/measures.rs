@@ -6,7 +6,7 @@
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc, PoisonError, RwLock,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -22,6 +22,7 @@ use horahora_storage::{
         TRUST, VIDEOS, VideoRow, measure_key,
     },
 };
+use parking_lot::RwLock;
 
 /// Stores a measure of another node, unless a later one is known.
 pub fn record(store: &Store, node: NodeId, measure: &Measure, batch: &mut Batch) -> Result<(), StoreError> {
@@ -129,7 +130,7 @@ impl EffectiveMeasures {
             .into_iter()
             .filter_map(|(target, rows)| Some((target, self.standing(rows, weight, threshold)?)))
             .collect();
-        let mut found = self.found.write().unwrap_or_else(PoisonError::into_inner);
+        let mut found = self.found.write();
         let old = std::mem::replace(&mut *found, new);
         let targets = old.keys().chain(found.keys());
         let changed: std::collections::BTreeSet<_> =
@@ -177,19 +178,19 @@ impl EffectiveMeasures {
     /// Whether there are no measures at all.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.found.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+        self.found.read().is_empty()
     }
 
     /// All measures in effect.
     #[must_use]
     pub fn all(&self) -> Vec<EffectiveMeasure> {
-        self.found.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+        self.found.read().values().cloned().collect()
     }
 
     /// Measure against exactly this target.
     #[must_use]
     pub fn of(&self, target: &Target) -> Option<EffectiveMeasure> {
-        self.found.read().unwrap_or_else(PoisonError::into_inner).get(target).cloned()
+        self.found.read().get(target).cloned()
     }
 
     /// Measure in effect for a video. One against the video itself takes precedence over those against its creator or

@@ -5,10 +5,11 @@ use std::{
     num::NonZeroUsize,
     os::unix::fs::MetadataExt as _,
     path::Path,
-    sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, LazyLock},
 };
 
 use lru::LruCache;
+use parking_lot::Mutex;
 
 /// Number of answers that are remembered.
 const ANSWERS: NonZeroUsize = NonZeroUsize::new(64).expect("it is not 0");
@@ -48,18 +49,14 @@ pub(super) async fn remembered<E>(
     ask: impl Future<Output = Result<Vec<u8>, E>>,
 ) -> Result<Arc<[u8]>, E> {
     let question = tokio::fs::metadata(file).await.ok().map(|found| Question::new(words, &found));
-    if let Some(answer) = question.as_ref().and_then(|question| latest().get(question).cloned()) {
+    if let Some(answer) = question.as_ref().and_then(|question| LATEST.lock().get(question).cloned()) {
         return Ok(answer);
     }
     let answer: Arc<[u8]> = ask.await?.into();
     if let Some(question) = question.filter(|_| answer.len() <= ANSWER_BYTES) {
-        latest().put(question, Arc::clone(&answer));
+        LATEST.lock().put(question, Arc::clone(&answer));
     }
     Ok(answer)
-}
-
-fn latest() -> MutexGuard<'static, LruCache<Question, Arc<[u8]>>> {
-    LATEST.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

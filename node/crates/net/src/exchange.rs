@@ -3,11 +3,7 @@
 //! A link is a task that writes requests to the stream and reads the answers. It ends with the stream, and the next
 //! request opens a new one.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{AsyncReadExt, AsyncWriteExt};
@@ -19,6 +15,7 @@ use horahora_storage::blobs::Buffer;
 use horahora_system::tasks::Tasks;
 use libp2p::{Stream, StreamProtocol};
 use libp2p_stream::Control;
+use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
@@ -113,7 +110,7 @@ impl Links {
     }
 
     pub(super) fn forget(&self, node: &NodeId) {
-        self.links().remove(node);
+        self.open.lock().remove(node);
     }
 
     /// Fetches one blob from one node. Dropping the future cancels the request.
@@ -156,7 +153,7 @@ impl Links {
     }
 
     fn link(&self, node: &NodeId) -> Link {
-        let mut links = self.links();
+        let mut links = self.open.lock();
         if let Some(link) = links.get(node).filter(|link| !link.orders.is_closed()) {
             return link.clone();
         }
@@ -169,14 +166,10 @@ impl Links {
     }
 
     fn drop_link(&self, node: &NodeId, link: &Link) {
-        let mut links = self.links();
+        let mut links = self.open.lock();
         if links.get(node).is_some_and(|known| known.orders.same_channel(&link.orders)) {
             links.remove(node);
         }
-    }
-
-    fn links(&self) -> MutexGuard<'_, BTreeMap<NodeId, Link>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -210,7 +203,7 @@ async fn run(mut control: Control, node: NodeId, mut inbox: mpsc::Receiver<Order
             // The request that was being answered fails with the offence, and the others only with the end of the
             // stream.
             if let Some((id, reason)) = failure {
-                for (waits, pending) in std::mem::take(&mut *locked(&waiting)) {
+                for (waits, pending) in std::mem::take(&mut *waiting.lock()) {
                     let said = if waits == id { BlobFailure::Bad(reason) } else { BlobFailure::Gone };
                     let _ = pending.reply.send(Err(said));
                 }
@@ -219,7 +212,7 @@ async fn run(mut control: Control, node: NodeId, mut inbox: mpsc::Receiver<Order
     }
     // The stream broke without an offence, for example because a direct connection replaced a relayed one. The waiting
     // callers retry.
-    locked(&waiting).clear();
+    waiting.lock().clear();
 }
 
 /// Fails all requests because the node does not answer.
@@ -242,7 +235,7 @@ async fn write(
         let want = match order {
             Order::Fetch(Fetch { cid, of, bytes, urgent, id, reply, place }) => {
                 next = next.wrapping_add(1);
-                locked(waiting).insert(next, Pending { cid, bytes, reply, _place: place });
+                waiting.lock().insert(next, Pending { cid, bytes, reply, _place: place });
                 // The caller may have been dropped meanwhile.
                 let _ = id.send(next);
                 Want::Blob { id: next, cid, of, urgent }
@@ -273,13 +266,13 @@ async fn read(
         let answer: Answer = match timeout(READ_TIMEOUT, codec::read(&mut stream)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return blame(waiting, of_io(&error)?),
-            Err(_) if locked(waiting).is_empty() => idle_answer(),
+            Err(_) if waiting.lock().is_empty() => idle_answer(),
             Err(_) => return blame(waiting, Offence::Stalled),
         };
         if answer.id == 0 {
             continue;
         }
-        let Some(expected) = locked(waiting).get(&answer.id).map(|pending| (pending.cid, pending.bytes))
+        let Some(expected) = waiting.lock().get(&answer.id).map(|pending| (pending.cid, pending.bytes))
         else {
             // There is no request with this id.
             return blame(waiting, Offence::Malformed);
@@ -334,16 +327,12 @@ fn idle_answer() -> Answer {
 
 /// Attributes an unreadable answer to the oldest request.
 fn blame(waiting: &Waiting, reason: Offence) -> Option<(u32, Offence)> {
-    locked(waiting).keys().next().map(|id| (*id, reason))
+    waiting.lock().keys().next().map(|id| (*id, reason))
 }
 
 fn reply(waiting: &Waiting, id: u32, done: Result<Bytes, BlobFailure>) {
-    if let Some(pending) = locked(waiting).remove(&id) {
+    if let Some(pending) = waiting.lock().remove(&id) {
         // The caller may have been dropped.
         let _ = pending.reply.send(done);
     }
-}
-
-fn locked(waiting: &Waiting) -> MutexGuard<'_, BTreeMap<u32, Pending>> {
-    waiting.lock().unwrap_or_else(PoisonError::into_inner)
 }

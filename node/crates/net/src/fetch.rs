@@ -6,7 +6,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -18,6 +17,7 @@ use horahora_protocol::{
 };
 use horahora_storage::blobs::{BlobError, Blobs, take_shared};
 use horahora_system::{clock, opaque::Opaque, tasks::Tasks};
+use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{
     sync::watch,
@@ -241,7 +241,7 @@ impl Fetch {
             })
             .filter(|(_, held)| held.blobs > 0)
             .collect();
-        let mut holders = self.holders_known();
+        let mut holders = self.0.holders.lock();
         if holders.len() >= MAX_CACHED {
             holders.clear();
         }
@@ -251,7 +251,7 @@ impl Fetch {
 
     fn cached_holders(&self, manifest: &Cid) -> Option<Vec<(NodeId, Held)>> {
         let now = clock::now();
-        let holders = self.holders_known();
+        let holders = self.0.holders.lock();
         let (at, held) = holders.get(manifest)?;
         (now.ms_since(*at) < CACHED_MS).then(|| held.clone())
     }
@@ -271,7 +271,7 @@ impl Fetch {
 
     /// Joins the running transfer of a blob or starts one.
     fn join(&self, cid: Cid, bytes: Option<u64>, source: Source, urgent: bool) -> Outcome {
-        let mut active = self.0.active.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut active = self.0.active.lock();
         // An urgent request does not wait for a transfer with low priority.
         let known = active.get(&(cid, true)).or_else(|| active.get(&(cid, false)).filter(|_| !urgent));
         if let Some(outcome) = known {
@@ -284,7 +284,7 @@ impl Fetch {
             let longest = if urgent { URGENT_LIMIT } else { TRANSFER_LIMIT };
             let ended = timeout(longest, fetch.run_transfer(cid, bytes, source, urgent)).await;
             let finished = ended.unwrap_or(Err(FetchError::Late));
-            fetch.0.active.lock().unwrap_or_else(PoisonError::into_inner).remove(&(cid, urgent));
+            fetch.0.active.lock().remove(&(cid, urgent));
             sender.send_replace(Some(finished));
         });
         outcome
@@ -374,7 +374,7 @@ impl Fetch {
                 .and_then(|(_, held)| held.as_ref())
                 .is_some_and(|held| held.iter().any(|(holder, _)| holder == node))
         };
-        let (now, paces) = (clock::now(), self.paces());
+        let (now, paces) = (clock::now(), self.0.paces.lock());
         let pace = |node: &NodeId| paces.get(node).copied().unwrap_or_default();
         let peers = self.0.net.peers();
         let mut nodes: Vec<_> = peers
@@ -429,24 +429,16 @@ impl Fetch {
     }
 
     fn slow_after(&self, node: &NodeId, size: u64) -> Duration {
-        let pace = self.paces().get(node).copied().unwrap_or_default();
+        let pace = self.0.paces.lock().get(node).copied().unwrap_or_default();
         MIN_WAIT.max(Duration::from_secs_f64((pace.owed + size) as f64 / pace.rate.max(1.0) * SLOW_FACTOR))
     }
 
     fn with_pace(&self, node: NodeId, change: impl FnOnce(&mut Pace)) {
-        let mut paces = self.paces();
+        let mut paces = self.0.paces.lock();
         if paces.len() >= MAX_CACHED {
             paces.retain(|_, pace| pace.owed > 0);
         }
         change(paces.entry(node).or_default());
-    }
-
-    fn paces(&self) -> MutexGuard<'_, BTreeMap<NodeId, Pace>> {
-        self.0.paces.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn holders_known(&self) -> MutexGuard<'_, Holders> {
-        self.0.holders.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     #[must_use]

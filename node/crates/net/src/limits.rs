@@ -1,12 +1,10 @@
 //! Bandwidth limits for blobs between this node and all others together.
 
-use std::{
-    num::NonZeroU32,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{num::NonZeroU32, sync::Arc};
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use horahora_system::settings::LiveSettings;
+use parking_lot::Mutex;
 
 use super::bandwidth::{QuietHours, QuietPeriod};
 
@@ -87,7 +85,7 @@ impl Gate {
     async fn pass(&self, rate: Option<u64>, bytes: usize) {
         let Some(rate) = rate else { return };
         let limiter = {
-            let mut now = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut now = self.0.lock();
             match &*now {
                 Some((set, limiter)) if *set == rate => Arc::clone(limiter),
                 _ => {

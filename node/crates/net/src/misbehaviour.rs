@@ -1,16 +1,13 @@
 //! Offences of peers, counted by reason and peer.
 
-use std::{
-    collections::BTreeMap,
-    io,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, io, sync::Arc};
 
 use horahora_ledger::feeds::AcceptError;
 use horahora_protocol::{
     NodeId, Timestamp, codec::CodecError, feed::FeedError, growing::GrowingError, message::MessageError,
 };
 use horahora_system::clock;
+use parking_lot::Mutex;
 
 /// Maximum number of peers with recorded offences.
 const MAX_PEERS: usize = 10_000;
@@ -113,7 +110,7 @@ impl Misbehaviour {
     pub fn note(&self, node: &NodeId, reason: Offence) -> bool {
         tracing::warn!(%node, reason = reason.name(), "a peer violated the protocol");
         let now = clock::now();
-        let mut known = self.known();
+        let mut known = self.0.lock();
         *known.counts.entry(reason).or_default() += 1;
         if known.strikes.len() >= MAX_PEERS {
             known.strikes.clear();
@@ -129,22 +126,18 @@ impl Misbehaviour {
     /// Number of offences by reason. Reasons without offences are missing.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<Offence, u64> {
-        self.known().counts.clone()
+        self.0.lock().counts.clone()
     }
 
     /// Removes and returns the peers whose block has expired.
     #[must_use]
     pub fn forgiven(&self) -> Vec<NodeId> {
         let now = clock::now();
-        let mut known = self.known();
+        let mut known = self.0.lock();
         let over = |(_, last): &(u32, Timestamp)| now.ms_since(*last) > BLOCKED_MS;
         let forgiven: Vec<_> = known.strikes.iter().filter(|(_, s)| over(s)).map(|(node, _)| *node).collect();
         forgiven.iter().for_each(|node| _ = known.strikes.remove(node));
         forgiven
-    }
-
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,7 +4,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     io,
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -21,6 +21,7 @@ use horahora_storage::blobs::{BlobError, Blobs};
 use horahora_system::tasks::Tasks;
 use libp2p::{Stream, StreamProtocol};
 use libp2p_stream::{Control, IncomingStreams};
+use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot},
     time::timeout,
@@ -122,7 +123,7 @@ struct Ahead {
 
 impl Server {
     fn enter(&self, node: &NodeId) -> bool {
-        let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut streams = self.streams.lock();
         let open = streams.entry(*node).or_default();
         *open += 1;
         let allowed = *open <= STREAMS_PER_PEER;
@@ -133,7 +134,7 @@ impl Server {
     }
 
     fn leave(&self, node: &NodeId) {
-        let mut streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut streams = self.streams.lock();
         if let Some(open) = streams.get_mut(node) {
             *open = open.saturating_sub(1);
             if *open == 0 {
@@ -145,7 +146,7 @@ impl Server {
     async fn serve(self: &Arc<Self>, node: NodeId, stream: Stream) {
         let (mut reader, mut writer) = stream.split();
         let (queue, news) = (Mutex::new(Queue::default()), Notify::new());
-        let locked = || queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let locked = || queue.lock();
         let hear = async {
             loop {
                 let want: Want = match codec::read(&mut reader).await {
@@ -362,14 +363,14 @@ impl BlobProvider {
             Err(_) => Rendition::decode(&block).map_or_else(|_| Vec::new(), |read| read.blobs().collect()),
         };
         let contents: Arc<BTreeSet<Cid>> = Arc::new(blobs.iter().map(|blob| blob.cid).collect());
-        let mut all = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.contents.lock();
         all.truncate(MAX_CACHED - 1);
         all.push_front((manifest, Arc::clone(&contents)));
         contents.contains(cid)
     }
 
     fn known(&self, manifest: &Cid) -> Option<Arc<BTreeSet<Cid>>> {
-        let mut all = self.contents.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.contents.lock();
         let at = all.iter().position(|(known, _)| known == manifest)?;
         let found = all.remove(at)?;
         let contents = Arc::clone(&found.1);

@@ -9,7 +9,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -27,6 +27,7 @@ use horahora_protocol::{
     message::{Presence, Request, Response},
 };
 use horahora_system::{clock, disk::StorageQuota, opaque::Opaque, tasks::Tasks};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::{
     sync::watch,
     time::{interval, timeout},
@@ -156,7 +157,7 @@ impl FeedSync {
     /// Latest presence of a node in any group.
     #[must_use]
     pub fn presence(&self, node: &NodeId) -> Option<Presence> {
-        let presences = self.presences();
+        let presences = self.0.presences.lock();
         let all = presences.iter().filter(|((_, said), _)| said == node).map(|(_, said)| &said.presence);
         all.max_by_key(|presence| presence.at).cloned()
     }
@@ -164,13 +165,13 @@ impl FeedSync {
     /// Latest presence of a node in one group.
     #[must_use]
     pub fn presence_in(&self, group: &GroupId, node: &NodeId) -> Option<Presence> {
-        self.presences().get(&(*group, *node)).map(|said| said.presence.clone())
+        self.0.presences.lock().get(&(*group, *node)).map(|said| said.presence.clone())
     }
 
     /// Total copies of a node according to its presences in all groups for which `counts` is true.
     #[must_use]
     pub fn holds(&self, node: &NodeId, counts: impl Fn(&GroupId) -> bool) -> Option<Totals> {
-        let presences = self.presences();
+        let presences = self.0.presences.lock();
         let said = presences.iter().filter(|((group, said), _)| said == node && counts(group));
         said.map(|(_, said)| Totals::of(&said.presence)).reduce(|all, more| all + more)
     }
@@ -265,7 +266,7 @@ impl FeedSync {
     /// Delay before the next request, so that the other node's limit is not exceeded.
     fn ask_delay(&self, node: &NodeId) -> Duration {
         let now = clock::now();
-        let mut budgets = self.0.budgets.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut budgets = self.0.budgets.lock();
         if budgets.len() >= PRESENCES {
             budgets.clear();
         }
@@ -277,28 +278,12 @@ impl FeedSync {
 
     /// Marks something as being fetched. Returns `None` if it already is.
     fn begin_pull(&self, what: Vec<u8>) -> Option<Pulling> {
-        let new = self.pulling().insert(what.clone());
+        let new = self.0.pulling.lock().insert(what.clone());
         new.then(|| Pulling { sync: self.clone(), what })
     }
 
     fn spawn<F: Future<Output = ()> + Send + 'static>(&self, work: impl FnOnce(Self) -> F) {
         self.deps().tasks.spawn("sync-one", work(self.clone()));
-    }
-
-    fn presences(&self) -> MutexGuard<'_, BTreeMap<(GroupId, NodeId), KnownPresence>> {
-        self.0.presences.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn pulling(&self) -> MutexGuard<'_, BTreeSet<Vec<u8>>> {
-        self.0.pulling.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn relayed(&self) -> MutexGuard<'_, Vec<RelayedRecord>> {
-        self.0.relayed.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn known_heads(&self) -> MutexGuard<'_, KnownHeads> {
-        self.0.known_heads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Records a comparison with a node. Returns false if the last one was only a moment ago.
@@ -335,7 +320,7 @@ impl FeedSync {
     }
 
     fn asked(&self) -> MutexGuard<'_, BTreeMap<NodeId, Asked>> {
-        let mut asked = self.0.asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut asked = self.0.asked.lock();
         if asked.len() >= PRESENCES {
             asked.clear();
         }
@@ -365,6 +350,6 @@ struct Pulling {
 
 impl Drop for Pulling {
     fn drop(&mut self) {
-        self.sync.pulling().remove(&self.what);
+        self.sync.0.pulling.lock().remove(&self.what);
     }
 }

@@ -1,12 +1,9 @@
 //! Counts the bytes transferred between this node and each other one, and their rates.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use horahora_protocol::NodeId;
+use parking_lot::Mutex;
 
 use super::Limits;
 
@@ -56,7 +53,7 @@ impl Traffic {
     /// Transferred data by node.
     #[must_use]
     pub fn flows(&self) -> BTreeMap<NodeId, Flow> {
-        self.flows_now().clone()
+        self.0.lock().clone()
     }
 
     pub(super) fn received(&self, node: &NodeId, bytes: usize) {
@@ -78,7 +75,7 @@ impl Traffic {
     /// Computes the rates. Must be called every [`TICK`]. Returns whether a displayed value changed.
     pub(super) fn tick(&self) -> bool {
         let mut changed = false;
-        for flow in self.flows_now().values_mut() {
+        for flow in self.0.lock().values_mut() {
             let before = (flow.rate_in, flow.rate_out);
             let rate = |old: f64, bytes: u64| {
                 let new = old * (1.0 - WEIGHT) + bytes as f64 / TICK.as_secs_f64() * WEIGHT;
@@ -93,15 +90,11 @@ impl Traffic {
     }
 
     fn with(&self, node: &NodeId, change: impl FnOnce(&mut Flow)) {
-        let mut flows = self.flows_now();
+        let mut flows = self.0.lock();
         if flows.len() >= MAX_NODES && !flows.contains_key(node) {
             flows.retain(|_, flow| flow.rate_in + flow.rate_out > 0.0);
         }
         change(flows.entry(*node).or_default());
-    }
-
-    fn flows_now(&self) -> MutexGuard<'_, BTreeMap<NodeId, Flow>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

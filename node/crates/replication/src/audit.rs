@@ -6,7 +6,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -26,6 +26,7 @@ use horahora_storage::{
     tables::CAPTURES,
 };
 use horahora_system::{clock, disk::StorageQuota, tasks::Tasks};
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 /// Interval between two checks. Each covers one member.
@@ -96,7 +97,7 @@ impl Audits {
     fn next(&self) -> Option<NodeId> {
         let deps = &self.deps;
         let (now, own) = (clock::now(), deps.catalogue.copies().audits());
-        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tried = self.tried.lock();
         let asked = |node: &NodeId| {
             let word = own.iter().find(|word| word.node == *node).map(|word| word.at);
             word.max(tried.get(node).copied())

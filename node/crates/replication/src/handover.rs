@@ -3,11 +3,7 @@
 //! An entry announces the handover. The mirror of each member then places copies as if the member were gone. This module waits
 //! for their reports, and gives up when nothing moves. The member then stays, until a user decides to skip the handover.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use horahora_archive::safety::Safety;
 use horahora_ledger::{
@@ -23,6 +19,7 @@ use horahora_storage::{
     tables::{VIDEOS, VideoRow},
 };
 use horahora_system::{clock, tasks::Tasks};
+use parking_lot::Mutex;
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -146,7 +143,7 @@ impl Handovers {
             .1);
         }
         if let Some((progress, _)) =
-            self.known().get(&member).filter(|(known, _)| known.borrow().stage == Stage::Copying)
+            self.known.lock().get(&member).filter(|(known, _)| known.borrow().stage == Stage::Copying)
         {
             return Ok(progress.clone());
         }
@@ -156,7 +153,7 @@ impl Handovers {
 
     /// Ends a handover. The member stays in the group.
     pub async fn cancel(&self, member: Membership) -> Result<(), FeedsError> {
-        let Some((progress, stop)) = self.known().remove(&member) else { return Ok(()) };
+        let Some((progress, stop)) = self.known.lock().remove(&member) else { return Ok(()) };
         stop.cancel();
         let is_running = progress.borrow().stage == Stage::Copying;
         if is_running { self.deps.announce(member, false).await } else { Ok(()) }
@@ -165,7 +162,7 @@ impl Handovers {
     /// The handovers of a group that are under way or have failed.
     #[must_use]
     pub fn of(&self, group: &GroupId) -> Vec<(NodeId, Progress)> {
-        let known = self.known();
+        let known = self.known.lock();
         let of_group = known
             .iter()
             .filter(|((of, node), _)| of == group && self.deps.catalogue.groups().counts(of, node));
@@ -186,7 +183,7 @@ impl Handovers {
         let (sender, progress) =
             watch::channel(Progress { stage: Stage::Copying, videos, bytes, remaining: Arc::new(remaining) });
         let (all, stop) = (self.clone(), CancellationToken::new());
-        if let Some((_, earlier)) = self.known().insert(member, (progress.clone(), stop.clone())) {
+        if let Some((_, earlier)) = self.known.lock().insert(member, (progress.clone(), stop.clone())) {
             earlier.cancel();
         }
         self.deps.tasks.spawn("handover", async move {
@@ -240,10 +237,6 @@ impl Handovers {
             }
             let _ = timeout(CHECK_INTERVAL, reports.changed()).await;
         }
-    }
-
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -6,7 +6,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, BinaryHeap},
-    sync::{Arc, Mutex, PoisonError, atomic::AtomicUsize},
+    sync::{Arc, atomic::AtomicUsize},
     time::Duration,
 };
 
@@ -30,6 +30,7 @@ use horahora_storage::{
     tables::{DROPPED, JobKey, OPEN_JOBS, State, VIDEOS, VideoRow},
 };
 use horahora_system::{clock, disk::StorageQuota, tasks::Tasks};
+use parking_lot::Mutex;
 use tokio::{sync::broadcast::error::RecvError, time::sleep};
 
 mod make_way;
@@ -228,7 +229,7 @@ impl Mirror {
         let (waiting, coming) = self.under_way()?;
         let mut room =
             self.deps.share.room(self.deps.catalogue.holdings.totals().bytes).saturating_sub(coming);
-        let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut next = self.next.lock();
         let all = next.is_empty();
         if all && waiting < WAITING {
             *next = self.rarest(&snapshot)?;
@@ -418,7 +419,7 @@ impl Mirror {
     /// Last time at which this node had no connections. Until then, other nodes only seemed to be offline, which must not cause
     /// new copies.
     fn last_alone(&self) -> Timestamp {
-        let mut last = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.alone.lock();
         if self.deps.net.peers().is_empty() {
             *last = clock::now();
         }

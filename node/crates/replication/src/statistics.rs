@@ -1,9 +1,6 @@
 //! Statistics for charts: a sample every five minutes. Old samples are thinned out.
 
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use horahora_archive::safety::{Safety, SafetyState};
 use horahora_ledger::catalogue::Catalogue;
@@ -11,6 +8,7 @@ use horahora_net::Net;
 use horahora_protocol::Timestamp;
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::{clock, disk::Disk, tasks::Tasks};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// Statistics of the node by time.
@@ -90,12 +88,12 @@ impl History {
     /// Latest sample, at most a few minutes old.
     #[must_use]
     pub fn latest(&self) -> Option<Sample> {
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.latest.lock()
     }
 
     /// Current values, with the traffic since the last sample.
     pub fn now(&self) -> Result<Sample, StoreError> {
-        let ((received, sent), before) = (self.transferred(), *self.last());
+        let ((received, sent), before) = (self.transferred(), *self.transferred.lock());
         let summary = self.safety.summary()?;
         Ok(Sample {
             at: clock::now(),
@@ -118,15 +116,11 @@ impl History {
             .fold((0, 0), |(received, sent), flow| (received + flow.bytes_in, sent + flow.bytes_out))
     }
 
-    fn last(&self) -> MutexGuard<'_, (u64, u64)> {
-        self.transferred.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn note(&self) -> Result<(), StoreError> {
         let sample = self.now()?;
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
+        *self.latest.lock() = Some(sample);
         {
-            let mut last = self.last();
+            let mut last = self.transferred.lock();
             *last = (last.0 + sample.received, last.1 + sample.sent);
         }
         let mut batch = Batch::default();

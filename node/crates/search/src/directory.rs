@@ -3,13 +3,14 @@
 use std::{
     cmp::Reverse,
     collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+    sync::{Arc, atomic::Ordering},
 };
 
 use horahora_ledger::groups::Visibility;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::tables::{VIDEOS, VideoRow};
 use horahora_system::{clock, text::fold};
+use parking_lot::Mutex;
 use tantivy::{
     DocSet as _, Searcher, TERMINATED, TantivyError, Term,
     schema::{Field, IndexRecordOption},
@@ -65,7 +66,7 @@ struct Last {
 
 impl Kept {
     fn get(&self) -> Option<Last> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 
@@ -114,7 +115,7 @@ impl Search {
         let directory = Arc::new(Directory { creators, tags: self.named(tags, tag)?, videos });
         let at = clock::steady();
         let last = Last { directory: Arc::clone(&directory), index, at, took: at.ms_since(began) };
-        *self.directory.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
+        *self.directory.0.lock() = Some(last);
         Ok(directory)
     }
 }

@@ -1,15 +1,11 @@
 //! The search index on disk, which uses tantivy.
 
-use std::{
-    collections::BTreeMap,
-    ops::Bound,
-    path::Path,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, ops::Bound, path::Path, sync::Arc};
 
 use horahora_ledger::groups::Visibility;
 use horahora_protocol::VideoId;
 use horahora_system::{opaque::Opaque, text};
+use parking_lot::Mutex;
 use tantivy::{
     DocAddress, Index, IndexReader, IndexWriter, Order, ReloadPolicy, Searcher, TantivyDocument,
     TantivyError, Term,
@@ -81,7 +77,7 @@ impl SearchIndex {
 
     /// Replaces or deletes documents by key. The changes are visible to searches when this returns.
     pub(super) fn put(&self, changes: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
-        let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut writer = self.writer.lock();
         if let Err(error) = self.write(&mut writer, changes) {
             // The error may have ended the writer's threads. This starts new ones.
             writer.rollback()?;
@@ -104,7 +100,7 @@ impl SearchIndex {
     pub(super) fn visible(&self, sees: Visibility) -> Result<u64, TantivyError> {
         let searcher = self.reader.searcher();
         let version = searcher.generation().generation_id();
-        let known = &mut self.visible.lock().unwrap_or_else(PoisonError::into_inner)[sees as usize];
+        let known = &mut self.visible.lock()[sees as usize];
         if let Some((_, count)) = known.filter(|(counted, _)| *counted == version) {
             return Ok(count);
         }

@@ -7,7 +7,7 @@ use std::{
     fs,
     path::Path,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -24,6 +24,7 @@ use horahora_storage::{
     tables::{TALLIES, Tally, VIDEOS, VideoRow},
 };
 use horahora_system::{disk::entries, tasks::Tasks};
+use parking_lot::Mutex;
 use serde::Serialize;
 use tantivy::TantivyError;
 use thiserror::Error;
@@ -335,7 +336,7 @@ impl Search {
     /// The reason why the index is not up to date, if it could not be written.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.failure.lock().clone()
     }
 
     /// Searches for videos.
@@ -374,7 +375,7 @@ impl Search {
     }
 
     fn report(&self, failure: Option<&SearchError>) {
-        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure.map(ToString::to_string);
+        *self.failure.lock() = failure.map(ToString::to_string);
     }
 
     /// Runs work that waits for the disk on a separate thread.
@@ -387,7 +388,7 @@ impl Search {
 
     /// Compares the whole index with the database.
     fn catch_up(&self) -> Result<(), SearchError> {
-        let mut stale = self.locked().clone();
+        let mut stale = self.fingerprints.lock().clone();
         let mut after = None::<Vec<u8>>;
         loop {
             let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
@@ -430,7 +431,7 @@ impl Search {
 
     /// Writes the documents that differ from the index.
     fn put(&self, mut changes: Vec<(u64, Option<Document>)>) -> Result<(), SearchError> {
-        let mut fingerprints = self.locked();
+        let mut fingerprints = self.fingerprints.lock();
         changes.retain(|(key, document)| {
             fingerprints.get(key).copied() != document.as_ref().map(Document::fingerprint)
         });
@@ -447,10 +448,6 @@ impl Search {
             self.events.emit(Event::Videos);
         }
         Ok(())
-    }
-
-    fn locked(&self) -> MutexGuard<'_, BTreeMap<u64, u64>> {
-        self.fingerprints.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Creates the document of a video. None if it cannot be watched.

@@ -9,10 +9,11 @@ use std::{
     io::IoSliceMut,
     net::IpAddr,
     ops::Range,
-    sync::{Arc, Mutex, PoisonError, Weak},
+    sync::{Arc, Weak},
 };
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, header};
+use parking_lot::Mutex;
 use rustix::io::{ReadWriteFlags, preadv2};
 
 use crate::FileAnswer;
@@ -102,7 +103,7 @@ impl Direct {
     fn find_again(&self, from: IpAddr, path: &str, headers: &HeaderMap) -> Option<OpenFile> {
         let version = self.files.version();
         {
-            let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut checked = self.checked.lock();
             if checked.version != version || checked.requests.len() > MOST {
                 *checked = Checked { version, requests: HashMap::new() };
             }
@@ -117,7 +118,7 @@ impl Direct {
             }
         }
         let found = self.files.find(from, &Method::GET, path, headers)?;
-        let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut checked = self.checked.lock();
         if checked.version == version {
             let OpenFile { file, bytes, tag, media_type } = found.clone();
             let (headers, file) = (headers.clone(), Arc::downgrade(&file));
@@ -156,7 +157,7 @@ mod tests {
             self.checks.fetch_add(1, Relaxed);
             let may =
                 from.is_loopback() || headers.get(header::COOKIE).is_some_and(|value| value == "member");
-            let file = self.file.lock().unwrap().clone().filter(|_| may && path == "/film")?;
+            let file = self.file.lock().clone().filter(|_| may && path == "/film")?;
             let media_type = HeaderValue::from_static("video/mp4");
             Some(OpenFile { file, bytes: 10, tag: "film".to_owned(), media_type })
         }
@@ -192,7 +193,7 @@ mod tests {
         files.version.store(1, Relaxed);
         assert_eq!(ask(here, start, &[]), (true, true));
         // The data was deleted.
-        files.file.lock().unwrap().take();
+        files.file.lock().take();
         assert_eq!(ask(here, start, &[]), (false, true));
     }
 }

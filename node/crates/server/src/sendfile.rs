@@ -10,7 +10,7 @@ use std::{
     ops::Range,
     os::unix::fs::FileExt as _,
     pin::Pin,
-    sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, LazyLock},
     task::{Context, Poll, ready},
 };
 
@@ -20,6 +20,7 @@ use axum::{
 };
 use bytes::Bytes;
 use hyper::body::{Frame, SizeHint};
+use parking_lot::Mutex;
 use rustix::{
     fs::sendfile,
     net::{SendFlags, send},
@@ -127,13 +128,13 @@ impl FileQueue {
         if length == 0 {
             return Body::empty();
         }
-        self.parts().push_back(sendable);
+        self.0.lock().push_back(sendable);
         Body::from(PLACEHOLDER.slice(..length))
     }
 
     /// Sends up to `length` bytes of the next file.
     fn send(&self, stream: &TcpStream, length: usize) -> io::Result<usize> {
-        let mut parts = self.parts();
+        let mut parts = self.0.lock();
         let Some(Sendable { file, range }) = parts.front_mut() else {
             return Err(io::Error::other("there is no file for the body of an answer"));
         };
@@ -143,10 +144,6 @@ impl FileQueue {
             parts.pop_front();
         }
         if sent == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(sent) }
-    }
-
-    fn parts(&self) -> MutexGuard<'_, VecDeque<Sendable>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

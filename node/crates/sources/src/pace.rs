@@ -7,7 +7,6 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -20,6 +19,7 @@ use horahora_system::{
     clock,
     settings::{Hours, SourceOptions},
 };
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use url::{Host, Url};
 
@@ -168,7 +168,7 @@ impl Pace {
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
         let name = name_of(options, url);
         let key = key(&name, options, url);
-        if self.sites().get(&key).is_some_and(|asked| asked.refusals > 0) {
+        if self.sites.lock().get(&key).is_some_and(|asked| asked.refusals > 0) {
             self.change(&key, |asked| (asked.until, asked.refusals) = (Timestamp::default(), 0));
         }
     }
@@ -177,7 +177,7 @@ impl Pace {
     pub(super) fn closed(&self, options: &SourceOptions, url: &str) -> Option<Closed> {
         let name = name_of(options, url);
         let nothing = SiteUsage::default();
-        let sites = self.sites();
+        let sites = self.sites.lock();
         let asked = sites.get(&key(&name, options, url)).unwrap_or(&nothing);
         asked.closed(&name, &rules(options, url), clock::now())
     }
@@ -190,7 +190,7 @@ impl Pace {
     /// Returns the usage of all known sites, sorted by name.
     pub(super) fn views(&self, options: &SourceOptions) -> Vec<SiteView> {
         let now = clock::now();
-        let known = self.sites().clone();
+        let known = self.sites.lock().clone();
         let mut names: BTreeMap<String, SiteUsage> = BTreeMap::new();
         for (key, asked) in known {
             let (name, via) = key.split_once(' ').unwrap_or((&key, ""));
@@ -207,7 +207,7 @@ impl Pace {
     }
 
     fn change<T>(&self, key: &str, change: impl FnOnce(&mut SiteUsage) -> T) -> T {
-        let mut sites = self.sites();
+        let mut sites = self.sites.lock();
         let asked = sites.entry(key.to_owned()).or_default();
         let done = change(asked);
         if let Err(error) = self.store.put(&SITES, key.as_bytes(), &*asked) {
@@ -215,10 +215,6 @@ impl Pace {
             tracing::warn!("could not store the number of requests to {key}: {error}");
         }
         done
-    }
-
-    fn sites(&self) -> MutexGuard<'_, BTreeMap<String, SiteUsage>> {
-        self.sites.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

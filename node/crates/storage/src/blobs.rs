@@ -8,11 +8,12 @@ use std::{
     fs, io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
+    sync::{Arc, atomic::AtomicU64},
 };
 
 use bytes::Bytes;
 use horahora_protocol::{Cid, Codec, Timestamp};
+use parking_lot::Mutex;
 use rustix::io::Errno;
 use thiserror::Error;
 
@@ -201,7 +202,7 @@ impl Blobs {
     /// Whether the blob is on this node and not marked for deletion.
     #[must_use]
     pub fn has(&self, cid: &Cid) -> bool {
-        !self.marked().contains(cid) && self.found(cid).is_ok()
+        !self.marked.lock().contains(cid) && self.found(cid).is_ok()
     }
 
     /// Whether the blob is on this node, even if it is marked for deletion.
@@ -218,18 +219,18 @@ impl Blobs {
 
     /// Marks blobs for deletion: from now on they count as absent. Writing one of them again removes its mark.
     pub fn mark_for_deletion(&self, cids: &BTreeSet<Cid>) {
-        self.marked().extend(cids);
+        self.marked.lock().extend(cids);
     }
 
     /// Removes the deletion mark of a blob.
     pub fn unmark(&self, cid: &Cid) {
-        self.marked().remove(cid);
+        self.marked.lock().remove(cid);
     }
 
     /// Deletes a blob if it is still marked for deletion. Returns the number of bytes freed.
     #[must_use]
     pub fn delete_marked(&self, cid: &Cid) -> u64 {
-        let mut marked = self.marked();
+        let mut marked = self.marked.lock();
         if !marked.remove(cid) {
             return 0;
         }
@@ -248,7 +249,7 @@ impl Blobs {
 
     /// Removes all remaining deletion marks.
     pub fn unmark_all(&self) {
-        self.marked().clear();
+        self.marked.lock().clear();
     }
 
     /// Size of the blob in bytes.
@@ -256,7 +257,7 @@ impl Blobs {
     /// # Errors
     /// When the blob is not on this node.
     pub fn size(&self, cid: &Cid) -> Result<u64, BlobError> {
-        if self.marked().contains(cid) {
+        if self.marked.lock().contains(cid) {
             return Err(BlobError::Missing(*cid));
         }
         self.found(cid).map(|found| found.len()).map_err(|error| unread(cid, error))
@@ -374,10 +375,6 @@ impl Blobs {
             Err(_) if self.bucket.is_some() => fs::metadata(bucket::stub(&path)),
             found => found,
         }
-    }
-
-    fn marked(&self) -> MutexGuard<'_, BTreeSet<Cid>> {
-        self.marked.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// All files in the subfolders of the blob store.

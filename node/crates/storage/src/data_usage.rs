@@ -1,12 +1,10 @@
 //! Data used this month for other nodes and for downloads from sites. Some connections have a monthly limit or are
 //! billed by volume.
 
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use horahora_protocol::Timestamp;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use horahora_system::{
@@ -54,12 +52,12 @@ impl DataUsage {
     pub fn start(&self, tasks: &Tasks) {
         let meter = self.clone();
         tasks.spawn("meter", async move {
-            let mut written = *meter.locked();
+            let mut written = *meter.used.lock();
             loop {
                 tokio::time::sleep(WRITE_INTERVAL).await;
                 // Resets the counter at the start of a month.
                 let _ = meter.used(clock::now());
-                let now = *meter.locked();
+                let now = *meter.used.lock();
                 if now != written
                     && let Err(error) = meter.keep()
                 {
@@ -72,14 +70,14 @@ impl DataUsage {
 
     /// Adds transferred bytes.
     pub fn count(&self, bytes: u64) {
-        self.locked().bytes += bytes;
+        self.used.lock().bytes += bytes;
     }
 
     /// Data used in the month of `now` in bytes, and the end of that month.
     #[must_use]
     pub fn used(&self, now: Timestamp) -> (u64, Timestamp) {
         let Month { number, ends } = clock::month(now);
-        let mut used = self.locked();
+        let mut used = self.used.lock();
         // A clock that is set back must not reset the counter.
         if number > used.month {
             *used = Used { month: number, bytes: 0 };
@@ -89,12 +87,8 @@ impl DataUsage {
 
     /// Stores the counter now.
     pub fn keep(&self) -> Result<(), StoreError> {
-        let used = *self.locked();
+        let used = *self.used.lock();
         self.write(&used)
-    }
-
-    fn locked(&self) -> MutexGuard<'_, Used> {
-        self.used.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn write(&self, used: &Used) -> Result<(), StoreError> {

@@ -8,13 +8,14 @@ use std::{
     marker::PhantomData,
     path::Path,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError, RwLock, TryLockError,
+        Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
     thread,
     time::Duration,
 };
 
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use serde::{Serialize, de::DeserializeOwned};
 use sled::{
     Tree,
@@ -207,7 +208,7 @@ impl Store {
                 migrate::keep_old(&store, dir)?;
                 migrate::from(&store, older)?;
                 // The migration reads records of the old form on purpose, so they do not count as damaged.
-                store.damaged_now().clear();
+                store.damaged.lock().clear();
             }
             None => {
                 let mut batch = Batch::default();
@@ -221,13 +222,7 @@ impl Store {
     /// Lock for rows that several tasks change (videos, requests, jobs). Hold it from reading a row until the result is
     /// written. Otherwise one of two writers overwrites the changes of the other.
     pub fn changing(&self) -> MutexGuard<'_, ()> {
-        match self.changing.try_lock() {
-            Ok(changing) => changing,
-            Err(TryLockError::Poisoned(left)) => left.into_inner(),
-            Err(TryLockError::WouldBlock) => {
-                blocking_wait(|| self.changing.lock().unwrap_or_else(PoisonError::into_inner))
-            }
-        }
+        self.changing.try_lock().unwrap_or_else(|| blocking_wait(|| self.changing.lock()))
     }
 
     /// Reads one record.
@@ -354,14 +349,8 @@ impl Store {
 
     /// Writes all changes of `batch` in one transaction.
     pub fn write(&self, batch: Batch) -> Result<(), StoreError> {
-        let _writing = match self.quiet.try_read() {
-            Ok(writing) => writing,
-            Err(TryLockError::Poisoned(left)) => left.into_inner(),
-            // A backup of a large database takes long.
-            Err(TryLockError::WouldBlock) => {
-                blocking_wait(|| self.quiet.read().unwrap_or_else(PoisonError::into_inner))
-            }
-        };
+        // A backup of a large database takes long.
+        let _writing = self.quiet.try_read().unwrap_or_else(|| blocking_wait(|| self.quiet.read()));
         if batch.0.is_empty() {
             return Ok(());
         }
@@ -441,7 +430,7 @@ impl Store {
     ) -> Result<V, StoreError> {
         serde_ipld_dagcbor::from_slice(bytes).map_err(|_| {
             let table = table.name();
-            if self.damaged_now().insert(table) {
+            if self.damaged.lock().insert(table) {
                 tracing::error!(
                     table,
                     "a database record is damaged; stop the node and run `horahora rebuild`"
@@ -454,11 +443,7 @@ impl Store {
     /// Tables in which an unreadable record was found since the start.
     #[must_use]
     pub fn damaged(&self) -> Vec<&'static str> {
-        self.damaged_now().iter().copied().collect()
-    }
-
-    fn damaged_now(&self) -> MutexGuard<'_, BTreeSet<&'static str>> {
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner)
+        self.damaged.lock().iter().copied().collect()
     }
 }
 

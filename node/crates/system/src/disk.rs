@@ -6,12 +6,13 @@ use std::{
     fmt, fs, io,
     path::{Path, PathBuf},
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
 
 use horahora_protocol::Timestamp;
+use parking_lot::Mutex;
 use rustix::fs::FallocateFlags;
 use tokio::sync::Notify;
 
@@ -92,7 +93,7 @@ impl StorageQuota {
     #[must_use]
     pub fn capacity(&self, held: u64) -> u64 {
         let now = held.saturating_add(self.room(held));
-        let mut last_capacity = self.last_capacity.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_capacity = self.last_capacity.lock();
         if now.abs_diff(*last_capacity) > *last_capacity / 4 {
             *last_capacity = now;
         }
@@ -248,7 +249,7 @@ impl Disk {
 
     /// Bytes that a download needs, if the limit refused it a moment ago.
     fn pending(&self) -> u64 {
-        let (bytes, at) = *self.refused_space.over_limit.lock().unwrap_or_else(PoisonError::into_inner);
+        let (bytes, at) = *self.refused_space.over_limit.lock();
         if clock::steady().ms_since(at) < PENDING_MS { bytes } else { 0 }
     }
 
@@ -325,7 +326,7 @@ impl Disk {
 
     /// Notes a request that the limit refused, so that copies for groups are deleted for it. A larger one counts first.
     fn note_pending(&self, wanted: u64, limit: SpaceLimit) {
-        let mut last = self.refused_space.over_limit.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.refused_space.over_limit.lock();
         let now = clock::steady();
         let is_first = wanted >= last.0 || now.ms_since(last.1) >= PENDING_MS;
         // Deleting everything would not help a request that is larger than the limit.

@@ -3,10 +3,11 @@
 use std::{
     collections::VecDeque,
     fmt::{self, Write as _},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 
 use horahora_protocol::Timestamp;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tracing::{
     Event, Level, Subscriber,
@@ -65,21 +66,17 @@ impl Logs {
                 && (words.is_empty()
                     || format!("{} {}", line.room, line.text).to_lowercase().contains(&words))
         };
-        self.locked().iter().rev().filter(fits).take(limit).cloned().collect()
+        self.0.lock().iter().rev().filter(fits).take(limit).cloned().collect()
     }
 
     fn add(&self, level: Level, room: &str, mut text: String) {
         text.truncate(text.floor_char_boundary(LINE_BYTES));
-        let mut lines = self.locked();
+        let mut lines = self.0.lock();
         let number = lines.back().map_or(0, |line| line.number + 1);
         if lines.len() == KEPT {
             lines.pop_front();
         }
         lines.push_back(Line { number, at: clock::now(), level: name(level), room: room.to_owned(), text });
-    }
-
-    fn locked(&self) -> MutexGuard<'_, VecDeque<Line>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,6 @@
 //! Settings of sites, and the test of the real sites.
 
-use std::{
-    fs,
-    path::Path,
-    process::Output,
-    sync::{Arc, Mutex},
-};
+use std::{fs, path::Path, process::Output, sync::Arc};
 
 use axum::{Router, http::Uri};
 use horahora_testnet::{
@@ -15,6 +10,7 @@ use horahora_testnet::{
         youtube::{COOKIES, watch_url},
     },
 };
+use parking_lot::Mutex;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, process::Command, task::JoinSet};
@@ -66,7 +62,7 @@ async fn token_server(servers: &mut JoinSet<()>) -> (String, Arc<Mutex<Vec<Strin
         (format!("http://{}", listener.local_addr().unwrap()), Arc::<Mutex<Vec<_>>>::default());
     let log = Arc::clone(&paths);
     let router = Router::new().fallback(async move |uri: Uri| {
-        log.lock().unwrap().push(uri.path().to_owned());
+        log.lock().push(uri.path().to_owned());
         "dG9rZW4h"
     });
     servers.spawn(async move { axum::serve(listener, router).await.unwrap() });
@@ -151,10 +147,10 @@ async fn only_a_token_provider_reaches_its_configured_server() {
     assert_eq!(node.archive(&watch_url("ordinary___")).await.unwrap()[0]["state"], "done");
     let link = node.post("/api/v1/requests", &json!({ "url": format!("{server}/linked") })).await.unwrap();
     assert_eq!(link.json::<Value>().await.unwrap()["code"], "private-address");
-    let mut paths = paths.lock().unwrap().clone();
+    let mut paths = paths.lock().clone();
     paths.dedup();
     assert_eq!(paths, ["/token"]);
-    assert_eq!(*other_paths.lock().unwrap(), [""; 0]);
+    assert_eq!(*other_paths.lock(), [""; 0]);
 }
 
 #[tokio::test]

@@ -3,13 +3,14 @@
 use std::{
     future::IntoFuture as _,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
 };
 
 use axum::{Json, Router, http::StatusCode, routing::post};
 use horahora_testnet::cluster::{Node, fixture};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinSet};
 
@@ -21,13 +22,13 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     let (heard, broken) = (Arc::<Mutex<Vec<Value>>>::default(), Arc::new(AtomicBool::new(true)));
     // One phone always answers, the other one only later.
     let (into, is_broken) = (Arc::clone(&heard), Arc::clone(&broken));
-    let phone = post(async move |Json(message): Json<Value>| into.lock().unwrap().push(message));
+    let phone = post(async move |Json(message): Json<Value>| into.lock().push(message));
     let into = Arc::clone(&heard);
     let later = post(async move |Json(message): Json<Value>| {
         if is_broken.load(Ordering::Relaxed) {
             return StatusCode::SERVICE_UNAVAILABLE;
         }
-        into.lock().unwrap().push(message);
+        into.lock().push(message);
         StatusCode::OK
     });
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -42,7 +43,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
         let said = |message: &Value| {
             message["title"] == title && message["message"].as_str().is_some_and(|all| all.contains(words))
         };
-        node.until(words, async || Ok(heard.lock().unwrap().iter().any(said))).await.unwrap();
+        node.until(words, async || Ok(heard.lock().iter().any(said))).await.unwrap();
     };
     set(json!({ "notify": format!("{address}/phone") })).await;
     hears("attic is OK", "Notifications from attic are on").await;
@@ -50,7 +51,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     hears("attic needs attention", "Downloads are stopped").await;
     set(json!({ "keep_free_mb": "1" })).await;
     hears("attic is OK", "Disk: resolved").await;
-    assert_eq!(heard.lock().unwrap().len(), 3, "each notification is sent once");
+    assert_eq!(heard.lock().len(), 3, "each notification is sent once");
 
     // The page shows the result of the first message to a new address.
     let operator = Browser::admin(&node).await;
@@ -70,7 +71,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
         Ok(health["findings"].as_array().into_iter().flatten().any(|finding| of(&finding)))
     };
     node.until("the health page shows it, too", unheard).await.unwrap();
-    heard.lock().unwrap().clear();
+    heard.lock().clear();
     broken.store(false, Ordering::Relaxed);
     let page = form("notify", format!("{address}/later")).await;
     assert!(page.contains("Test notification sent to json://"), "{page}");

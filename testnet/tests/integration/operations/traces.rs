@@ -1,13 +1,10 @@
 //! Machine-readable logs: the log as JSON, and the duration of jobs and requests.
 
-use std::{
-    fs,
-    future::IntoFuture as _,
-    sync::{Arc, Mutex},
-};
+use std::{fs, future::IntoFuture as _, sync::Arc};
 
 use axum::{Router, body::Bytes, routing::post};
 use horahora_testnet::cluster::{Node, fixture, samples};
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::{net::TcpListener, task::JoinSet};
 
@@ -17,7 +14,7 @@ async fn otlp_collector_receives_the_spans_of_jobs_and_requests() {
     let heard = Arc::<Mutex<Vec<u8>>>::default();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (url, into) = (format!("http://{}", listener.local_addr().unwrap()), Arc::clone(&heard));
-    let take = post(async move |body: Bytes| into.lock().unwrap().extend(body));
+    let take = post(async move |body: Bytes| into.lock().extend(body));
     let mut collector = JoinSet::new();
     collector.spawn(axum::serve(listener, Router::new().route("/v1/traces", take)).into_future());
 
@@ -28,7 +25,7 @@ async fn otlp_collector_receives_the_spans_of_jobs_and_requests() {
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
     node.stop().await.unwrap();
 
-    let heard = heard.lock().unwrap();
+    let heard = heard.lock();
     let names = ["horahora", "attic", "job", "capture/", "package", "publish", "request", "/api/v1/requests"];
     for name in names {
         assert!(heard.windows(name.len()).any(|part| part == name.as_bytes()), "nothing of {name}");

@@ -1,20 +1,16 @@
 //! Virtual environments for tests that use Python programs.
 
-use std::{
-    fs,
-    path::PathBuf,
-    process::Command,
-    sync::{Mutex, PoisonError},
-};
+use std::{fs, path::PathBuf, process::Command};
 
 use horahora_testnet::cluster::shared_dir;
+use parking_lot::Mutex;
 
 use crate::support::repository::{root, run};
 
 /// Programs of a virtual environment with the packages of a file, created at the first call.
 pub(crate) fn python_environment(name: &str, list: &str) -> PathBuf {
     static ONE: Mutex<()> = Mutex::new(());
-    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let _one = ONE.lock();
     let venv = shared_dir().unwrap().join(format!("{name}-venv"));
     let (wanted, marker) = (root().join(list), venv.join("installed"));
     let list = fs::read_to_string(&wanted).unwrap();

@@ -1,12 +1,9 @@
 //! Locks for uploads, so that only one request writes to a file. A client that lost its connection may send the next part
 //! before the node notices that the previous request is dead.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +24,7 @@ pub(super) struct Holds(Mutex<BTreeMap<String, Arc<Holder>>>);
 impl Holds {
     /// Locks an upload until the result is dropped. None if it is locked.
     pub(super) fn take(&self, id: &str) -> Option<Hold<'_>> {
-        let mut held = self.locked();
+        let mut held = self.0.lock();
         if held.contains_key(id) {
             return None;
         }
@@ -38,17 +35,13 @@ impl Holds {
 
     /// Like [`Self::take`], but first asks the current owner of the lock to give up, and waits for a short time.
     pub(super) async fn take_over(&self, id: &str) -> Option<Hold<'_>> {
-        let holder = self.locked().get(id).cloned();
+        let holder = self.0.lock().get(id).cloned();
         if let Some(holder) = holder {
             holder.asked.notify_one();
             // A request that still receives data keeps the lock.
             let _ = tokio::time::timeout(2 * SHORT_TIMEOUT, holder.ended.cancelled()).await;
         }
         self.take(id)
-    }
-
-    fn locked(&self) -> MutexGuard<'_, BTreeMap<String, Arc<Holder>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -69,7 +62,7 @@ impl Hold<'_> {
 
 impl Drop for Hold<'_> {
     fn drop(&mut self) {
-        self.holds.locked().remove(&self.id);
+        self.holds.0.lock().remove(&self.id);
         self.holder.ended.cancel();
     }
 }

@@ -1,10 +1,6 @@
 //! Checks a result that another member delivered: the manifest and a few blobs. Without this, garbage could end a job.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::{Fetch, Source};
@@ -12,6 +8,7 @@ use horahora_protocol::{
     Cid, NodeId, VideoId, claim::JobNo, entry::Confirmation, group::GroupId, manifest::Blob,
 };
 use horahora_system::clock;
+use parking_lot::Mutex;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{sleep, timeout},
@@ -48,7 +45,7 @@ impl Default for Checks {
 impl Checks {
     /// Starts a check. Returns `None` if this delivery is being checked already.
     pub(super) fn begin(&self, what: Delivery) -> Option<Check> {
-        let news = self.begun.lock().unwrap_or_else(PoisonError::into_inner).insert(what);
+        let news = self.begun.lock().insert(what);
         news.then(|| Check { what, begun: Arc::clone(&self.begun), places: Arc::clone(&self.places) })
     }
 }
@@ -70,7 +67,7 @@ impl Check {
 
 impl Drop for Check {
     fn drop(&mut self) {
-        self.begun.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.what);
+        self.begun.lock().remove(&self.what);
     }
 }
 

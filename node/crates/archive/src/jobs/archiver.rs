@@ -2,7 +2,7 @@
 //!
 //! Each step leaves a result from which a restarted job continues: the download leaves its files, a rendition its database row.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures::future::try_join_all;
 use horahora_ledger::{
@@ -26,6 +26,7 @@ use horahora_system::{
     clock,
     tools::{Tools, Toolset},
 };
+use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use super::{
@@ -212,7 +213,7 @@ impl Archiver {
         let made = Mutex::new(vec![0.0; rungs.len()]);
         let make = async |(index, rung): (usize, &Rung)| {
             let report = |done: f64| {
-                let mut made = made.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut made = made.lock();
                 made[index] = done;
                 let done = made.iter().sum::<f64>() / rungs.len() as f64;
                 let fraction = DOWNLOAD + PACKAGE * done;

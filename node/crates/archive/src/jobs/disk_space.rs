@@ -4,7 +4,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use horahora_protocol::Timestamp;
@@ -13,6 +12,7 @@ use horahora_storage::{
     tables::Failure,
 };
 use horahora_system::disk::Disk;
+use parking_lot::Mutex;
 
 /// Time between two checks of a full disk.
 pub(super) const FULL_DISK_MS: u64 = 20_000;
@@ -39,22 +39,18 @@ impl SpaceWaits {
 
     /// Makes a job wait that failed because the disk was full.
     pub(super) fn wait(&self, job: String, failure: &Failure) {
-        self.waiting().insert(job, if failure.lacks > 0 { failure.lacks } else { MIN_BYTES });
+        self.waiting.lock().insert(job, if failure.lacks > 0 { failure.lacks } else { MIN_BYTES });
     }
 
     /// Returns the earliest time at which a job may start, as far as disk space is concerned. A job with enough space
     /// stops waiting.
     pub(super) fn opens(&self, job: &str, now: Timestamp) -> Timestamp {
-        let Some(bytes) = self.waiting().get(job).copied() else { return Timestamp::default() };
+        let Some(bytes) = self.waiting.lock().get(job).copied() else { return Timestamp::default() };
         if self.disk.check(bytes).is_err() || !self.disk.can_write(MIN_BYTES) {
             return now.plus_ms(FULL_DISK_MS);
         }
-        self.waiting().remove(job);
+        self.waiting.lock().remove(job);
         Timestamp::default()
-    }
-
-    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,8 +3,12 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply::renditions::note_rendered, catalogue::Transaction,
-    events::{Events, Step}, feeds::Feeds};
+use horahora_ledger::{
+    apply::renditions::note_rendered,
+    catalogue::Transaction,
+    events::{Events, Step},
+    feeds::Feeds,
+};
 use horahora_media::recipe::is_framed;
 use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::{

@@ -10,7 +10,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -23,6 +22,7 @@ use horahora_storage::{
     tables::{Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, picture},
 };
 use horahora_system::{clock, disk::Disk};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -106,24 +106,24 @@ impl Scheduler {
 
     /// Reports that a worker has stopped working on a job. Another worker may then take it.
     pub(super) fn finished(&self, name: &str) {
-        self.jobs().running.remove(name);
+        self.jobs.lock().running.remove(name);
         self.wake();
     }
 
     /// Returns the names of the running jobs.
     pub(super) fn running(&self) -> BTreeSet<String> {
-        self.jobs().running.clone()
+        self.jobs.lock().running.clone()
     }
 
     /// Whether a worker is making another rendition of the same capture.
     pub(super) fn makes_other_rendition(&self, capture: &Cid, name: &str) -> bool {
         let prefix = format!("rendition/{capture}/");
-        self.jobs().running.iter().any(|running| running.starts_with(&prefix) && running != name)
+        self.jobs.lock().running.iter().any(|running| running.starts_with(&prefix) && running != name)
     }
 
     /// Records that the group assigned a job to this node. Returns whether that is new.
     pub(super) fn assign(&self, name: String) -> bool {
-        let mut jobs = self.jobs();
+        let mut jobs = self.jobs.lock();
         let is_new = !jobs.assigned.contains_key(&name);
         jobs.assigned.entry(name).or_default();
         is_new
@@ -131,19 +131,19 @@ impl Scheduler {
 
     /// Records that the group withdrew a job from this node, and cancels it if it is running.
     pub(super) fn revoke(&self, name: &str) {
-        let assigned = self.jobs().assigned.remove(name);
+        let assigned = self.jobs.lock().assigned.remove(name);
         assigned.iter().for_each(CancellationToken::cancel);
         self.wake();
     }
 
     /// Removes the assignment of a job that ended on this node. Returns whether there was one.
     pub(super) fn unassign(&self, name: &str) -> bool {
-        self.jobs().assigned.remove(name).is_some()
+        self.jobs.lock().assigned.remove(name).is_some()
     }
 
     /// Returns the token that is cancelled when the group withdraws a job. For this node's own jobs, it never is.
     pub(super) fn cancellation(&self, name: &str) -> CancellationToken {
-        self.jobs().assigned.get(name).cloned().unwrap_or_default()
+        self.jobs.lock().assigned.get(name).cloned().unwrap_or_default()
     }
 
     /// Returns the earliest start of a job, after its own delay and the quiet hours. If the job needs its site, the pause
@@ -197,9 +197,9 @@ impl Scheduler {
 
     /// Returns the next job that the group assigned to this node.
     fn next_assigned(&self, worker: WorkerKind) -> Result<Next, StoreError> {
-        let names: Vec<_> = self.jobs().assigned.keys().cloned().collect();
+        let names: Vec<_> = self.jobs.lock().assigned.keys().cloned().collect();
         for name in names {
-            if self.jobs().running.contains(&name) {
+            if self.jobs.lock().running.contains(&name) {
                 continue;
             }
             let job: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
@@ -207,11 +207,11 @@ impl Scheduler {
                 Some(job)
                     if matches!(job.key, JobKey::Rendition { .. }) != (worker == WorkerKind::Encode) => {}
                 Some(job) => {
-                    if self.jobs().running.insert(name) {
+                    if self.jobs.lock().running.insert(name) {
                         return Ok(Next::Run(Box::new(job)));
                     }
                 }
-                None => _ = self.jobs().assigned.remove(&name),
+                None => _ = self.jobs.lock().assigned.remove(&name),
             }
         }
         Ok(Next::Wait(IDLE))
@@ -228,7 +228,7 @@ impl Scheduler {
         for (_, key) in waiting {
             let waits = worker == WorkerKind::Encode
                 && (key.shared().is_some() || self.makes_audio_of_same_capture(&key));
-            if waits || self.jobs().running.contains(&key.text()) {
+            if waits || self.jobs.lock().running.contains(&key.text()) {
                 continue;
             }
             let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? else { continue };
@@ -241,7 +241,7 @@ impl Scheduler {
             };
             if start > now {
                 next = next.min(start);
-            } else if self.jobs().running.insert(key.text()) {
+            } else if self.jobs.lock().running.insert(key.text()) {
                 return Ok(Next::Run(Box::new(job)));
             }
         }
@@ -254,14 +254,14 @@ impl Scheduler {
         let JobKey::Rendition { capture, .. } = key else { return false };
         let prefix = format!("rendition/{capture}/");
         let is_audio = |name: &String| name.strip_prefix(&prefix).is_some_and(|rung| picture(rung).is_none());
-        self.jobs().running.iter().any(is_audio)
+        self.jobs.lock().running.iter().any(is_audio)
     }
 
     /// Returns the earliest start of a check of an archived video. New videos of the same site take precedence.
     fn earliest_recheck(&self, job: &JobRow, now: Timestamp) -> Result<Timestamp, StoreError> {
         // Encoding does not use the site.
         let uses_site = |name: &&String| !name.starts_with("rendition/");
-        let names: Vec<_> = self.jobs().assigned.keys().filter(uses_site).cloned().collect();
+        let names: Vec<_> = self.jobs.lock().assigned.keys().filter(uses_site).cloned().collect();
         for name in names {
             let other: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
             if other.is_some_and(|other| host(&other.url) == host(&job.url)) {
@@ -277,19 +277,15 @@ impl Scheduler {
     fn site_opens(&self, url: &str) -> Timestamp {
         let (host, now) = (host(url), clock::steady());
         let is_known = |(checked, _): &(Timestamp, Timestamp)| now.ms_since(*checked) < SITE_KNOWN_MS;
-        let known = self.jobs().site_openings.get(host).copied();
+        let known = self.jobs.lock().site_openings.get(host).copied();
         if let Some((_, opens)) = known.filter(is_known) {
             return opens;
         }
         let opens = self.closed(url).map(|closed| closed.until).unwrap_or_default();
-        let mut jobs = self.jobs();
+        let mut jobs = self.jobs.lock();
         jobs.site_openings.retain(|_, opening| is_known(opening));
         jobs.site_openings.insert(host.to_owned(), (now, opens));
         opens
-    }
-
-    fn jobs(&self) -> MutexGuard<'_, KnownJobs> {
-        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,11 +3,7 @@
 //! The members of a group share the checks. For each source, the claims name the member that suits it best. The others
 //! wait a little longer, and check only if that member does not.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use horahora_ledger::{apply::requests::is_local, feeds::Feeds};
 use horahora_net::claims::JobView;
@@ -21,6 +17,7 @@ use horahora_storage::{
     tables::{Code, JobKey, JobRow, REQUESTS, RequestRow, State},
 };
 use horahora_system::clock::DAY_MS;
+use parking_lot::Mutex;
 use serde::Serialize;
 use url::Url;
 
@@ -87,7 +84,7 @@ impl CheckPlanner {
     }
 
     fn interval_ms(&self, request: &Cid) -> u64 {
-        let longer = self.longer.lock().unwrap_or_else(PoisonError::into_inner);
+        let longer = self.longer.lock();
         longer.get(request).copied().unwrap_or(self.default_ms)
     }
 
@@ -195,7 +192,7 @@ impl CheckPlanner {
                 longer.insert(row.id, needs);
             }
         }
-        *self.longer.lock().unwrap_or_else(PoisonError::into_inner) = longer;
+        *self.longer.lock() = longer;
     }
 
     /// Returns the last and the next check of a source, and why the next one is late.

@@ -1,9 +1,6 @@
 //! Builds the view of a request that the web interface and the API show.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of, videos_of},
@@ -20,6 +17,7 @@ use horahora_storage::{
     tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::{Late, checks::CheckPlanner};
@@ -143,7 +141,7 @@ impl Views {
 
     /// Returns the view of a request. For a long request, it may be a little outdated.
     pub(super) fn view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
-        let counted = || self.counted.lock().unwrap_or_else(PoisonError::into_inner);
+        let counted = || self.counted.lock();
         let begun = clock::steady();
         if let Some((until, view)) = counted().get(&row.id)
             && begun < *until

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, PoisonError},
+    sync::Arc,
 };
 
 use horahora_ledger::groups::Visibility;
@@ -152,7 +152,7 @@ impl Summary {
 
 /// Returns the latest summary or a new one. With `is_urgent`, a new one is made only if that is quick.
 pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, StoreError> {
-    let latest = || safety.latest.lock().unwrap_or_else(PoisonError::into_inner);
+    let latest = || safety.latest.lock();
     let begun = clock::steady();
     let is_usable = |known: &Arc<Summary>| {
         known.reuse_ms() > 0 && (is_urgent || begun.ms_since(known.made) < known.reuse_ms())

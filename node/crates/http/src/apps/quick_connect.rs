@@ -1,10 +1,11 @@
 //! The codes of Quick Connect. An app shows a code, and the user enters it on the account page.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use horahora_accounts::{AccountError, Throttle};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_system::{clock, identity};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::{apps::device::Device, error::ApiError};
 
@@ -78,7 +79,7 @@ impl QuickConnect {
     }
 
     fn waiting(&self) -> MutexGuard<'_, Vec<Request>> {
-        let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.0.lock();
         waiting.retain(|request| clock::steady().ms_since(request.began) < VALID_MS);
         waiting
     }

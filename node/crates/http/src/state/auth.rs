@@ -1,15 +1,12 @@
 //! Authentication: the node's token, access tokens of users, login links and sessions.
 
-use std::{
-    collections::BTreeSet,
-    net::IpAddr,
-    sync::{Mutex, PoisonError},
-};
+use std::{collections::BTreeSet, net::IpAddr};
 
 use axum::http::{HeaderMap, StatusCode, header};
 use horahora_accounts::{Accounts, Login, LoginId, Rank, UserRow};
 use horahora_app::services::visibility::Viewer;
 use horahora_system::identity;
+use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 
 use crate::{auth::audit::OPERATOR, error::ApiError};
@@ -74,7 +71,7 @@ impl Auth {
     #[must_use]
     pub fn login_key(&self) -> String {
         let key = identity::token();
-        let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut links = self.links.lock();
         if links.len() >= LINKS {
             links.clear();
         }
@@ -83,7 +80,7 @@ impl Auth {
     }
 
     pub(crate) fn redeem(&self, key: &str) -> bool {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner).remove(key)
+        self.links.lock().remove(key)
     }
 
     /// Identifies the sender of a request from its headers.

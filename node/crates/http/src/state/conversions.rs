@@ -5,12 +5,13 @@ use std::{
     io::{self, Write as _},
     os::unix::fs::MetadataExt as _,
     path::PathBuf,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 
 use horahora_protocol::Cid;
 use horahora_system::disk::entries;
 use lru::LruCache;
+use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 use tokio::sync::OwnedMutexGuard;
 
@@ -63,7 +64,7 @@ impl Conversions {
 
     /// Opens a stored conversion.
     pub fn get(&self, key: &blake3::Hash) -> Option<File> {
-        let stored = *self.files().get(key)?;
+        let stored = *self.files.lock().get(key)?;
         File::open(self.path(key, &stored)).ok()
     }
 
@@ -89,7 +90,7 @@ impl Conversions {
         file.write_all(content)?;
         file.as_file().sync_data()?;
         file.persist(self.path(&key, &stored))?;
-        let mut files = self.files();
+        let mut files = self.files.lock();
         files.put(key, stored);
         let mut bytes: u64 = files.iter().map(|(_, stored)| stored.bytes).sum();
         while (bytes > MAX_BYTES || files.len() > MAX_FILES)
@@ -103,10 +104,10 @@ impl Conversions {
 
     /// Deletes the conversions for some manifests, and returns their number. Transfers that are under way continue.
     pub fn delete(&self, is_unwanted: impl Fn(&Cid) -> bool) -> usize {
-        let mut unwanted: Vec<_> = self.files().iter().map(|(key, stored)| (*key, *stored)).collect();
+        let mut unwanted: Vec<_> = self.files.lock().iter().map(|(key, stored)| (*key, *stored)).collect();
         unwanted.retain(|(_, stored)| is_unwanted(&stored.manifest));
         for (key, stored) in &unwanted {
-            self.files().pop(key);
+            self.files.lock().pop(key);
             self.delete_file(key, stored);
         }
         unwanted.len()
@@ -123,10 +124,6 @@ impl Conversions {
 
     fn path(&self, key: &blake3::Hash, stored: &Stored) -> PathBuf {
         self.folder.join(format!("{key}.{}", stored.manifest))
-    }
-
-    fn files(&self) -> MutexGuard<'_, LruCache<blake3::Hash, Stored>> {
-        self.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

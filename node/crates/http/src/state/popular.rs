@@ -1,10 +1,9 @@
 //! Cache for the video rows of the home page. Every visitor loads them, and they change slowly.
 
-use std::sync::{Mutex, PoisonError};
-
 use horahora_app::services::visibility::Viewer;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_system::clock;
+use parking_lot::Mutex;
 
 use crate::error::ApiError;
 
@@ -36,13 +35,13 @@ impl RecentVideos {
         find: impl AsyncFnOnce() -> Result<Vec<VideoId>, ApiError>,
     ) -> Result<Vec<VideoId>, ApiError> {
         let (slot, now) = (viewer.sees() as usize, clock::steady());
-        match &mut self.0.lock().unwrap_or_else(PoisonError::into_inner)[slot] {
+        match &mut self.0.lock()[slot] {
             Some((at, ids)) if now.ms_since(*at) < FRESH_MS => return Ok(ids.clone()),
             Some((at, _)) => *at = now,
             none => *none = Some((now, Vec::new())),
         }
         let ids = find().await?;
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)[slot] = Some((now, ids.clone()));
+        self.0.lock()[slot] = Some((now, ids.clone()));
         Ok(ids)
     }
 }

@@ -1,15 +1,13 @@
 //! Cache for comments from original sites, because pages load them repeatedly.
 
-use std::{
-    collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::VecDeque, sync::Arc};
 
 use horahora_protocol::{
     Cid,
     manifest::{File, Manifest},
 };
 use horahora_subtitles::replies::{self, Reply};
+use parking_lot::Mutex;
 
 use crate::{error::ApiError, state::AppState};
 
@@ -25,13 +23,13 @@ pub struct Replies(Mutex<VecDeque<(Cid, Arc<Vec<Reply>>)>>);
 impl Replies {
     /// The cached comments for a manifest.
     pub fn get(&self, manifest: &Cid) -> Option<Arc<Vec<Reply>>> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.0.lock();
         kept.iter().find(|(known, _)| known == manifest).map(|(_, replies)| Arc::clone(replies))
     }
 
     /// Adds comments to the cache and removes the oldest entries if it is full.
     pub fn keep(&self, manifest: Cid, replies: Arc<Vec<Reply>>) {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.0.lock();
         kept.retain(|(known, _)| *known != manifest);
         kept.push_front((manifest, replies));
         kept.truncate(KEPT);

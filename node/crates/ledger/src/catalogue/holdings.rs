@@ -1,9 +1,6 @@
 //! Counts the stored blobs of each manifest, and the totals of each group.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::{Cid, group::GroupId, limits, manifest::Manifest, message::Presence};
 use horahora_storage::{
@@ -11,6 +8,7 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{DROPPED, HOLDINGS, Holding, VIDEOS, VideoRow},
 };
+use parking_lot::Mutex;
 
 use super::{Announcer, Captures, Version};
 use crate::{copies::Copies, measures::EffectiveMeasures};
@@ -86,7 +84,7 @@ impl Holdings {
 
     /// Recomputes all totals.
     pub fn recount(&self) -> Result<(), StoreError> {
-        let mut totals = self.locked();
+        let mut totals = self.totals.lock();
         totals.clear();
         let (mut complete, mut replaced) = (Vec::new(), Batch::default());
         for (key, row) in self.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
@@ -125,13 +123,13 @@ impl Holdings {
     /// Totals of this node.
     #[must_use]
     pub fn totals(&self) -> Totals {
-        self.locked().get(&None).copied().unwrap_or_default()
+        self.totals.lock().get(&None).copied().unwrap_or_default()
     }
 
     /// Totals of this node in a group.
     #[must_use]
     pub fn totals_in(&self, group: &GroupId) -> Totals {
-        self.locked().get(&Some(*group)).copied().unwrap_or_default()
+        self.totals.lock().get(&Some(*group)).copied().unwrap_or_default()
     }
 
     /// Stored part of a manifest.
@@ -147,7 +145,7 @@ impl Holdings {
 
     /// Counts the stored blobs of a manifest and saves the result, which replaces those of older revisions.
     pub fn count(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
-        let mut totals = self.locked();
+        let mut totals = self.totals.lock();
         let mut row = Holding::default();
         for blob in manifest.blobs() {
             row.of_blobs += 1;
@@ -188,7 +186,7 @@ impl Holdings {
 
     /// Updates the counts after one more blob of a manifest was stored.
     pub fn add_blob(&self, manifest: &Cid, blob: &Cid, bytes: u64) -> Result<(), StoreError> {
-        let mut totals = self.locked();
+        let mut totals = self.totals.lock();
         let Some(old) = self.store.get(&HOLDINGS, &manifest.to_bytes())? else { return Ok(()) };
         let new = Holding {
             blobs: (old.blobs + 1).min(old.of_blobs),
@@ -222,7 +220,7 @@ impl Holdings {
     /// recounted, even after a crash.
     pub fn uncount(&self, manifests: impl IntoIterator<Item = (Cid, Cid)>) -> Result<(), StoreError> {
         for (cid, capture) in manifests {
-            let mut totals = self.locked();
+            let mut totals = self.totals.lock();
             let (key, mut batch) = (cid.to_bytes(), Batch::default());
             let old = self.store.get(&HOLDINGS, &key)?;
             batch.remove(&HOLDINGS, &key);
@@ -249,7 +247,7 @@ impl Holdings {
 
     /// Sets the captures that were taken down on this node.
     pub fn set_taken_down(&self, captures: Vec<Cid>) {
-        let mut known = self.taken_down.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.taken_down.lock();
         if *known != captures {
             *known = captures;
             self.copies.announce();
@@ -261,7 +259,7 @@ impl Holdings {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
         let mut captures = Vec::new();
-        let taken_down = self.taken_down.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let taken_down = self.taken_down.lock().clone();
         for capture in taken_down {
             if self.captures.groups_of(&capture)?.contains(group) {
                 captures.push(capture);
@@ -276,10 +274,6 @@ impl Holdings {
             }
         }
         Ok(captures)
-    }
-
-    fn locked(&self) -> MutexGuard<'_, Sums> {
-        self.totals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

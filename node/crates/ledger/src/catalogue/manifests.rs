@@ -1,10 +1,11 @@
 //! Cache of decoded manifests. Players need the manifest for each segment that they request.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use horahora_protocol::{Cid, limits, manifest::Manifest};
 use horahora_storage::blobs::Blobs;
 use lru::LruCache;
+use parking_lot::Mutex;
 
 /// Maximum size of all cached manifests in encoded form. Decoded ones take about a quarter more. The largest possible
 /// manifest fits, or those of about eighty one-hour videos.
@@ -42,17 +43,17 @@ impl ManifestCache {
     #[must_use]
     pub fn get(&self, cid: &Cid) -> Option<Arc<Manifest>> {
         let (manifest, bytes) =
-            self.kept().manifests.get(cid).map(|entry| (Arc::clone(&entry.manifest), entry.bytes))?;
+            self.kept.lock().manifests.get(cid).map(|entry| (Arc::clone(&entry.manifest), entry.bytes))?;
         if self.blobs.size(cid).is_ok_and(|here| here == bytes) {
             return Some(manifest);
         }
-        self.kept().remove(cid);
+        self.kept.lock().remove(cid);
         None
     }
 
     /// Adds a manifest whose encoded form has `bytes` bytes.
     pub fn put(&self, cid: Cid, manifest: Arc<Manifest>, bytes: u64) {
-        let mut kept = self.kept();
+        let mut kept = self.kept.lock();
         kept.remove(&cid);
         kept.manifests.put(cid, Entry { manifest, bytes });
         kept.bytes += bytes;
@@ -61,10 +62,6 @@ impl ManifestCache {
         {
             kept.bytes -= oldest.bytes;
         }
-    }
-
-    fn kept(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -111,7 +108,7 @@ mod tests {
         cache.blobs.mark_for_deletion(&[cid].into());
         assert_eq!(cache.get(&cid), None, "its blob is marked for deletion");
         cache.blobs.unmark_all();
-        assert_eq!(cache.kept().bytes, 0, "it left the cache and will be read again when needed");
+        assert_eq!(cache.kept.lock().bytes, 0, "it left the cache and will be read again when needed");
 
         let (damaged, _) = add(&cache, "damaged").await;
         cache.blobs.set_aside(&damaged).unwrap();
@@ -127,16 +124,16 @@ mod tests {
         let cache = ManifestCache::new(Blobs::open(dir.path()).unwrap());
         let cids = ["a", "b", "c"].map(|title| Cid::of(Codec::DagCbor, title.as_bytes()));
         let keep = |cid: Cid, bytes| cache.put(cid, Arc::new(manifest("large")), bytes);
-        let are_kept = || cids.map(|cid| cache.kept().manifests.contains(&cid));
+        let are_kept = || cids.map(|cid| cache.kept.lock().manifests.contains(&cid));
         keep(cids[0], MOST_BYTES / 2);
         keep(cids[1], MOST_BYTES / 2);
         keep(cids[1], MOST_BYTES / 2);
         assert_eq!(are_kept(), [true, true, false], "adding a manifest twice counts once");
-        cache.kept().manifests.promote(&cids[0]);
+        cache.kept.lock().manifests.promote(&cids[0]);
         keep(cids[2], 1);
         assert_eq!(are_kept(), [true, false, true]);
         keep(cids[1], MOST_BYTES);
         assert_eq!(are_kept(), [false, true, false]);
-        assert_eq!(cache.kept().bytes, MOST_BYTES);
+        assert_eq!(cache.kept.lock().bytes, MOST_BYTES);
     }
 }

@@ -1,15 +1,13 @@
 //! The only way to change videos. A transaction holds the database lock from the first read until it is dropped, so no
 //! other task can overwrite its changes.
 
-use std::{
-    ops::{Deref, DerefMut},
-    sync::MutexGuard,
-};
+use std::ops::{Deref, DerefMut};
 
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{VIDEOS_BY_AGE, VideoRow, aged_key},
 };
+use parking_lot::MutexGuard;
 
 /// The only writable handle to this table.
 const VIDEOS: Table<VideoRow> = Table::named("videos");

@@ -1,9 +1,6 @@
 //! Results of storage checks: this node's own, and those reported by others.
 
-use std::{
-    collections::BTreeMap,
-    sync::{MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use horahora_protocol::{
     NodeId,
@@ -30,7 +27,7 @@ impl Copies {
     /// Records the result of a storage check and publishes it.
     pub fn audited(&self, node: NodeId, proven: bool) -> Result<Audited, StoreError> {
         let now = clock::now();
-        let mut audits = self.own_audits();
+        let mut audits = self.audits.lock();
         let before = audits.get(&node).and_then(|word| word.failing);
         let word = Audited { node, at: now, failing: (!proven).then(|| before.unwrap_or(now)) };
         audits.insert(node, word);
@@ -43,7 +40,7 @@ impl Copies {
     /// Results of this node's own storage checks, newest first.
     #[must_use]
     pub fn audits(&self) -> Vec<Audited> {
-        let mut all: Vec<_> = self.own_audits().values().copied().collect();
+        let mut all: Vec<_> = self.audits.lock().values().copied().collect();
         all.sort_by_key(|word| std::cmp::Reverse(word.at));
         all
     }
@@ -52,8 +49,8 @@ impl Copies {
     #[must_use]
     pub fn reputation(&self, node: &NodeId, counts: impl Fn(&GroupId, &NodeId) -> bool) -> Reputation {
         let mut words = BTreeMap::new();
-        words.extend(self.own_audits().get(node).map(|word| (self.me, *word)));
-        let all = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        words.extend(self.audits.lock().get(node).map(|word| (self.me, *word)));
+        let all = self.all.read();
         for (group, nodes) in &*all {
             for (auditor, known) in nodes.iter().filter(|(auditor, _)| *auditor != node) {
                 let Some(word) = known.row.audits.iter().find(|word| word.node == *node) else { continue };
@@ -64,9 +61,5 @@ impl Copies {
             }
         }
         Reputation::of(&words, clock::now())
-    }
-
-    fn own_audits(&self) -> MutexGuard<'_, Audits> {
-        self.audits.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -4,13 +4,11 @@
 //! This node remembers the times of what it signs. Anything else with its signature that is newer than this process
 //! comes from another machine. Older messages may stem from a restored backup, a power cut or an earlier run.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_protocol::Timestamp;
 use horahora_system::clock;
+use parking_lot::Mutex;
 
 /// Tolerance for changes of the system clock while the process runs.
 const SLACK_MS: u64 = 60_000;
@@ -45,12 +43,12 @@ impl KeyUse {
     /// Whether another machine uses this node's key, or did until recently.
     #[must_use]
     pub fn is_shared(&self) -> bool {
-        self.known().heard.is_some_and(|heard| clock::steady().ms_since(heard) < ACTIVE_MS)
+        self.0.lock().heard.is_some_and(|heard| clock::steady().ms_since(heard) < ACTIVE_MS)
     }
 
     /// Records the time of an own presence message.
     pub fn record_own(&self, at: Timestamp) {
-        let mut known = self.known();
+        let mut known = self.0.lock();
         known.own.insert(at);
         if known.own.len() > MAX_OWN {
             known.own.pop_first();
@@ -60,7 +58,7 @@ impl KeyUse {
     /// Checks a presence message with this node's signature that came from another node. One unknown message is
     /// tolerated, because it may stem from before a clock change.
     pub fn check_presence_time(&self, at: Timestamp) {
-        let mut known = self.known();
+        let mut known = self.0.lock();
         let is_own = known.own.contains(&at) || known.own.first().is_none_or(|first| at < *first);
         if is_own || known.other == Some(at) {
             return;
@@ -76,16 +74,12 @@ impl KeyUse {
     }
 
     fn check_entry_time_at(&self, at: Timestamp, now: Timestamp, steady: Timestamp) {
-        let mut known = self.known();
+        let mut known = self.0.lock();
         let runs_ms = steady.ms_since(known.began);
         let is_new = now.ms_since(at).saturating_add(SLACK_MS) < runs_ms && at <= now.plus_ms(SLACK_MS);
         if is_new {
             known.notice();
         }
-    }
-
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -111,7 +105,7 @@ mod tests {
         let hour = 3_600_000;
         let is_shared = |at: Timestamp| {
             let uses = KeyUse::default();
-            let began = uses.known().began;
+            let began = uses.0.lock().began;
             uses.check_entry_time_at(at, NOW, began.plus_ms(hour));
             uses.is_shared()
         };

@@ -261,7 +261,7 @@ mod tests {
     use horahora_system::identity;
 
     use super::*;
-use crate::{announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::membership};
+    use crate::{announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::membership};
 
     async fn feeds(dir: &std::path::Path) -> Feeds {
         let store = Store::open(&dir.join("db")).unwrap();

@@ -1,9 +1,8 @@
 //! Recently received blobs and the nodes that sent them.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use horahora_protocol::{Cid, NodeId, Timestamp};
 use horahora_system::clock;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::Source;
 
@@ -51,7 +50,7 @@ impl Arrivals {
 
     fn lately(&self) -> MutexGuard<'_, Vec<Arrival>> {
         let now = clock::now();
-        let mut arrivals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut arrivals = self.0.lock();
         arrivals.retain(|arrival| now.ms_since(arrival.at) < LATELY_MS);
         arrivals
     }

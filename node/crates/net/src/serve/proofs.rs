@@ -1,9 +1,6 @@
 //! Proves that this node has blobs, and withholds blobs from a node that must prove the same.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::{MutexGuard, PoisonError},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp,
@@ -62,18 +59,14 @@ impl BlobProvider {
     /// other's copies therefore never both delete them.
     #[must_use]
     pub fn mark_pending_removal(&self, capture: Cid) -> PendingRemoval {
-        *self.going().entry(capture).or_default() += 1;
+        *self.going.lock().entry(capture).or_default() += 1;
         PendingRemoval { blob_provider: self.clone(), capture }
     }
 
     /// Whether a capture is about to be deleted from this node.
     #[must_use]
     pub fn is_going(&self, capture: &Cid) -> bool {
-        self.going().contains_key(capture)
-    }
-
-    fn going(&self) -> MutexGuard<'_, BTreeMap<Cid, usize>> {
-        self.going.lock().unwrap_or_else(PoisonError::into_inner)
+        self.going.lock().contains_key(capture)
     }
 
     /// Reads an intact blob. A damaged one counts as absent from then on.
@@ -94,7 +87,7 @@ impl BlobProvider {
     /// Withholds these blobs from `from` until the checking node names others, or a time limit is reached.
     pub fn keep_back(&self, auditor: NodeId, from: NodeId, blobs: Vec<Cid>) {
         let now = clock::steady();
-        let mut all = self.kept_back.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.kept_back.lock();
         all.retain(|_, kept| kept.until > now);
         if blobs.is_empty() {
             all.remove(&auditor);
@@ -105,7 +98,7 @@ impl BlobProvider {
     }
 
     pub(super) fn is_kept_back(&self, node: &NodeId, cid: &Cid) -> bool {
-        let all = self.kept_back.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.kept_back.lock();
         // Usually there is no storage check.
         let is = |kept: &KeptBack| kept.from == *node && kept.blobs.contains(cid);
         !all.is_empty() && all.values().any(|kept| is(kept) && kept.until > clock::steady())
@@ -121,7 +114,7 @@ pub struct PendingRemoval {
 
 impl Drop for PendingRemoval {
     fn drop(&mut self) {
-        let mut going = self.blob_provider.going();
+        let mut going = self.blob_provider.going.lock();
         if let Some(times) = going.get_mut(&self.capture) {
             *times -= 1;
             if *times == 0 {
@@ -139,13 +132,13 @@ struct Turn<'a> {
 
 impl<'a> Turn<'a> {
     fn begin(blob_provider: &'a BlobProvider, asker: NodeId) -> Option<Self> {
-        let mut proving = blob_provider.proving.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut proving = blob_provider.proving.lock();
         proving.insert(asker).then_some(Self { blob_provider, asker })
     }
 }
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        self.blob_provider.proving.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.asker);
+        self.blob_provider.proving.lock().remove(&self.asker);
     }
 }

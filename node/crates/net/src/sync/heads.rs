@@ -112,7 +112,7 @@ async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<
 
 fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
     let mut said: Vec<_> = {
-        let presences = sync.presences();
+        let presences = sync.0.presences.lock();
         let first = (*group, NodeId::from_public_key([0; 32]));
         let last = (*group, NodeId::from_public_key([255; 32]));
         presences.range(first..=last).map(|(_, said)| said.clone()).collect()
@@ -128,7 +128,7 @@ fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
 fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
     let deps = sync.deps();
     let (now, me) = (clock::now(), deps.key.node_id());
-    if let Some(said) = sync.presences().get(&(group, me))
+    if let Some(said) = sync.0.presences.lock().get(&(group, me))
         && now.ms_since(said.presence.at) < PRESENCE_MS
     {
         return said.block.clone();
@@ -149,7 +149,9 @@ fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
     });
     let block = presence.block().1;
     deps.feeds.key_use().record_own(now);
-    sync.presences()
+    sync.0
+        .presences
+        .lock()
         .insert((group, me), KnownPresence { presence: (*presence).clone(), block: block.clone() });
     block
 }
@@ -221,7 +223,7 @@ async fn vouched(sync: &FeedSync, group: &GroupId, theirs: Option<horahora_proto
 
 /// Checks that a presence was signed by the node that sent it.
 async fn check_presence(sync: &FeedSync, node: &NodeId, block: &[u8]) -> bool {
-    if sync.presences().iter().any(|((_, of), said)| of == node && said.block == block) {
+    if sync.0.presences.lock().iter().any(|((_, of), said)| of == node && said.block == block) {
         return true;
     }
     let reason = match Presence::decode(block) {
@@ -243,7 +245,7 @@ async fn check_presence(sync: &FeedSync, node: &NodeId, block: &[u8]) -> bool {
 }
 
 async fn note_presence(sync: &FeedSync, group: &GroupId, block: &[u8], from: &NodeId) {
-    let known = sync.presences().iter().any(|((of, _), said)| of == group && said.block == block);
+    let known = sync.0.presences.lock().iter().any(|((of, _), said)| of == group && said.block == block);
     if known {
         return;
     }
@@ -264,7 +266,7 @@ async fn note_presence(sync: &FeedSync, group: &GroupId, block: &[u8], from: &No
 }
 
 fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
-    let mut presences = sync.presences();
+    let mut presences = sync.0.presences.lock();
     if presences.len() >= PRESENCES {
         presences.clear();
     }

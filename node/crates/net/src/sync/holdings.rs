@@ -1,7 +1,7 @@
 //! Exchange of reports of complete copies. Each node reports only its own.
 
-use horahora_ledger::events::Event;
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
+use horahora_ledger::events::Event;
 use horahora_protocol::{
     NodeId,
     group::GroupId,

@@ -134,7 +134,7 @@ async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
     for (group, record) in deps.growing.news() {
         news.entry(group).or_default().records.push((record, BTreeSet::new()));
     }
-    for record in std::mem::take(&mut *sync.relayed()) {
+    for record in std::mem::take(&mut *sync.0.relayed.lock()) {
         news.entry(record.group).or_default().records.push((record.block, record.known));
     }
     for (group, changes) in news {
@@ -153,7 +153,7 @@ async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
 fn send_changes(sync: &FeedSync, group: GroupId, changes: &Changes) {
     for node in connected_members(sync, &group) {
         let heads: Vec<_> = {
-            let known = sync.known_heads();
+            let known = sync.0.known_heads.lock();
             let heads = changes.heads.iter().filter(|(feed, head)| !known.has(&node, feed, head));
             heads.copied().collect()
         };

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use horahora_ledger::{events::Event, feeds::{AcceptError, apply_fork},
+use horahora_ledger::{
+    events::Event,
+    feeds::{AcceptError, apply_fork},
     in_progress::AppliedRecord,
 };
 use horahora_protocol::{
@@ -63,7 +65,7 @@ impl FeedSync {
             self.receive_record(from, block, record).await;
         }
         if !self.deps().groups.is_public(&group) {
-            let mut known = self.known_heads();
+            let mut known = self.0.known_heads.lock();
             news.heads.iter().for_each(|(feed, head)| known.add(from, *feed, *head));
         }
         for (feed, head) in news.heads {
@@ -229,12 +231,12 @@ impl FeedSync {
             }
         }
         if matches!(heard, AppliedRecord::Old) {
-            let mut relayed = self.relayed();
+            let mut relayed = self.0.relayed.lock();
             let same = relayed.iter_mut().filter(|record| record.block == *block);
             same.for_each(|record| _ = record.known.insert(from));
         } else {
             if !inner.groups.is_public(&group) {
-                let mut relayed = self.relayed();
+                let mut relayed = self.0.relayed.lock();
                 if relayed.len() < MAX_RELAYED {
                     let known = [from, record.node].into();
                     relayed.push(RelayedRecord { group, block: block.into_vec(), known });

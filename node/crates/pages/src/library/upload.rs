@@ -5,7 +5,7 @@ use std::{
     io,
     path::Path,
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
     task::Poll,
@@ -20,6 +20,7 @@ use axum::{
 use futures::{StreamExt as _, stream};
 use horahora_import::MAX_FILE_BYTES;
 use horahora_system::tasks::Tasks;
+use parking_lot::Mutex;
 use tokio::{io::AsyncWriteExt as _, time::timeout};
 
 /// Maximum size of a form: its files with their names and borders.
@@ -108,7 +109,7 @@ impl Upload {
 
 impl Drop for Upload {
     fn drop(&mut self) {
-        let Some(mut rest) = self.body.rest.lock().unwrap_or_else(PoisonError::into_inner).take() else {
+        let Some(mut rest) = self.body.rest.lock().take() else {
             return;
         };
         self.tasks.spawn("discard-upload", async move {
@@ -119,7 +120,7 @@ impl Drop for Upload {
 
 impl Received {
     fn poll(&self, context: &mut std::task::Context<'_>) -> Poll<Option<io::Result<bytes::Bytes>>> {
-        let mut rest = self.rest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rest = self.rest.lock();
         let Some(body) = rest.as_mut().filter(|_| self.exceeded_limit().is_none()) else {
             return Poll::Ready(Some(Err(io::ErrorKind::Other.into())));
         };
@@ -143,7 +144,7 @@ impl Received {
 
     /// The reason why the parser failed.
     fn error(&self) -> UploadError {
-        let has_failed = self.rest.lock().unwrap_or_else(PoisonError::into_inner).is_none();
+        let has_failed = self.rest.lock().is_none();
         self.exceeded_limit().unwrap_or(if has_failed {
             UploadError::Interrupted
         } else {

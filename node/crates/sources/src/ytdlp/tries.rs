@@ -1,10 +1,7 @@
 //! Retries a failed link with the other installed version of yt-dlp. This detects an update that breaks downloads, and
 //! reverts it.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_protocol::Timestamp;
 use horahora_storage::tables::{Code, Failure};
@@ -12,6 +9,7 @@ use horahora_system::{
     clock,
     tools::{Tools, Toolset},
 };
+use parking_lot::Mutex;
 use url::Url;
 
 /// Time for which a site counts as unsupported after both versions failed. It avoids three attempts for each video.
@@ -37,7 +35,7 @@ impl Tries {
         let using = tools.ready().await;
         let host = Url::parse(url).ok().and_then(|url| Some(url.host_str()?.to_owned())).unwrap_or_default();
         let now = clock::steady();
-        let since = unsupported.lock().unwrap_or_else(PoisonError::into_inner).get(&host).copied();
+        let since = unsupported.lock().get(&host).copied();
         let is_unsupported = since.is_some_and(|since| now.ms_since(since) < UNSUPPORTED_MS);
         let other = if is_unsupported { None } else { tools.other(&using) };
         Self { using, other, host, failed: 0, first: None }
@@ -70,7 +68,7 @@ impl Tries {
         match (&outcome, self.first) {
             (Ok(_), _) => tools.worse(self.using, other).await,
             (Err(_), Some(first)) => {
-                let mut unsupported = unsupported.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut unsupported = unsupported.lock();
                 unsupported.insert(self.host, clock::steady());
                 return Err(first);
             }

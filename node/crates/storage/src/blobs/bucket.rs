@@ -12,10 +12,7 @@ use std::{
     fs, io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::atomic::{AtomicUsize, Ordering},
     time::Duration,
 };
 
@@ -24,6 +21,7 @@ use futures::StreamExt;
 use horahora_protocol::{Cid, Codec};
 use horahora_system::{disk::Disk, opaque::Opaque, tasks::Tasks};
 use object_store::{ObjectStore, ObjectStoreExt, path::Path as Key};
+use parking_lot::Mutex;
 use rustix::fs::{Timespec, Timestamps, futimens};
 use tokio::{sync::Notify, time::sleep};
 
@@ -102,13 +100,13 @@ impl Bucket {
     /// Current status of the bucket.
     #[must_use]
     pub fn standing(&self) -> Standing {
-        let trouble = self.0.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let trouble = self.0.trouble.lock().clone();
         Standing { url: self.0.service.url.clone(), waiting: self.waiting(), trouble }
     }
 
     /// Queues a blob whose files changed.
     pub(super) fn queue(&self, cid: Cid) {
-        self.open().insert(cid);
+        self.0.open.lock().insert(cid);
         self.0.news.notify_one();
     }
 
@@ -139,11 +137,7 @@ impl Bucket {
     }
 
     fn waiting(&self) -> usize {
-        self.open().len() + self.0.under_way.load(Ordering::Relaxed)
-    }
-
-    fn open(&self) -> MutexGuard<'_, BTreeSet<Cid>> {
-        self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.open.lock().len() + self.0.under_way.load(Ordering::Relaxed)
     }
 
     /// Converts an answer of the bucket and remembers whether the bucket is reachable.
@@ -160,14 +154,14 @@ impl Bucket {
                 (Err(BlobError::Bucket { url: self.0.service.url.clone(), said: said.clone() }), Some(said))
             }
         };
-        *self.0.trouble.lock().unwrap_or_else(PoisonError::into_inner) = trouble;
+        *self.0.trouble.lock() = trouble;
         answer
     }
 
     async fn run(&self, blobs: &Blobs) {
         let here = blobs.clone();
         match blocking(move || Ok(here.unfinished())).await {
-            Ok(found) => self.open().extend(found),
+            Ok(found) => self.0.open.lock().extend(found),
             Err(error) => tracing::error!("could not read the blob folder: {error}"),
         }
         let (mut pause, mut moved) = (PAUSES[0], PORTION);
@@ -178,7 +172,7 @@ impl Bucket {
                 let _ = blocking(move || Ok(here.evict(wanted)?)).await;
                 moved = 0;
             }
-            let batch: Vec<Cid> = self.open().iter().take(BATCH).copied().collect();
+            let batch: Vec<Cid> = self.0.open.lock().iter().take(BATCH).copied().collect();
             if batch.is_empty() {
                 tokio::select! {
                     () = self.0.news.notified() => {}
@@ -188,16 +182,16 @@ impl Bucket {
             }
             let trouble = Mutex::new(None);
             let settle = async |cid| {
-                if trouble.lock().unwrap_or_else(PoisonError::into_inner).is_some() {
+                if trouble.lock().is_some() {
                     return 0;
                 }
                 // Remove the blob from the queue first, so that a change during the upload queues it again.
                 self.0.under_way.fetch_add(1, Ordering::Relaxed);
-                self.open().remove(&cid);
+                self.0.open.lock().remove(&cid);
                 let settled = self.settle(blobs, cid).await;
                 let bytes = settled.unwrap_or_else(|error| {
-                    self.open().insert(cid);
-                    *trouble.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
+                    self.0.open.lock().insert(cid);
+                    *trouble.lock() = Some(error);
                     0
                 });
                 self.0.under_way.fetch_sub(1, Ordering::Relaxed);
@@ -206,7 +200,7 @@ impl Bucket {
             // Finish the whole batch even after an error, because each blob puts itself back into the queue.
             let done = futures::stream::iter(batch).map(settle).buffer_unordered(PARALLEL);
             moved += done.fold(0, async |sum, bytes| sum + bytes).await;
-            match trouble.into_inner().unwrap_or_else(PoisonError::into_inner) {
+            match trouble.into_inner() {
                 None => pause = PAUSES[0],
                 Some(error) => {
                     tracing::warn!(waiting = self.waiting(), "{error}");
@@ -242,7 +236,7 @@ impl Bucket {
                 let (length, changed_at) = (bytes.len() as u64, changed_at(&path)?);
                 self.record_answer(self.0.service.store.put(&key(&cid), bytes.into()).await, cid)?;
                 // Hold the lock on deletion marks, so that the blob is not deleted between the check and the stub.
-                let marked = blobs.marked();
+                let marked = blobs.marked.lock();
                 if path.exists() {
                     let stub = fs::File::create(&stub)?;
                     stub.set_len(length)?;

@@ -3,10 +3,10 @@
 use std::{
     collections::BTreeMap,
     ops::{Deref, DerefMut},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 /// Smaller buffers are not pooled: the allocator is just as fast for them.
 const SMALLEST: usize = 32 << 10;
@@ -36,7 +36,7 @@ impl Buffer {
             return Self { memory: vec![0; length], length };
         }
         let size = length.next_power_of_two();
-        let mut free = free();
+        let mut free = FREE.lock();
         let memory = free.pieces.get_mut(&size).and_then(Vec::pop);
         if memory.is_some() {
             free.bytes -= size;
@@ -48,7 +48,7 @@ impl Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        let (memory, mut free) = (std::mem::take(&mut self.memory), free());
+        let (memory, mut free) = (std::mem::take(&mut self.memory), FREE.lock());
         if memory.len() >= SMALLEST && free.bytes + memory.len() <= MAX_UNUSED {
             free.bytes += memory.len();
             free.pieces.entry(memory.len()).or_default().push(memory);
@@ -83,10 +83,6 @@ impl From<Buffer> for Bytes {
     }
 }
 
-fn free() -> MutexGuard<'static, Free> {
-    FREE.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -107,6 +103,6 @@ mod tests {
         let held: Vec<_> = (0..4).map(|_| Buffer::new(length)).collect();
         assert!(held.iter().any(|buffer| buffer.as_ptr() == place));
         drop(held);
-        assert!(free().bytes <= MAX_UNUSED);
+        assert!(FREE.lock().bytes <= MAX_UNUSED);
     }
 }

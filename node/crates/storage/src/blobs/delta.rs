@@ -13,11 +13,12 @@ use std::{
     io::{self, Read as _, Write as _},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Mutex, PoisonError, atomic::Ordering},
+    sync::atomic::Ordering,
 };
 
 use bytes::Bytes;
 use horahora_protocol::Cid;
+use parking_lot::Mutex;
 use zstd::{bulk::Compressor, stream::read::Decoder, zstd_safe::CParameter};
 
 use super::{BlobError, Blobs, blocking, unread, write_synced};
@@ -88,7 +89,7 @@ fn delta_compress_one(blobs: &Blobs, cid: &Cid, bases: &[Cid]) -> Result<Option<
     let temporary = temporary(blobs);
     let bases: Vec<_> = bases.iter().map(|base| blobs.path(base)).collect();
     let made = make(&temporary, &blob, &bases);
-    let marked = blobs.marked();
+    let marked = blobs.marked.lock();
     let patch = match made {
         Ok(Some(patch)) if path.exists() && !marked.contains(cid) => patch,
         made => {
@@ -112,7 +113,7 @@ fn delta_compress_one(blobs: &Blobs, cid: &Cid, bases: &[Cid]) -> Result<Option<
 
 /// Removes the complete file of a blob that also has a patch.
 fn remove_whole_file(blobs: &Blobs, cid: &Cid) -> io::Result<()> {
-    let (path, _marked) = (blobs.path(cid), blobs.marked());
+    let (path, _marked) = (blobs.path(cid), blobs.marked.lock());
     let removed = if metadata(&path).is_ok() && path.exists() { fs::remove_file(path) } else { Ok(()) };
     blobs.open_files.forget(cid);
     removed
@@ -155,7 +156,7 @@ pub(super) async fn read_delta(blobs: &Blobs, cid: Cid) -> Result<Bytes, BlobErr
     let path = blobs.path(&cid);
     metadata(&path).map_err(|error| unread(&cid, error))?;
     let _one = blobs.restored.restoring.lock().await;
-    let latest = || blobs.restored.latest.lock().unwrap_or_else(PoisonError::into_inner);
+    let latest = || blobs.restored.latest.lock();
     if let Some((_, bytes)) = latest().iter().find(|(known, _)| *known == cid) {
         return Ok(bytes.clone());
     }

@@ -6,10 +6,11 @@ use std::{
     fs,
     io::{self, Write},
     path::Path,
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 use horahora_protocol::Cid;
+use parking_lot::Mutex;
 
 /// File name of a journal in the folder of its work.
 pub const NAME: &str = "blobs.log";
@@ -28,7 +29,7 @@ impl Journal {
     /// Records that `cid` is about to be written. The line survives a crash of the process but not a power cut. An
     /// unlisted blob after a power cut only wastes space.
     pub fn note(&self, cid: &Cid) -> io::Result<()> {
-        let mut file = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        let mut file = self.0.lock();
         file.write_all(format!("{cid}\n").as_bytes())
     }
 }

@@ -1,14 +1,10 @@
 //! Keeps the files of recently read blobs open. Opening a file takes as long as sending a small part of it.
 
-use std::{
-    fs, io,
-    os::unix::fs::MetadataExt as _,
-    path::PathBuf,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{fs, io, os::unix::fs::MetadataExt as _, path::PathBuf, sync::Arc};
 
 use horahora_protocol::Cid;
 use lru::LruCache;
+use parking_lot::Mutex;
 
 /// Maximum number of open files.
 const MOST: usize = 256;
@@ -34,7 +30,7 @@ impl OpenFiles {
     /// Opens the file of a blob, or returns it if it is still open, with its size.
     pub(super) fn open(&self, cid: &Cid, path: impl FnOnce() -> PathBuf) -> io::Result<(Arc<fs::File>, u64)> {
         let (known, changes) = {
-            let mut kept = self.kept();
+            let mut kept = self.0.lock();
             (kept.files.get(cid).map(Arc::clone), kept.changes)
         };
         if let Some(file) = known {
@@ -46,7 +42,7 @@ impl OpenFiles {
         }
         let file = Arc::new(fs::File::open(path())?);
         let bytes = file.metadata()?.len();
-        let mut kept = self.kept();
+        let mut kept = self.0.lock();
         if kept.changes == changes {
             kept.files.put(*cid, Arc::clone(&file));
             if kept.files.len() > MOST {
@@ -58,20 +54,16 @@ impl OpenFiles {
 
     /// Closes the file of a blob after it was deleted or replaced.
     pub(super) fn forget(&self, cid: &Cid) {
-        let mut kept = self.kept();
+        let mut kept = self.0.lock();
         kept.changes += 1;
         kept.files.pop(cid);
     }
 
     /// Closes all files after several were deleted.
     pub(super) fn clear(&self) {
-        let mut kept = self.kept();
+        let mut kept = self.0.lock();
         kept.changes += 1;
         kept.files.clear();
-    }
-
-    fn kept(&self) -> MutexGuard<'_, Kept> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -35,7 +35,7 @@ impl Blobs {
     /// # Errors
     /// When the blob is not on this node.
     pub fn find(&self, cid: Cid) -> Result<Found, BlobError> {
-        if self.marked().contains(&cid) {
+        if self.marked.lock().contains(&cid) {
             return Err(BlobError::Missing(cid));
         }
         match self.open_files.open(&cid, || self.path(&cid)) {

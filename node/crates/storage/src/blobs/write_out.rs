@@ -4,12 +4,13 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
 use horahora_system::file_system::sync;
+use parking_lot::Mutex;
 
 /// Number of written bytes after which a sync starts in the background.
 const PORTION: u64 = 128 << 20;
@@ -34,7 +35,7 @@ impl WriteOut {
         self.waiting.store(0, Ordering::Relaxed);
         let (this, dir) = (Arc::clone(self), Arc::clone(dir));
         tokio::task::spawn_blocking(move || {
-            let mut failed = this.failed.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut failed = this.failed.lock();
             if let Err(error) = sync(&dir) {
                 *failed = Some(error);
             }
@@ -45,7 +46,7 @@ impl WriteOut {
 
     /// Waits until everything is on disk.
     pub(super) fn sync(&self, dir: &Path) -> io::Result<()> {
-        let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failed = self.failed.lock();
         let synced = sync(dir);
         failed.take().map_or(synced, Err)
     }
@@ -58,7 +59,7 @@ mod tests {
     #[test]
     fn an_error_of_the_background_sync_is_returned_by_the_next_sync() {
         let (dir, out) = (tempfile::tempdir().unwrap(), WriteOut::default());
-        *out.failed.lock().unwrap() = Some(io::ErrorKind::StorageFull.into());
+        *out.failed.lock() = Some(io::ErrorKind::StorageFull.into());
         assert_eq!(out.sync(dir.path()).unwrap_err().kind(), io::ErrorKind::StorageFull);
         out.sync(dir.path()).unwrap();
     }

@@ -4,7 +4,6 @@
 use std::{
     io::{self, Read, Write},
     path::Path,
-    sync::PoisonError,
 };
 
 use serde::de::IgnoredAny;
@@ -35,7 +34,7 @@ impl Store {
         has_table: impl Fn(&str) -> bool,
         has_record: impl Fn(&str, &[u8]) -> bool,
     ) -> Result<(), StoreError> {
-        let _quiet = self.quiet.write().unwrap_or_else(PoisonError::into_inner);
+        let _quiet = self.quiet.write();
         let trees = TREES.iter().map(|(name, _)| *name).zip(&*self.trees);
         for (name, tree) in trees.filter(|(name, _)| has_table(name)) {
             for record in tree {

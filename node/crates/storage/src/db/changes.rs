@@ -1,10 +1,8 @@
 //! Tracks written records for tasks that follow the database with a delay, such as the search index.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// Keys of written records without duplicates. Recording starts with [`Changes::follow`].
@@ -19,7 +17,7 @@ struct Noted {
 
 impl Changes {
     pub(super) fn add(&self, keys: impl Iterator<Item = Vec<u8>>) {
-        let mut noted = self.0.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut noted = self.0.keys.lock();
         let Some(noted) = noted.as_mut() else { return };
         let before = noted.len();
         noted.extend(keys);
@@ -30,7 +28,7 @@ impl Changes {
 
     /// Starts recording.
     pub fn follow(&self) {
-        self.0.keys.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_default();
+        self.0.keys.lock().get_or_insert_default();
     }
 
     /// Waits until a key is recorded. Supports one follower. Cancel-safe.
@@ -46,7 +44,7 @@ impl Changes {
     /// Returns and clears the recorded keys.
     #[must_use]
     pub fn take(&self) -> BTreeSet<Vec<u8>> {
-        let mut noted = self.0.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut noted = self.0.keys.lock();
         noted.as_mut().map(std::mem::take).unwrap_or_default()
     }
 }

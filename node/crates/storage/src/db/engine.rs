@@ -11,8 +11,9 @@ use std::{
     ffi::OsString,
     fs, io,
     path::{Path, PathBuf},
-    sync::{Mutex, PoisonError},
 };
+
+use parking_lot::Mutex;
 
 /// A page has at most sixteen records. The longest records, parts of a listing, take 48 kB each.
 const SEGMENT: usize = 4 << 20;
@@ -61,7 +62,7 @@ impl Files {
     pub(super) fn sync(&self) -> io::Result<()> {
         let found = fs::read_dir(&self.large)?.map(|entry| Ok(entry?.file_name()));
         let found = found.collect::<io::Result<BTreeSet<_>>>()?;
-        let mut synced = self.synced.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut synced = self.synced.lock();
         if !found.is_subset(&synced) {
             for name in found.difference(&synced) {
                 match fs::File::open(self.large.join(name)).and_then(|file| file.sync_all()) {
@@ -104,7 +105,7 @@ mod tests {
         write(&db, 1 << 20);
         let files = Files::of(dir.path()).unwrap();
         files.sync().unwrap();
-        let synced = files.synced.lock().unwrap().len();
+        let synced = files.synced.lock().len();
         assert!(synced > 0 && synced == large(dir.path()));
     }
 

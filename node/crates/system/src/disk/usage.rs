@@ -1,14 +1,9 @@
 //! The space that the data folder takes, for the limit of the whole archive. Reading all files takes a while in a large archive,
 //! so this happens in the background. Until the next time, the space that was requested since then is added.
 
-use std::{
-    collections::HashSet,
-    fs, io,
-    os::unix::fs::MetadataExt,
-    path::Path,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    thread,
-};
+use std::{collections::HashSet, fs, io, os::unix::fs::MetadataExt, path::Path, sync::Arc, thread};
+
+use parking_lot::Mutex;
 
 use crate::clock;
 
@@ -41,7 +36,7 @@ impl Usage {
     /// The bytes that the folder takes now, as far as it is known. `free` is the free space on its disk. Starts a measurement if
     /// the last one is old.
     pub(super) fn now(&self, dir: &Path, free: u64) -> Option<u64> {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         let is_due = state.last.is_none_or(|last| clock::steady().0 >= last.next_ms);
         if is_due && !state.is_running {
             state.is_running = true;
@@ -56,16 +51,16 @@ impl Usage {
 
     /// Adds bytes that will be written soon.
     pub(super) fn request(&self, bytes: u64) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.requested = state.requested.saturating_add(bytes);
     }
 
     fn measure(&self, dir: &Path, free: u64) {
-        let (begun, before) = (clock::steady(), self.state().requested);
+        let (begun, before) = (clock::steady(), self.0.lock().requested);
         let measured = size_of(dir);
         let now = clock::steady();
         let next_ms = now.0 + PAUSE_MS.max(now.ms_since(begun) * PAUSE_FACTOR);
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.is_running = false;
         match measured {
             Ok(bytes) => {
@@ -74,10 +69,6 @@ impl Usage {
             }
             Err(error) => tracing::warn!("could not measure the size of {}: {error}", dir.display()),
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,9 +4,11 @@
 //! does not have.
 
 use std::{
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
+
+use parking_lot::Mutex;
 
 use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY, update::CHECK};
 use crate::{
@@ -47,7 +49,7 @@ impl SelfTest {
     pub(super) async fn run(&self, tools: &Toolset) -> TestResult {
         let _running = self.0.running.lock().await;
         let result = self.test(tools).await;
-        let before = self.0.latest.lock().unwrap_or_else(PoisonError::into_inner).replace(result.clone());
+        let before = self.0.latest.lock().replace(result.clone());
         if let Err(fault) = &result
             && before.as_ref() != Some(&result)
         {
@@ -58,7 +60,7 @@ impl SelfTest {
 
     /// The result of the latest run.
     pub(super) fn latest(&self) -> Option<TestResult> {
-        self.0.latest.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.latest.lock().clone()
     }
 
     async fn test(&self, tools: &Toolset) -> TestResult {

@@ -12,7 +12,7 @@ use std::{
         unix::{ffi::OsStrExt as _, net::UnixStream as Socket},
     },
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -21,6 +21,7 @@ use futures::{
     future::{BoxFuture, Shared},
 };
 use horahora_protocol::Timestamp;
+use parking_lot::Mutex;
 use rustix::{
     net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg},
     pipe::{PipeFlags, pipe_with},
@@ -108,7 +109,7 @@ impl LoadedYtDlp {
     }
 
     fn fork(&self, tools: &Toolset) -> Result<Run, ProcessError> {
-        let mut process = lock(&self.process);
+        let mut process = self.process.lock();
         let paths = ToolPaths { python: tools.python.clone(), ytdlp: tools.overlay() };
         let usable = process.as_mut().is_some_and(|known| known.tools == paths && known.running.is_running());
         if !usable {
@@ -126,7 +127,7 @@ impl LoadedYtDlp {
             loop {
                 tokio::time::sleep(IDLE).await;
                 let Some(process) = process.upgrade() else { return };
-                let mut process = lock(&process);
+                let mut process = process.lock();
                 let idle_ms = process.as_ref().map(|known| clock::steady().ms_since(known.last_used));
                 if idle_ms.is_none_or(|ms| u128::from(ms) >= IDLE.as_millis()) {
                     *process = None;
@@ -135,10 +136,6 @@ impl LoadedYtDlp {
             }
         });
     }
-}
-
-fn lock(process: &Mutex<Option<Process>>) -> MutexGuard<'_, Option<Process>> {
-    process.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl RunOrder<'_> {
