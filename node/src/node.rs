@@ -38,11 +38,11 @@ use horahora_net::{
 };
 use horahora_protocol::NodeKey;
 use horahora_replication::{
-    audit::{self, Audits},
+    audit::{self, StorageChecks},
     handover::{self, Handovers},
     mirror::{self, Mirror},
     own_disk,
-    peer_backup::{self, Deposits},
+    peer_backup::{self, PeerBackups},
     preview,
     recovery::Recovery,
     rules,
@@ -103,12 +103,13 @@ pub async fn run(
     let catalogue =
         Catalogue::open(store.clone(), blobs.clone(), events.clone(), told, all.clone(), me).await?;
     let feeds = Feeds::open(own, store.clone(), blobs.clone(), catalogue.clone(), all, name).await?;
-    let growing = CapturesInProgress::new(Arc::clone(&key));
+    let in_progress = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
-    let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), growing.clone());
-    let rest = QuietHours::open(store.clone(), config.tuned.clone(), DataUsage::open(store.clone())?)?;
-    rest.meter().start(&tasks);
-    let (net, incoming) = Net::open(&key, net_options(&config, &rest), &store, provider, &tasks)?;
+    let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), in_progress.clone());
+    let quiet_hours =
+        QuietHours::open(store.clone(), config.settings.clone(), DataUsage::open(store.clone())?)?;
+    quiet_hours.meter().start(&tasks);
+    let (net, incoming) = Net::open(&key, net_options(&config, &quiet_hours), &store, provider, &tasks)?;
     let fetch = Fetch::new(blobs.clone(), net.clone(), catalogue.clone(), tasks.clone());
 
     let tools = Tools::open(config.tools_dir.clone(), config.updates, config.hardware, &tasks)
@@ -121,14 +122,14 @@ pub async fn run(
         feeds: feeds.clone(),
         groups: groups.clone(),
         catalogue: catalogue.clone(),
-        growing: growing.clone(),
+        in_progress: in_progress.clone(),
         claims: claims.clone(),
         events: events.clone(),
         share: config.share.clone(),
-        rest: rest.clone(),
+        quiet_hours: quiet_hours.clone(),
         tasks: tasks.clone(),
     };
-    let (jobs, ingest) = open_jobs(&config, &sync_deps, &store, &blobs, &fetch, &rest, &tools)?;
+    let (jobs, ingest) = open_jobs(&config, &sync_deps, &store, &blobs, &fetch, &quiet_hours, &tools)?;
     let requests = Requests::open(store.clone(), feeds.clone(), ingest, jobs.clone(), events.clone())?;
     let search = Search::open(store.clone(), catalogue.clone(), events.clone(), &dir.join("search"))?;
     let community =
@@ -140,7 +141,7 @@ pub async fn run(
         Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
     start_work(&jobs, &requests, config.looks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
-    let (mirror, audits, history, deposits) = start_replication(&sync_deps, &store, &jobs, &fetch);
+    let (mirror, audits, history, peer_backups) = start_replication(&sync_deps, &store, &jobs, &fetch);
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
     let recovery = recovery(&sync_deps, &jobs, &config);
     let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
@@ -162,7 +163,7 @@ pub async fn run(
         catalogue,
         claims,
         community,
-        growing,
+        in_progress,
         fetch,
         announcer,
         sync,
@@ -172,14 +173,14 @@ pub async fn run(
         tools,
         net,
         events,
-        rest,
+        quiet_hours,
         notify: Notify::default(),
         uploads,
         accounts,
         auth: Arc::new(auth),
         name: config.name.clone(),
         history,
-        deposits,
+        peer_backups,
         popular: Popular::default(),
         replies: Replies::default(),
         logs,
@@ -278,11 +279,11 @@ fn open_jobs(
     store: &Store,
     blobs: &Blobs,
     fetch: &Fetch,
-    rest: &QuietHours,
+    quiet_hours: &QuietHours,
     tools: &Tools,
 ) -> Result<(Jobs, Ingest)> {
-    let (tuned, meter) = (config.tuned.clone(), rest.meter().clone());
-    let ingest = Ingest::open(tools.clone(), tuned, meter, store.clone(), &config.data_dir)?;
+    let (settings, meter) = (config.settings.clone(), quiet_hours.meter().clone());
+    let ingest = Ingest::open(tools.clone(), settings, meter, store.clone(), &config.data_dir)?;
     let (catalogue, feeds) = (sync_deps.catalogue.clone(), sync_deps.feeds.clone());
     let safety = Safety::new(store.clone(), catalogue.clone(), sync_deps.net.clone(), config.share.clone());
     let gate = Gate {
@@ -299,8 +300,8 @@ fn open_jobs(
             store.clone(),
             feeds,
             catalogue,
-            sync_deps.growing.clone(),
-            config.tuned.clone(),
+            sync_deps.in_progress.clone(),
+            config.settings.clone(),
         ),
         safety,
         gate,
@@ -312,10 +313,10 @@ fn open_jobs(
         tools: tools.clone(),
         events: sync_deps.events.clone(),
         catalogue: sync_deps.catalogue.clone(),
-        in_progress: sync_deps.growing.clone(),
+        in_progress: sync_deps.in_progress.clone(),
         fetch: fetch.clone(),
         claims: sync_deps.claims.clone(),
-        quiet_hours: rest.clone(),
+        quiet_hours: quiet_hours.clone(),
         adopt: config.adopt,
         av1: config.av1,
         encoders: config.encoders,
@@ -359,7 +360,7 @@ async fn run_until_exit(
     restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
-    let (again, meter) = (state.again.clone(), state.rest.meter().clone());
+    let (again, meter) = (state.again.clone(), state.quiet_hours.meter().clone());
     let ends = async {
         tokio::select! {
             () = shutdown => {}
@@ -397,9 +398,9 @@ async fn serve_web_interface(
     Ok(())
 }
 
-fn net_options(config: &Config, rest: &QuietHours) -> NetOptions {
+fn net_options(config: &Config, quiet_hours: &QuietHours) -> NetOptions {
     let (listen, peers) = (config.listen.clone(), config.peers.clone());
-    let limits = Limits::new(config.tuned.clone(), Some(rest.clone()));
+    let limits = Limits::new(config.settings.clone(), Some(quiet_hours.clone()));
     NetOptions { listen, peers, mdns: config.mdns, relay: config.relay, limits }
 }
 
@@ -444,7 +445,7 @@ fn start_replication(
     store: &Store,
     jobs: &Jobs,
     fetch: &Fetch,
-) -> (Mirror, Audits, History, Deposits) {
+) -> (Mirror, StorageChecks, History, PeerBackups) {
     let mirror = Mirror::new(mirror::Deps {
         store: store.clone(),
         catalogue: sync_deps.catalogue.clone(),
@@ -456,7 +457,7 @@ fn start_replication(
         me: sync_deps.key.node_id(),
     });
     mirror.start(&sync_deps.tasks);
-    let audits = Audits::new(audit::Deps {
+    let audits = StorageChecks::new(audit::Deps {
         store: store.clone(),
         catalogue: sync_deps.catalogue.clone(),
         groups: sync_deps.groups.clone(),
@@ -474,20 +475,20 @@ fn start_replication(
         space,
     );
     history.start(&sync_deps.tasks);
-    let deposits = Deposits::new(peer_backup::Deps {
+    let peer_backups = PeerBackups::new(peer_backup::Deps {
         dir: sync_deps.dir.clone(),
         key: Arc::clone(&sync_deps.key),
         store: store.clone(),
         groups: sync_deps.groups.clone(),
         net: sync_deps.net.clone(),
     });
-    deposits.start(&sync_deps.tasks);
-    (mirror, audits, history, deposits)
+    peer_backups.start(&sync_deps.tasks);
+    (mirror, audits, history, peer_backups)
 }
 
 /// Retries jobs when the settings change that they were waiting for.
 fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
-    let mut changes = state.config.tuned.changes();
+    let mut changes = state.config.settings.changes();
     let (jobs, events) = (state.jobs.clone(), state.events.clone());
     tasks.spawn("settings", async move {
         let mut before = changes.borrow().source.clone();

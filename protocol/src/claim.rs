@@ -22,6 +22,9 @@ pub use lease::{Lease, Said, Standing};
 pub use record::{Claim, Granted};
 pub use state::{Claims, Place};
 
+// The definition keeps its released name.
+pub use self::Said as ClaimState;
+
 /// The number of a job on one node. The caller assigns numbers from 0 without gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct JobNo(pub u32);

@@ -13,6 +13,9 @@ use crate::{
     time::Timestamp,
 };
 
+// The definitions keep their released names.
+pub use self::{Said as UserPost, Talk as Feature, What as PostContent};
+
 /// The body of a feed entry of the kind `said`: a comment, danmaku or vote by a person with an account on the writing
 /// node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -17,6 +17,9 @@ use crate::{
     time::Timestamp,
 };
 
+// The definition keeps its released name.
+pub use self::Growing as CaptureProgress;
+
 /// The progress of a capture since an earlier record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

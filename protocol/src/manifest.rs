@@ -15,6 +15,9 @@ use crate::{
     time::Timestamp,
 };
 
+// The definition keeps its released name.
+pub use self::Look as Recheck;
+
 /// The description of a capture.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{codec::Cid, limits, time::Timestamp};
 
+// The definition keeps its released name.
+pub use self::Stand as RequestStatus;
+
 /// The body of a feed entry of the kind `request-change`: a member changes a request. Any member may change any
 /// request. The latest change counts, and of equally late ones that of the greater node id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

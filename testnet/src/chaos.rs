@@ -196,13 +196,13 @@ async fn finished(node: &Node, requests: &[String]) -> Result<Vec<String>> {
 
 /// Checks that all archived videos are complete, and that no other data is left.
 async fn ensure_clean(node: &Node) -> Result<()> {
-    ensure_whole(node).await?;
+    ensure_complete(node).await?;
     // Blobs of running jobs are not linked yet, so this can take a moment.
     node.until("every blob belongs to something", async || Ok(strays(node).await? == 0)).await
 }
 
 /// Checks that all archived videos are complete, and that no unfinished data is left.
-async fn ensure_whole(node: &Node) -> Result<()> {
+async fn ensure_complete(node: &Node) -> Result<()> {
     let jobs = node.data().join("jobs");
     node.until("the work folder is empty", async || Ok(fs::read_dir(&jobs)?.next().is_none())).await?;
     ensure_sound(node).await?;

@@ -27,8 +27,8 @@ mod media;
 mod niconico;
 mod paid_feed;
 mod recipes;
-mod room;
 mod search;
+mod sites;
 mod switches;
 #[cfg(test)]
 mod tests;
@@ -37,14 +37,14 @@ pub mod youtube;
 
 pub use media::Media;
 
-use room::Room;
+use sites::Sites;
 use switches::Switches;
 use youtube::YouTube;
 
 /// The running sites. Dropping this value closes the listeners and all connections.
 #[derive(Debug)]
 pub struct Fixture {
-    room: Arc<Room>,
+    sites: Arc<Sites>,
     site: String,
     proxy: String,
     listeners: JoinSet<()>,
@@ -72,42 +72,42 @@ impl Fixture {
         let tls = listen::Tls::self_signed(&hosts.concat())?;
         let switches = Arc::new(Switches::new());
         let youtube = Arc::new(YouTube::new(media, switches.clone()));
-        let room = Arc::new(Room { media: media.clone(), switches, youtube, tls });
+        let sites = Arc::new(Sites { media: media.clone(), switches, youtube, tls });
 
         let mut listeners = JoinSet::new();
-        listeners.spawn(listen::site(site_listener, room.clone()));
+        listeners.spawn(listen::site(site_listener, sites.clone()));
         let egress = proxy_listener.local_addr()?.port();
-        listeners.spawn(listen::proxy(proxy_listener, egress, room.clone()));
-        Ok(Fixture { room, site, proxy, listeners })
+        listeners.spawn(listen::proxy(proxy_listener, egress, sites.clone()));
+        Ok(Fixture { sites, site, proxy, listeners })
     }
 
     /// Starts another proxy to the same sites. The sites see its requests as coming from another IP address.
     pub async fn another_proxy(&mut self) -> anyhow::Result<String> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.context("listen for a proxy")?;
         let egress = listener.local_addr()?.port();
-        self.listeners.spawn(listen::proxy(listener, egress, self.room.clone()));
+        self.listeners.spawn(listen::proxy(listener, egress, self.sites.clone()));
         Ok(format!("http://127.0.0.1:{egress}"))
     }
 
     /// The switches and the request log of the simulated YouTube.
     pub fn youtube(&self) -> &YouTube {
-        &self.room.youtube
+        &self.sites.youtube
     }
 
     /// Sets a request limit per minute for the sites behind the proxies, and the time for which they block clients above it.
     /// Media and images do not count.
     pub fn set_rule(&self, per_minute: usize, ban: Duration) {
-        self.room.switches.set_rule(per_minute, ban);
+        self.sites.switches.set_rule(per_minute, ban);
     }
 
     /// For each used proxy, by its port: the highest number of requests in a minute, and the number of blocked requests.
     pub fn guests(&self) -> BTreeMap<u16, (usize, u64)> {
-        self.room.switches.guests()
+        self.sites.switches.guests()
     }
 
     /// Deletes a video of a tag, a space or a channel, as its uploader would. The video disappears from all lists.
     pub fn vanish(&self, id: &str) {
-        self.room.switches.vanish(id);
+        self.sites.switches.vanish(id);
         self.set_error(id, Some("removed"));
     }
 
@@ -137,23 +137,23 @@ impl Fixture {
     /// Counts responses that start at byte 0 of the video's first file, so a resumed download counts once. For `/files`,
     /// yt-dlp's generic extractor reads the start of the file before the download, so one download counts as two.
     pub fn served(&self, what: &str) -> u64 {
-        self.room.switches.served(what)
+        self.sites.switches.served(what)
     }
 
     /// Total number of media bytes sent for this video.
     pub fn sent(&self, what: &str) -> u64 {
-        self.room.switches.sent(what)
+        self.sites.switches.sent(what)
     }
 
     /// Number of requests for a path: `hits("/fixtube/api/video/fx1")`. For sites behind the proxy, the path starts with the
     /// host: `hits("nvapi.nicovideo.jp/v2/users/4242/videos")`.
     pub fn hits(&self, path: &str) -> u64 {
-        self.room.switches.hits(path)
+        self.sites.switches.hits(path)
     }
 
     /// Limits the speed of every media response, including running ones. `None` removes the limit (`fxslow` keeps its own).
     pub fn set_rate(&self, bytes_per_s: Option<u64>) {
-        self.room.switches.set_rate(bytes_per_s);
+        self.sites.switches.set_rate(bytes_per_s);
     }
 
     /// While this is on, media responses stop after their first 64 KiB, and later fragments before their first byte.
@@ -161,7 +161,7 @@ impl Fixture {
     /// yt-dlp disconnects after its `--socket-timeout` (20 s) and tries again, so use this only for seconds. For longer
     /// delays use `set_rate`, because a slow response never times out.
     pub fn hold(&self, on: bool) {
-        self.room.switches.hold(on);
+        self.sites.switches.hold(on);
     }
 
     /// Makes a video or a list of an uploader fail from now on. `None` removes the failure, even if the video fails by
@@ -177,37 +177,37 @@ impl Fixture {
             Ok(trouble) => trouble,
             Err(trouble::UnknownWord) => panic!("the fixture knows no error {word:?}"),
         });
-        self.room.switches.set_trouble(video, trouble);
+        self.sites.switches.set_trouble(video, trouble);
     }
 
     /// Simulates a new upload of a video under its old ID. On Niconico it has another title, on fixtube 360 lines.
     pub fn remake(&self, id: &str) {
-        self.room.switches.remake(id);
+        self.sites.switches.remake(id);
     }
 
     /// Cuts off the end of a tiny video of fixtube (`fxt1`): it then has 37 seconds instead of 40.
     pub fn shorten(&self, id: &str) {
-        self.room.switches.shorten(id);
+        self.sites.switches.shorten(id);
     }
 
     /// Returns a tiny MP4 file for uploads and imports. Its video stream contains the first 16 bytes of the name.
     pub async fn tiny_file(&self, name: &str) -> anyhow::Result<bytes::Bytes> {
-        files::read(&self.room, catalog::TINY_FILE, name).await.context("read the tiny sample")
+        files::read(&self.sites, catalog::TINY_FILE, name).await.context("read the tiny sample")
     }
 
     /// Adds this number of new videos to a tag of Niconico, a space of Bilibili, or a channel or a user `t_N` of fixtube.
     pub fn grow(&self, list: &str, more: u64) {
-        self.room.switches.grow(list, more);
+        self.sites.switches.grow(list, more);
     }
 
     /// Sets the local file that the playlist `fxhls` (and `/files/playlist.mp4`) names, besides /etc/passwd. Its content
     /// must never leak.
     pub fn set_hls_target(&self, secret: &Path) {
-        self.room.switches.set_hls_target(secret);
+        self.sites.switches.set_hls_target(secret);
     }
 
     /// The certificate of the proxy as PEM, for clients that verify it.
     pub fn certificate_pem(&self) -> String {
-        self.room.tls.pem.clone()
+        self.sites.tls.pem.clone()
     }
 }

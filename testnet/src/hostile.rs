@@ -1,6 +1,6 @@
 //! A malicious peer for tests. It uses Horahora's protocols, gives wrong answers and attacks nodes on command.
 //!
-//! It is not a node: it has only a swarm, a key and a [`Manner`]. `story` contains its data, and `answer` its answers.
+//! It is not a node: it has only a swarm, a key and a [`Conduct`]. `story` contains its data, and `answer` its answers.
 //! `forge` creates records with wrong signatures, `attack` actively misbehaves, and `kind` names all attacks for the command
 //! line.
 
@@ -31,7 +31,7 @@ mod liar;
 mod story;
 mod wire;
 
-pub use answer::{Lie, Manner, Says, Wants};
+pub use answer::{Conduct, Lie, Says, Wants};
 pub use attack::{BadQuestion, Held};
 pub use forge::{forged_growing, forged_video, padded_growing};
 pub use kind::{Kind, by_hand};
@@ -40,11 +40,11 @@ pub use story::{Chronicle, Story};
 use wire::Reply;
 
 /// Maximum time to connect, to open a stream, or to deliver gossip.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum time that gossip waits in the send queue.
 const FLOOD: Duration = Duration::from_secs(120);
 /// Interval between attempts that need the other node.
-const AGAIN: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Maximum number of commands that wait for the swarm.
 const ORDERS: usize = 64;
 
@@ -71,7 +71,7 @@ pub struct Hostile {
     keypair: identity::Keypair,
     control: Control,
     orders: mpsc::Sender<Order>,
-    manner: Arc<Mutex<Manner>>,
+    conduct: Arc<Mutex<Conduct>>,
     addresses: watch::Receiver<Vec<Multiaddr>>,
     peers: watch::Receiver<BTreeSet<PeerId>>,
     _tasks: JoinSet<()>,
@@ -88,7 +88,7 @@ impl Hostile {
     ///
     /// # Errors
     /// When it cannot listen.
-    pub fn start(seed: &str, manner: Manner) -> Result<Self> {
+    pub fn start(seed: &str, conduct: Conduct) -> Result<Self> {
         let key = Arc::new(key_of(seed));
         let keypair = identity::Keypair::ed25519_from_bytes(key.secret())?;
         let mut swarm = build(keypair.clone())?;
@@ -97,15 +97,15 @@ impl Hostile {
         }
         let mut control = swarm.behaviour().streams.new_control();
         let incoming = control.accept(StreamProtocol::new(message::BLOBS)).map_err(|e| anyhow!("{e}"))?;
-        let manner = Arc::new(Mutex::new(manner));
+        let conduct = Arc::new(Mutex::new(conduct));
         let (orders, inbox) = mpsc::channel(ORDERS);
-        let (tell_addresses, addresses) = watch::channel(Vec::new());
-        let (tell_peers, peers) = watch::channel(BTreeSet::new());
+        let (announce_addresses, addresses) = watch::channel(Vec::new());
+        let (announce_peers, peers) = watch::channel(BTreeSet::new());
         let mut tasks = JoinSet::new();
-        let answerer = answer::Answerer { key: Arc::clone(&key), manner: Arc::clone(&manner) };
-        tasks.spawn(answer::give(incoming, Arc::clone(&manner)));
-        tasks.spawn(run(swarm, control.clone(), inbox, tell_addresses, tell_peers, answerer));
-        Ok(Self { key, keypair, control, orders, manner, addresses, peers, _tasks: tasks })
+        let answerer = answer::Answerer { key: Arc::clone(&key), conduct: Arc::clone(&conduct) };
+        tasks.spawn(answer::give(incoming, Arc::clone(&conduct)));
+        tasks.spawn(run(swarm, control.clone(), inbox, announce_addresses, announce_peers, answerer));
+        Ok(Self { key, keypair, control, orders, conduct, addresses, peers, _tasks: tasks })
     }
 
     /// ID of the peer.
@@ -127,14 +127,14 @@ impl Hostile {
     }
 
     /// Changes how the peer answers from now on.
-    pub fn behave(&self, change: impl FnOnce(&mut Manner)) {
-        change(&mut self.manner.lock());
+    pub fn behave(&self, change: impl FnOnce(&mut Conduct)) {
+        change(&mut self.conduct.lock());
     }
 
     /// Number of blob requests and questions received so far.
     #[must_use]
     pub fn asked(&self) -> u64 {
-        self.manner.lock().asked
+        self.conduct.lock().asked
     }
 
     /// TCP address for other nodes.
@@ -183,7 +183,7 @@ impl Hostile {
     pub async fn gossip(&self, group: &Cid, bytes: &[u8]) -> Result<()> {
         let saying = async {
             while self.try_gossip(group, bytes.to_vec()).await.is_err() {
-                tokio::time::sleep(AGAIN).await;
+                tokio::time::sleep(RETRY_INTERVAL).await;
             }
         };
         within("somebody hears the gossip", saying).await
@@ -365,7 +365,5 @@ fn peer_id(node: &NodeId) -> Result<PeerId> {
 }
 
 async fn within<T>(what: &str, work: impl Future<Output = T>) -> Result<T> {
-    timeout(PATIENCE, work)
-        .await
-        .with_context(|| format!("within {PATIENCE:?} it did not happen that {what}"))
+    timeout(TIMEOUT, work).await.with_context(|| format!("within {TIMEOUT:?} it did not happen that {what}"))
 }

@@ -191,39 +191,39 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
     let told = match what {
         Bench::Claims(options) => {
             let figures = claims(&options);
-            Told::new("claims", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("claims", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Exchange { json, mib, rounds } => {
             let figures = exchange::run(mib, rounds).await?;
-            Told::new("exchange", json, &figures, exchange::table(&figures), exchange::panels(&figures))?
+            Report::new("exchange", json, &figures, exchange::table(&figures), exchange::panels(&figures))?
         }
         Bench::Page(options) => {
             let figures = page(&options).await?;
-            Told::new("page", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("page", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::History(options) => {
             let figures = history(&options).await?;
-            Told::new("history", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("history", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Lists(options) => {
             let figures = lists(&options).await?;
-            Told::new("lists", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("lists", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Media(options) => {
             let figures = media(&options).await?;
-            Told::new("media", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("media", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Rest(options) => {
             let figures = rest(&options).await?;
-            Told::new("rest", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("rest", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Serve(options) => {
             let figures = serve(&options).await?;
-            Told::new("serve", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("serve", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Sync(options) => {
             let figures = sync(&options).await?;
-            Told::new("sync", options.json, &figures, figures.to_string(), figures.panels())?
+            Report::new("sync", options.json, &figures, figures.to_string(), figures.panels())?
         }
     };
     std::io::stdout().write_all(told.text.as_bytes())?;
@@ -237,14 +237,14 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
 }
 
 /// Result of a benchmark.
-struct Told {
+struct Report {
     name: &'static str,
     text: String,
     json: String,
     panels: Vec<chart::Panel>,
 }
 
-impl Told {
+impl Report {
     fn new(
         name: &'static str,
         as_json: bool,

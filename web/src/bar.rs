@@ -3,7 +3,7 @@
 use crate::{text::count, tr};
 
 /// Minimum width of a segment, in percent.
-const LEAST: f64 = 0.6;
+const MIN_PERCENT: f64 = 0.6;
 
 /// A segment of a bar that is 100 units wide.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,14 +25,14 @@ pub(crate) fn parts(done: u64, running: u64, failed: u64, waiting: u64) -> Vec<P
     ];
     let total: f64 = all.iter().map(|(.., n)| *n as f64).sum();
     let seen: Vec<_> = all.into_iter().filter(|(.., n)| *n > 0).collect();
-    let raised: Vec<f64> = seen.iter().map(|(.., n)| (*n as f64 / total * 100.0).max(LEAST)).collect();
+    let raised: Vec<f64> = seen.iter().map(|(.., n)| (*n as f64 / total * 100.0).max(MIN_PERCENT)).collect();
     // Small segments are widened. The large ones shrink in proportion to make up for it.
-    let small: f64 = raised.iter().filter(|w| **w <= LEAST).sum();
-    let large: f64 = raised.iter().filter(|w| **w > LEAST).sum();
+    let small: f64 = raised.iter().filter(|w| **w <= MIN_PERCENT).sum();
+    let large: f64 = raised.iter().filter(|w| **w > MIN_PERCENT).sum();
     let mut x = 0.0;
     let mut parts = Vec::with_capacity(seen.len());
     for ((class, word, n), width) in seen.into_iter().zip(raised) {
-        let width = if width > LEAST { width / large * (100.0 - small) } else { width };
+        let width = if width > MIN_PERCENT { width / large * (100.0 - small) } else { width };
         let (x_text, width_text) = (format!("{x:.2}"), format!("{width:.2}"));
         parts.push(Part { class, word: word.into(), count: count(n), x: x_text, width: width_text });
         x += width;
@@ -49,7 +49,7 @@ pub(crate) fn spoken(parts: &[Part]) -> String {
 /// The width of a simple progress bar. The parameter is a reference because templates pass references.
 pub(crate) fn width(progress: &f64) -> String {
     let percent = share(*progress) * 100.0;
-    format!("{:.2}", if percent > 0.0 { percent.max(LEAST) } else { 0.0 })
+    format!("{:.2}", if percent > 0.0 { percent.max(MIN_PERCENT) } else { 0.0 })
 }
 
 /// Progress in whole percent, rounded down so that only finished work shows 100.
@@ -83,7 +83,7 @@ mod tests {
         for (a, b, c, d) in [(4_102, 2, 9, 14_118), (1, 1, 1, 1_000_000), (1, 0, 0, 0), (0, 1, 0, 170)] {
             let parts = parts(a, b, c, d);
             let widths = widths(&parts);
-            assert!(widths.iter().all(|w| *w >= LEAST), "{widths:?}");
+            assert!(widths.iter().all(|w| *w >= MIN_PERCENT), "{widths:?}");
             let sum: f64 = widths.iter().sum();
             assert!((sum - 100.0).abs() < 0.05, "{sum}");
         }

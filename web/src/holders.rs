@@ -47,7 +47,7 @@ pub struct Deleted {
 }
 
 /// Maximum number of copy symbols.
-const MOST_ARCHES: usize = 8;
+const MAX_ARCHES: usize = 8;
 
 /// `2 copies`. Incomplete copies do not count.
 pub(crate) fn copies(rows: &[HolderRow]) -> String {
@@ -62,7 +62,7 @@ pub(crate) fn copies(rows: &[HolderRow]) -> String {
 pub(crate) fn arches(rows: &[HolderRow]) -> Vec<bool> {
     let mut arches: Vec<_> = rows.iter().map(|row| !row.part).collect();
     arches.sort_by_key(|whole| !whole);
-    arches.truncate(MOST_ARCHES);
+    arches.truncate(MAX_ARCHES);
     arches
 }
 

@@ -89,8 +89,8 @@ impl Lang {
 
     /// The texts of the language. The file is parsed only once.
     fn words(self) -> &'static FluentBundle<FluentResource> {
-        static WORDS: [OnceLock<FluentBundle<FluentResource>>; 3] = [const { OnceLock::new() }; 3];
-        WORDS[self as usize].get_or_init(|| self.bundle(self.source()))
+        static BUNDLES: [OnceLock<FluentBundle<FluentResource>>; 3] = [const { OnceLock::new() }; 3];
+        BUNDLES[self as usize].get_or_init(|| self.bundle(self.source()))
     }
 
     fn bundle(self, source: &str) -> FluentBundle<FluentResource> {

@@ -3,7 +3,7 @@
 use crate::{text, tr};
 
 /// Maximum number of nodes on the map. The list below it has all nodes.
-const MOST: usize = 80;
+const MAX_NODES: usize = 80;
 /// Maximum number of nodes with a visible name. With more nodes, the map shows small symbols, and the names only as tooltips.
 const NAMED: usize = 24;
 const CENTRE: f64 = 250.0;
@@ -84,7 +84,7 @@ pub(crate) struct Dot {
 /// Draws the map. Connected nodes come first, clockwise from the top.
 pub(crate) fn draw(own: &str, points: &[Point<'_>]) -> Map {
     let (near, far): (Vec<&Point<'_>>, Vec<_>) = points.iter().partition(|point| point.reach.is_near());
-    let drawn: Vec<_> = near.iter().chain(&far).take(MOST).copied().collect();
+    let drawn: Vec<_> = near.iter().chain(&far).take(MAX_NODES).copied().collect();
     let (middle, dots) = if drawn.len() <= NAMED { with_names(&drawn) } else { without_names(&drawn) };
     Map {
         height: format!("{:.0}", 2.0 * middle),
@@ -135,7 +135,7 @@ fn with_names(points: &[&Point<'_>]) -> (f64, Vec<Dot>) {
 /// Places small symbols on an ellipse.
 fn without_names(points: &[&Point<'_>]) -> (f64, Vec<Dot>) {
     let middle = WIDE_Y + 18.0;
-    let arch = if points.len() <= MOST / 2 { 7.0 } else { 4.0 };
+    let arch = if points.len() <= MAX_NODES / 2 { 7.0 } else { 4.0 };
     let dots = points.iter().enumerate().map(|(at, point)| {
         let (sine, cosine) = (std::f64::consts::TAU * (at as f64 + 0.5) / points.len() as f64).sin_cos();
         let place = (CENTRE + WIDE_X * sine, middle - WIDE_Y * cosine);
@@ -250,7 +250,7 @@ mod tests {
         for count in 1..=90 {
             let points = vec![point("node", true); count];
             let map = draw("here", &points);
-            assert_eq!((map.dots.len(), map.more), (count.min(MOST), count.saturating_sub(MOST)));
+            assert_eq!((map.dots.len(), map.more), (count.min(MAX_NODES), count.saturating_sub(MAX_NODES)));
             let height: f64 = map.height.parse().unwrap();
             let named: Vec<_> = map.dots.iter().filter(|dot| !dot.label.text.is_empty()).collect();
             assert_eq!(named.len(), if count <= NAMED { count } else { 0 });
@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn connected_nodes_come_first() {
         let mut points = vec![point("away", false)];
-        points.extend(vec![point("near", true); MOST]);
+        points.extend(vec![point("near", true); MAX_NODES]);
         let map = draw("here", &points);
         assert!(map.dots.iter().all(|dot| dot.name == "near"));
         assert_eq!(map.spoken, "here is connected to 80 of 81 nodes; away is not connected.");

@@ -21,7 +21,7 @@ use super::{
     counted,
     import::unarchived,
     print,
-    requests::Wish,
+    requests::RequestOptions,
     sharing::Destination,
     show::{text, wait_for},
 };
@@ -51,7 +51,7 @@ pub(super) struct Archive {
     #[command(flatten)]
     destination: Destination,
     #[command(flatten)]
-    wish: Wish,
+    wish: RequestOptions,
 }
 
 pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) -> Result<ExitCode> {

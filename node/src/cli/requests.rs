@@ -31,7 +31,7 @@ pub(super) enum RequestCommand {
         /// ID of the request, or its first or last characters
         id: String,
         #[command(flatten)]
-        wish: Wish,
+        wish: RequestOptions,
     },
     /// Remove a request (archived videos stay)
     Remove {
@@ -42,7 +42,7 @@ pub(super) enum RequestCommand {
 
 /// Request options for the channels of exported subscriptions.
 #[derive(Debug)]
-pub(super) struct ChannelWish {
+pub(super) struct ChannelOptions {
     /// Options in the format of the API.
     pub options: Value,
     /// Whether only videos published from today on are requested.
@@ -51,7 +51,7 @@ pub(super) struct ChannelWish {
 
 /// Options of a request: which videos, and in what quality.
 #[derive(Debug, Clone, Default, Args)]
-pub(super) struct Wish {
+pub(super) struct RequestOptions {
     /// Follow: also archive new videos (true or false)
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     follow: Option<bool>,
@@ -81,7 +81,7 @@ pub(super) struct Wish {
     priority: Option<String>,
 }
 
-impl Wish {
+impl RequestOptions {
     /// The options that were given, in the format of the API. Null if there are none.
     pub(super) fn json(&self) -> Value {
         let mut said = Map::new();
@@ -105,7 +105,7 @@ impl Wish {
 
     /// The options for channels of exported subscriptions. None if no option limits the number of videos and `all` is not set:
     /// channels can have hundreds of thousands of videos.
-    pub(super) fn for_channels(&self, all: bool) -> Option<ChannelWish> {
+    pub(super) fn for_channels(&self, all: bool) -> Option<ChannelOptions> {
         let limited = self.newest.is_some() || self.since.is_some();
         let only_new = !all && !limited;
         if only_new && self.follow != Some(true) {
@@ -116,7 +116,7 @@ impl Wish {
             let now = clock::now().0;
             options["since"] = json!(now - now % clock::DAY_MS);
         }
-        Some(ChannelWish { options, only_new })
+        Some(ChannelOptions { options, only_new })
     }
 }
 
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn whole_channels_need_an_explicit_option() {
-        let wish = |follow, newest| Wish { follow, newest, ..Wish::default() };
+        let wish = |follow, newest| RequestOptions { follow, newest, ..RequestOptions::default() };
         assert!(
             wish(None, None).for_channels(false).is_none()
                 && wish(Some(false), None).for_channels(false).is_none()

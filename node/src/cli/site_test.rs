@@ -61,7 +61,7 @@ async fn without_node(global: &Global, options: RunOptions, tasks: &Tasks) -> Re
     let dir =
         tempfile::TempDir::with_prefix("horahora-doctor-").context("could not create a temporary folder")?;
     let store = Store::open(&dir.path().join("db"))?;
-    let ingest = Ingest::open(tools, config.tuned, DataUsage::open(store.clone())?, store, dir.path())?;
+    let ingest = Ingest::open(tools, config.settings, DataUsage::open(store.clone())?, store, dir.path())?;
     each_site(global, async |site| SiteTest::run(&ingest, site).await.context("this site has no test")).await
 }
 

@@ -14,7 +14,7 @@ use horahora_protocol::{
         Fork, Genesis,
         invite::{Admission, Ticket},
     },
-    growing::Growing,
+    growing::CaptureProgress,
     holdings::Holdings,
     limits,
     manifest::{Manifest, Rendition},
@@ -113,7 +113,7 @@ fn manifest(bytes: &[u8]) {
 
 /// What members say of themselves and their work.
 fn said(bytes: &[u8]) {
-    let _ = (Presence::decode(bytes), Growing::decode(bytes), Holdings::decode(bytes));
+    let _ = (Presence::decode(bytes), CaptureProgress::decode(bytes), Holdings::decode(bytes));
     let _ = (Claim::decode(bytes), Granted::decode(bytes));
     let (number, rest) = bytes.split_first().unwrap_or((&0, &[]));
     let _ = horahora_protocol::holdings::read(usize::from(*number), rest);

@@ -7,7 +7,7 @@ use clap::ValueEnum as _;
 use horahora_system::clock;
 use tokio::time::timeout;
 
-use super::{Figures, ensure_whole};
+use super::{Figures, ensure_complete};
 use crate::{
     bench::process,
     cluster::{Node, fixture},
@@ -17,7 +17,7 @@ use crate::{
 /// Duration of each attack.
 const EACH: Duration = Duration::from_secs(3);
 /// Number of attacks after which the node archives another video.
-const VIDEO_EVERY: usize = 8;
+const ATTACKS_PER_VIDEO: usize = 8;
 /// Maximum response time for a normal request, in ms.
 const LATE_MS: u64 = 2_000;
 /// Maximum memory that all attacks together may add.
@@ -47,7 +47,7 @@ pub(super) async fn run(times: Option<usize>, figures: &mut Figures) -> Result<(
             let begun = clock::steady();
             node.bytes("/").await.with_context(|| format!("beside {kind:?}"))?;
             slowest = slowest.max(clock::steady().ms_since(begun));
-            if number % VIDEO_EVERY == 0 {
+            if number % ATTACKS_PER_VIDEO == 0 {
                 videos += 1;
                 archive(videos).await.with_context(|| format!("beside {kind:?}"))?;
             }
@@ -77,5 +77,5 @@ pub(super) async fn run(times: Option<usize>, figures: &mut Figures) -> Result<(
     }
     let log = node.log();
     ensure!(!log.contains("panicked") && !log.contains("task crashed"), "{log}");
-    ensure_whole(&node).await
+    ensure_complete(&node).await
 }

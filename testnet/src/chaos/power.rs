@@ -8,7 +8,7 @@ use std::{fs, time::Duration};
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
-use super::{Figures, done, ensure_clean, ensure_whole, finished, mounted::Mounted, strays};
+use super::{Figures, done, ensure_clean, ensure_complete, finished, mounted::Mounted, strays};
 use crate::cluster::{Node, fixture};
 
 /// Default number of power cuts.
@@ -67,7 +67,7 @@ pub(super) async fn run(
     for request in &requests {
         node.settled(request, &["done"]).await?;
     }
-    ensure_whole(&node).await?;
+    ensure_complete(&node).await?;
     // The journal of a job can be lost together with the power. The next complete check deletes the blobs that it listed.
     figures.extend([("videos", requests.len() as u64), ("strays", strays(&node).await?)]);
     node.cli_json(&["scrub"]).await?;

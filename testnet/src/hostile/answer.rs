@@ -107,7 +107,7 @@ pub enum Lie {
 
 /// Behaviour of the peer.
 #[derive(Debug, Clone, Default)]
-pub struct Manner {
+pub struct Conduct {
     /// Its data.
     pub story: Arc<Story>,
     /// Answers to blob requests. Manifests are sent correctly unless the variant includes them.
@@ -123,21 +123,21 @@ pub struct Manner {
 /// Answers questions.
 pub(super) struct Answerer {
     pub(super) key: Arc<NodeKey>,
-    pub(super) manner: Arc<Mutex<Manner>>,
+    pub(super) conduct: Arc<Mutex<Conduct>>,
 }
 
 impl Answerer {
     /// The false report of copies, if there is one.
     pub(super) fn liar(&self) -> Option<Liar> {
-        self.manner.lock().liar.clone()
+        self.conduct.lock().liar.clone()
     }
 
     /// The answer to a question, or none to leave it open.
     pub(super) fn answer(&self, request: &[u8]) -> Option<Reply> {
         let (says, story) = {
-            let mut manner = self.manner.lock();
-            manner.asked += 1;
-            (manner.says, Arc::clone(&manner.story))
+            let mut conduct = self.conduct.lock();
+            conduct.asked += 1;
+            (conduct.says, Arc::clone(&conduct.story))
         };
         let Ok(request) = Request::decode(request) else { return Some(Reply::Bytes(Vec::new())) };
         // "holding" with an empty list, whose length has two bytes instead of one.
@@ -271,24 +271,24 @@ fn reply(response: &Response) -> Reply {
 }
 
 /// Answers the blob requests on all incoming streams.
-pub(super) async fn give(mut incoming: IncomingStreams, manner: Arc<Mutex<Manner>>) {
+pub(super) async fn give(mut incoming: IncomingStreams, conduct: Arc<Mutex<Conduct>>) {
     let mut streams = JoinSet::new();
     while let Some((_, stream)) = incoming.next().await {
-        let manner = Arc::clone(&manner);
+        let conduct = Arc::clone(&conduct);
         // An error means that the other node has closed the stream.
-        streams.spawn(async move { _ = serve(stream, manner).await });
+        streams.spawn(async move { _ = serve(stream, conduct).await });
     }
 }
 
-async fn serve(mut stream: Stream, manner: Arc<Mutex<Manner>>) -> anyhow::Result<()> {
+async fn serve(mut stream: Stream, conduct: Arc<Mutex<Conduct>>) -> anyhow::Result<()> {
     loop {
         let Want::Blob { id, cid, .. } = Want::decode(&wire::read_frame(&mut stream).await?)? else {
             continue;
         };
         let (wants, story) = {
-            let mut manner = manner.lock();
-            manner.asked += 1;
-            (manner.wants, Arc::clone(&manner.story))
+            let mut conduct = conduct.lock();
+            conduct.asked += 1;
+            (conduct.wants, Arc::clone(&conduct.story))
         };
         let honest = cid.codec() == Codec::DagCbor && wants != Wants::AlmostAll;
         let wants = if honest { Wants::Truth } else { wants };

@@ -6,7 +6,7 @@ use horahora_protocol::{
     Cid, Codec, NodeId,
     feed::{FeedId, Head},
     group::GroupId,
-    growing::Growing,
+    growing::CaptureProgress,
     limits, message,
     message::{Gossip, Message, Request},
 };
@@ -133,7 +133,7 @@ impl Hostile {
     ///
     /// # Errors
     /// When no node receives it.
-    pub async fn gossip_forged(&self, group: &GroupId, record: Growing) -> Result<()> {
+    pub async fn gossip_forged(&self, group: &GroupId, record: CaptureProgress) -> Result<()> {
         let block = signed_by(&self.keypair, record);
         self.gossip(group, &gossip_of(Vec::new(), vec![block]).encode()).await
     }
@@ -142,7 +142,7 @@ impl Hostile {
     ///
     /// # Errors
     /// When no node receives it.
-    pub async fn gossip_broken(&self, group: &GroupId, record: Growing) -> Result<()> {
+    pub async fn gossip_broken(&self, group: &GroupId, record: CaptureProgress) -> Result<()> {
         let block = broken(signed_by(&self.keypair, record));
         self.gossip(group, &gossip_of(Vec::new(), vec![block]).encode()).await
     }

@@ -5,7 +5,7 @@ use horahora_protocol::{
     entry::{Body, Capture, Entry},
     feed::{FeedId, Head},
     group::GroupId,
-    growing::{Growing, Grown},
+    growing::{CaptureProgress, Grown},
     manifest::{Rendition, Segment},
     message::EntryBlocks,
     sign::Signable,
@@ -81,10 +81,10 @@ pub(super) fn next_entry(feed: FeedId, head: Head) -> (Entry, EntryBlocks) {
 
 /// A record of a capture in progress that names `maker` as its author. It contains an absurd segment.
 #[must_use]
-pub fn forged_growing(maker: horahora_protocol::NodeId, group: GroupId, like: &Rendition) -> Growing {
+pub fn forged_growing(maker: horahora_protocol::NodeId, group: GroupId, like: &Rendition) -> CaptureProgress {
     let segment = Segment { cid: Cid::of(Codec::Raw, b"forged"), bytes: 1, duration: u64::from(u32::MAX) };
     let last = horahora_protocol::limits::SEGMENTS as u32 - 1;
-    Growing {
+    CaptureProgress {
         v: 1,
         node: maker,
         group,
@@ -106,7 +106,7 @@ pub fn forged_growing(maker: horahora_protocol::NodeId, group: GroupId, like: &R
 /// Record number `number` of a capture in progress in the key's own group. It has one segment, and is as large as the limit
 /// allows.
 #[must_use]
-pub fn padded_growing(key: &NodeKey, like: &Rendition, number: u32) -> Growing {
+pub fn padded_growing(key: &NodeKey, like: &Rendition, number: u32) -> CaptureProgress {
     let (group, _) = genesis(key, NAME).block();
     let mut record = forged_growing(key.node_id(), group, like);
     (record.run, record.at, record.permille) = (THEN, Timestamp(THEN.0 + u64::from(number)), 1);
@@ -119,6 +119,6 @@ pub fn padded_growing(key: &NodeKey, like: &Rendition, number: u32) -> Growing {
 }
 
 /// Signs a record correctly with this key.
-pub(super) fn signed(key: &NodeKey, record: Growing) -> Vec<u8> {
+pub(super) fn signed(key: &NodeKey, record: CaptureProgress) -> Vec<u8> {
     key.sign(record).block().1
 }

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use clap::ValueEnum;
 use horahora_protocol::NodeId;
 
-use super::{BadQuestion, Hostile, Lie, Manner, Says, Story, Wants, forge, key_of};
+use super::{BadQuestion, Conduct, Hostile, Lie, Says, Story, Wants, forge, key_of};
 
 /// An attack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -109,13 +109,13 @@ pub async fn by_hand(to: &str, kind: Kind, seed: &str, mut out: impl std::io::Wr
         Some(_) => story.with_own(&key_of(seed), "fixtube:hostile", |_| ())?,
         None => story,
     };
-    let manner = Manner {
+    let conduct = Conduct {
         story: Arc::new(story.clone()),
         wants: kind.wants(),
         says: kind.says(),
-        ..Manner::default()
+        ..Conduct::default()
     };
-    let hostile = Hostile::start(seed, manner)?;
+    let hostile = Hostile::start(seed, conduct)?;
     writeln!(out, "{} at {}", hostile.id(), hostile.address().await?)?;
     let node = hostile.connect(to).await?;
     writeln!(out, "connected; Ctrl-C ends it")?;
@@ -124,7 +124,7 @@ pub async fn by_hand(to: &str, kind: Kind, seed: &str, mut out: impl std::io::Wr
         loop {
             hostile.attack(kind, &node, &story, round).await?;
             round += 1;
-            tokio::time::sleep(super::AGAIN).await;
+            tokio::time::sleep(super::RETRY_INTERVAL).await;
         }
     };
     tokio::select! {
@@ -155,14 +155,14 @@ impl Hostile {
             Kind::LongGossip => self.gossip_long(learned.feed).await?,
             Kind::ManyStreams => {
                 let held = self.open_streams(node, 64).await;
-                tokio::time::sleep(super::PATIENCE).await;
+                tokio::time::sleep(super::TIMEOUT).await;
                 drop(held);
             }
             Kind::ManyWants => {
                 let wants: Vec<_> = story.blobs.keys().copied().cycle().take(1000).collect();
                 let of = story.manifest.as_ref().context("a video is known")?.0;
                 let held = self.want_unread(node, &wants, of).await?;
-                tokio::time::sleep(super::PATIENCE).await;
+                tokio::time::sleep(super::TIMEOUT).await;
                 drop(held);
             }
             Kind::VainWants => _ = self.want_in_vain(node, 1000).await?,

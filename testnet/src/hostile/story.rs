@@ -16,7 +16,7 @@ use horahora_protocol::{
 };
 use serde_bytes::ByteBuf;
 
-use super::{Hostile, Manner, liar, wire, within};
+use super::{Conduct, Hostile, liar, wire, within};
 
 /// Time of all records that the peer invents. It is fixed, in the year 2025, so that no clock is needed.
 pub(super) const THEN: Timestamp = Timestamp(1_750_000_000_000);
@@ -88,7 +88,7 @@ impl Story {
     /// # Errors
     /// When the node does not answer.
     pub async fn of(address: &str) -> Result<Self> {
-        let asker = Hostile::start(&format!("who asks at {address}"), Manner::default())?;
+        let asker = Hostile::start(&format!("who asks at {address}"), Conduct::default())?;
         let node = asker.connect(address).await?;
         let chronicle = asker.chronicle(&node).await?;
         let mut story = Self { learned: Some(chronicle.clone()), ..Self::default() };

@@ -7,7 +7,7 @@ use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use libp2p::{StreamProtocol, request_response::Codec};
 
 /// Maximum size of a frame that the malicious peer reads.
-const MOST: usize = 16 << 20;
+const MAX_FRAME_BYTES: usize = 16 << 20;
 
 /// Response to a question.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ pub(super) async fn read_frame(io: &mut (impl AsyncRead + Unpin + Send)) -> Resu
     let mut length = [0; 4];
     io.read_exact(&mut length).await?;
     let length = u32::from_be_bytes(length) as usize;
-    ensure!(length <= MOST, "a frame of {length} bytes");
+    ensure!(length <= MAX_FRAME_BYTES, "a frame of {length} bytes");
     let mut bytes = vec![0; length];
     io.read_exact(&mut bytes).await?;
     Ok(bytes)

@@ -20,8 +20,8 @@ pub fn text(key: &str, attribute: Option<&str>) -> Option<String> {
 }
 
 fn words(lang: Lang) -> &'static FluentBundle<FluentResource> {
-    static WORDS: [OnceLock<FluentBundle<FluentResource>>; 3] = [const { OnceLock::new() }; 3];
-    WORDS[lang as usize].get_or_init(|| lang.bundle(source(lang)))
+    static BUNDLES: [OnceLock<FluentBundle<FluentResource>>; 3] = [const { OnceLock::new() }; 3];
+    BUNDLES[lang as usize].get_or_init(|| lang.bundle(source(lang)))
 }
 
 fn source(lang: Lang) -> &'static str {

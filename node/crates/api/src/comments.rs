@@ -16,7 +16,7 @@ use horahora_http::{
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::community::{Place, What};
-use horahora_storage::tables::SaidRow;
+use horahora_storage::tables::PostRow;
 
 use crate::types::{
     Id,
@@ -117,7 +117,7 @@ pub(crate) async fn view(
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn comment_for(state: &AppState, row: &SaidRow) -> Comment {
+fn comment_for(state: &AppState, row: &PostRow) -> Comment {
     let (text, reply_to) = match &row.what {
         What::Comment { text, reply_to } => (text.as_str(), reply_to.map(|to| to.to_string())),
         What::Danmaku { text, .. } => (text.as_str(), None),

@@ -87,7 +87,7 @@ pub(crate) async fn download(State(state): Shared, headers: HeaderMap) -> Result
 pub(crate) async fn leave(
     State(state): Shared,
 ) -> Result<(axum::Extension<ActionText>, Json<LeftWith>), ApiError> {
-    let left = state.deposits.renew().await;
+    let left = state.peer_backups.renew().await;
     let left = left.map_err(|error| {
         ApiError::new(
             StatusCode::CONFLICT,

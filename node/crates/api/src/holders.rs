@@ -28,7 +28,7 @@ pub(super) fn held(state: &AppState, row: &VideoRow) -> Result<&'static str, Api
     Ok(match (held, &row.capture) {
         (Some(held), _) if held.is_whole() => "whole",
         (Some(held), _) if held.blobs > 0 => "part",
-        (None, Some(capture)) if !state.jobs.growing(capture)?.is_empty() => "part",
+        (None, Some(capture)) if !state.jobs.renditions_in_progress(capture)?.is_empty() => "part",
         _ => "none",
     })
 }

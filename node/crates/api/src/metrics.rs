@@ -133,8 +133,13 @@ fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
         *jobs.entry(job.state.name().to_owned()).or_default() += 1;
     }
     all.put_each("jobs", "Open jobs", "state", jobs);
-    all.put("resting", "1 while the node is paused", None, f64::from(u8::from(state.rest.now().is_some())));
-    let (month, _) = state.rest.meter().used(clock::now());
+    all.put(
+        "resting",
+        "1 while the node is paused",
+        None,
+        f64::from(u8::from(state.quiet_hours.now().is_some())),
+    );
+    let (month, _) = state.quiet_hours.meter().used(clock::now());
     all.put("line_month", "Data sent and received this month", Some(Unit::Bytes), month as f64);
     if let Some(round) = state.scrub.round()? {
         all.put(

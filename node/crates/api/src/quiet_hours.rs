@@ -31,7 +31,7 @@ pub(crate) async fn end(State(state): Shared) -> Result<Response, ApiError> {
 }
 
 fn rests(state: &AppState) -> Rests {
-    let now = state.rest.now();
+    let now = state.quiet_hours.now();
     let why = now.map(|rest| match rest.why {
         Why::Said => "said",
         Why::Hours => "hours",
@@ -42,6 +42,6 @@ fn rests(state: &AppState) -> Rests {
         until: now.and_then(|rest| rest.until).map(|until| until.0),
         said: now.is_some_and(|rest| rest.why == Why::Said),
         why: why.map(str::to_owned),
-        month: state.rest.month().map(|(bytes, most)| Metered { bytes, most }),
+        month: state.quiet_hours.month().map(|(bytes, most)| Metered { bytes, most }),
     }
 }

@@ -19,7 +19,7 @@ use horahora_http::{
     state::{AppState, Shared},
 };
 use horahora_server::byte_range::{RequestedRange, parse};
-use horahora_storage::tables::{UploadStand, Words};
+use horahora_storage::tables::{UploadMetadata, UploadStatus};
 use horahora_system::read_text;
 use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
@@ -70,7 +70,8 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
     let named = upload_group(state, text("group")).await;
     let words = words.map(|words| state.user_uploads.in_group(words, &named)).transpose()?;
     let from_file = words.is_none() && text("details") == "file";
-    let group = if from_file { state.user_uploads.in_group(Words::default(), &named)?.group } else { None };
+    let group =
+        if from_file { state.user_uploads.in_group(UploadMetadata::default(), &named)?.group } else { None };
     let id = state.uploads.begin(&state.user_uploads.sender(headers)?, &text("filename"), length).await?;
     if let Some(said) = headers.get(&METADATA).and_then(|said| said.to_str().ok()) {
         state.uploads.set_metadata(&id, said).await.map_err(UploadError::from)?;
@@ -242,7 +243,8 @@ async fn describe(
     state.user_uploads.get(headers, id)?;
     let UploadWords { title, description, tags, group } = said;
     let group = upload_group(state, group).await;
-    let words = state.user_uploads.in_group(Words { title, description, tags, group: None }, &group)?;
+    let words =
+        state.user_uploads.in_group(UploadMetadata { title, description, tags, group: None }, &group)?;
     Ok(Json(answer(state.uploads.describe(id, words).await?)))
 }
 
@@ -315,9 +317,9 @@ async fn upload_group(state: &AppState, named: String) -> String {
 fn answer(upload: Upload) -> talk::Upload {
     let (state, row) = (upload.state().to_owned(), upload.row);
     let (video, reason) = match row.stand {
-        UploadStand::Taken(video) => (Some(video.to_string()), None),
-        UploadStand::Refused(reason) | UploadStand::Failed(reason) => (None, Some(reason)),
-        UploadStand::Open | UploadStand::Approved => (None, None),
+        UploadStatus::Taken(video) => (Some(video.to_string()), None),
+        UploadStatus::Refused(reason) | UploadStatus::Failed(reason) => (None, Some(reason)),
+        UploadStatus::Open | UploadStatus::Approved => (None, None),
     };
     talk::Upload {
         id: upload.id,

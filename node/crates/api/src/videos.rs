@@ -226,7 +226,7 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, 
     let held = held(state, row)?;
     let mut groups = state.videos.groups_of(row)?;
     groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
-    let growing = |capture: &Cid| held == "part" || state.growing.elsewhere(capture).is_some();
+    let growing = |capture: &Cid| held == "part" || state.in_progress.elsewhere(capture).is_some();
     let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
     Ok(Video {
         id: row.id.to_string(),

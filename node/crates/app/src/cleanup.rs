@@ -8,7 +8,7 @@ use std::{
 use horahora_accounts::Accounts;
 use horahora_archive::{deletion::LastCopies, jobs::Jobs};
 use horahora_ledger::catalogue::Catalogue;
-use horahora_protocol::{Cid, Timestamp, VideoId, request::Stand};
+use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
 use horahora_storage::{
     db::{Store, StoreError, Table},
     tables::{MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
@@ -258,7 +258,8 @@ fn not_newest(
     }
     let (mut older, mut stay) = (BTreeMap::new(), BTreeSet::new());
     for (id, mut videos) in of_source {
-        let Some(request) = requests.get(&id).filter(|request| request.stand != Stand::Removed) else {
+        let Some(request) = requests.get(&id).filter(|request| request.stand != RequestStatus::Removed)
+        else {
             continue;
         };
         let follows = request.is_list() && request.options.as_ref().is_some_and(|options| options.follow);

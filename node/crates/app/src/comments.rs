@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use horahora_accounts::{Throttle, UserRow};
 use horahora_ledger::{
-    apply::comments::{Source, apply_said},
+    apply::comments::{Source, apply_post},
     catalogue::Catalogue,
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
@@ -13,7 +13,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
-    community::{Act, Removal, Said, Talk, Views, Vote, What},
+    community::{Act, Feature, PostContent, Removal, UserPost, Views, Vote},
     entry::Body,
     group::{GroupId, Role},
     limits,
@@ -21,7 +21,7 @@ use horahora_protocol::{
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{
-        Block, SAID, SAID_KEYS, SaidRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, said_prefix, vote_key,
+        Block, POST_KEYS, POSTS, PostRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, post_prefix, vote_key,
     },
 };
 use horahora_system::{clock, tasks::Tasks};
@@ -55,7 +55,7 @@ pub enum CommunityError {
     Key,
     /// The group's rules do not allow it.
     #[error("The group of this video has disabled {}.", .0.name())]
-    Off(Talk),
+    Off(Feature),
     /// This node cannot write to the video's group.
     #[error("Only members can post here. This node only follows the private group of this video.")]
     NotAMember,
@@ -117,22 +117,27 @@ impl Community {
     ///
     /// # Errors
     /// If the text is invalid or the post could not be published.
-    pub async fn say(&self, person: &UserRow, video: &VideoRow, what: What) -> Result<Cid, CommunityError> {
+    pub async fn say(
+        &self,
+        person: &UserRow,
+        video: &VideoRow,
+        what: PostContent,
+    ) -> Result<Cid, CommunityError> {
         check(&what)?;
         if let Some(standing) = self.catalogue.measures().of_person(&person.id)
-            && !matches!(what, What::Erase { .. })
+            && !matches!(what, PostContent::Erase { .. })
         {
             return Err(CommunityError::Silenced(standing.reason));
         }
         if !self.tries.allow(&format!("said {}", person.id), POSTS_PER_MINUTE, MINUTE_MS) {
             return Err(CommunityError::TooMuch);
         }
-        if let What::Comment { reply_to: Some(to), .. } = &what
+        if let PostContent::Comment { reply_to: Some(to), .. } = &what
             && self.said(to)?.is_none_or(|row| row.video != video.id)
         {
             return Err(CommunityError::Unknown);
         }
-        if let What::Erase { target } = &what
+        if let PostContent::Erase { target } = &what
             && self.said(target)?.is_none_or(|row| row.who != person.id)
         {
             return Err(CommunityError::Unknown);
@@ -148,7 +153,7 @@ impl Community {
             what,
         });
         let id = act.block().0;
-        let said = Said { v: 1, name: person.name.clone(), act: act.into_signed() };
+        let said = UserPost { v: 1, name: person.name.clone(), act: act.into_signed() };
         self.publish(&places, Body::Said(said)).await?;
         Ok(id)
     }
@@ -157,7 +162,7 @@ impl Community {
     ///
     /// # Errors
     /// If the post is unknown, or this node may not hide it.
-    pub async fn remove(&self, target: &Cid, reason: &str) -> Result<SaidRow, CommunityError> {
+    pub async fn remove(&self, target: &Cid, reason: &str) -> Result<PostRow, CommunityError> {
         if reason.len() > limits::REASON_BYTES {
             return Err(CommunityError::Text("The reason is too long. The limit is 1,024 bytes."));
         }
@@ -191,14 +196,14 @@ impl Community {
     }
 
     /// The comments below a video, newest first.
-    pub fn comments(&self, video: &VideoId, limit: usize) -> Result<Vec<SaidRow>, StoreError> {
-        let rows = self.store.scan(&SAID, &said_prefix(video, 0), None, limit)?;
+    pub fn comments(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
+        let rows = self.store.scan(&POSTS, &post_prefix(video, 0), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     /// The danmaku comments of a video, in the order of their video time.
-    pub fn danmaku(&self, video: &VideoId, limit: usize) -> Result<Vec<SaidRow>, StoreError> {
-        let rows = self.store.scan(&SAID, &said_prefix(video, 1), None, limit)?;
+    pub fn danmaku(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
+        let rows = self.store.scan(&POSTS, &post_prefix(video, 1), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
@@ -214,19 +219,19 @@ impl Community {
     }
 
     /// A single post.
-    pub fn said(&self, act: &Cid) -> Result<Option<SaidRow>, StoreError> {
-        let key: Option<Block> = self.store.get(&SAID_KEYS, &act.to_bytes())?;
-        key.map(|Block(key)| self.store.get(&SAID, &key)).transpose().map(Option::flatten)
+    pub fn said(&self, act: &Cid) -> Result<Option<PostRow>, StoreError> {
+        let key: Option<Block> = self.store.get(&POST_KEYS, &act.to_bytes())?;
+        key.map(|Block(key)| self.store.get(&POSTS, &key)).transpose().map(Option::flatten)
     }
 
     /// Whether the groups of a video allow this type of post.
-    pub fn lets(&self, video: &VideoRow, talk: Talk) -> Result<bool, StoreError> {
+    pub fn lets(&self, video: &VideoRow, talk: Feature) -> Result<bool, StoreError> {
         Ok(self.groups.let_talk(&self.catalogue.groups_of_video(video)?, talk))
     }
 
     /// The groups to which posts on a video are published: the video's groups that this node has joined, or else the node's own
     /// group if the video is public. Groups that do not allow this type of post are left out.
-    async fn places(&self, video: &VideoRow, talk: Option<Talk>) -> Result<Vec<GroupId>, CommunityError> {
+    async fn places(&self, video: &VideoRow, talk: Option<Feature>) -> Result<Vec<GroupId>, CommunityError> {
         let (mut groups, public) = (self.catalogue.groups_of_video(video)?, self.catalogue.is_public(video)?);
         if let Some(talk) = talk {
             if !self.groups.let_talk(&groups, talk) {
@@ -245,7 +250,7 @@ impl Community {
                 let admin = self.groups.role(group) == Some(Role::Admin);
                 let source = Source { group: *group, node, admin };
                 if learned.is_ok() {
-                    learned = apply_said(&self.store, source, &body, batch);
+                    learned = apply_post(&self.store, source, &body, batch);
                 }
             }
         });
@@ -263,7 +268,7 @@ impl Community {
         for id in unsent_views {
             let Some(video) = self.catalogue.video(id)? else { continue };
             let count = self.tally(id)?.viewed_on(&me);
-            for group in self.places(&video, Some(Talk::Views)).await.unwrap_or_default() {
+            for group in self.places(&video, Some(Feature::Views)).await.unwrap_or_default() {
                 told.entry(group).or_default().push((id.clone(), count));
             }
         }
@@ -276,15 +281,17 @@ impl Community {
     }
 }
 
-fn check(what: &What) -> Result<(), CommunityError> {
+fn check(what: &PostContent) -> Result<(), CommunityError> {
     let (text, most, said) = match what {
-        What::Comment { text, .. } => (text, limits::COMMENT_BYTES, "A comment must have 1 to 4,096 bytes."),
-        What::Danmaku { text, .. } => {
+        PostContent::Comment { text, .. } => {
+            (text, limits::COMMENT_BYTES, "A comment must have 1 to 4,096 bytes.")
+        }
+        PostContent::Danmaku { text, .. } => {
             (text, limits::DANMAKU_BYTES, "A danmaku comment must have 1 to 256 bytes on one line.")
         }
-        What::Vote(_) | What::Erase { .. } => return Ok(()),
+        PostContent::Vote(_) | PostContent::Erase { .. } => return Ok(()),
     };
-    let line = matches!(what, What::Danmaku { .. });
+    let line = matches!(what, PostContent::Danmaku { .. });
     let odd = text.chars().any(|letter| letter.is_control() && (line || letter != '\n'));
     if text.trim().is_empty() || text.len() > most || odd { Err(CommunityError::Text(said)) } else { Ok(()) }
 }

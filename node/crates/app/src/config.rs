@@ -40,7 +40,7 @@ const KEEP_FREE_MB: u64 = 1_000;
 /// Minimum bandwidth limit in kB/s.
 const SLOWEST_KB_S: u64 = 50;
 /// Maximum default for `encoders`: each one takes some hundred MB of memory.
-const MOST_ENCODERS: usize = 8;
+const MAX_DEFAULT_ENCODERS: usize = 8;
 
 /// Proxy protocols that yt-dlp supports.
 const PROXIES: [&str; 6] = ["http", "https", "socks4", "socks4a", "socks5", "socks5h"];
@@ -215,7 +215,7 @@ pub struct Config {
     /// Blob folders of other nodes to read from.
     pub shared_blobs: Vec<PathBuf>,
     /// Settings that can change while the node runs.
-    pub tuned: LiveSettings,
+    pub settings: LiveSettings,
     /// Whether to update yt-dlp automatically.
     pub updates: bool,
     /// Whether to check archived videos for changes on the original site.
@@ -344,7 +344,7 @@ impl Config {
             sites,
             cookies_dir: Some(absolute(data_dir).join("cookies")),
         };
-        let tuned = LiveSettings::new(SettingValues {
+        let settings = LiveSettings::new(SettingValues {
             keep_free: given.keep_free_mb.unwrap_or(KEEP_FREE_MB).saturating_mul(1_000_000),
             most: given.mirror_gb.map(bytes),
             up: rate(given.up_kb_s),
@@ -355,7 +355,7 @@ impl Config {
             publish: given.publish.unwrap_or_default(),
             source: Arc::new(source),
         });
-        let space = Disk::new(absolute(data_dir), tuned.clone());
+        let space = Disk::new(absolute(data_dir), settings.clone());
         space.set_limit(given.total_gb.filter(|gb| *gb > 0.0).map(bytes));
         let patience =
             given.repair_after_min.map_or(limits::REPAIR_AFTER_MS, |min| min.saturating_mul(60_000));
@@ -372,11 +372,11 @@ impl Config {
             share,
             bucket,
             shared_blobs: given.shared_blobs.iter().map(|dir| absolute(dir)).collect(),
-            tuned,
+            settings,
             updates: !given.no_updates,
             looks: !given.no_looks,
             av1: given.av1,
-            encoders: given.encoders.unwrap_or_else(usual_encoders),
+            encoders: given.encoders.unwrap_or_else(default_encoders),
             hardware: given.hardware.unwrap_or_default(),
             tools_dir: absolute(&given.tools_dir.unwrap_or_else(|| data_dir.join("tools"))),
             adopt: given.adopt.unwrap_or_default(),
@@ -395,10 +395,10 @@ impl Config {
     /// # Errors
     /// If the file has an error. No setting changes in that case.
     pub fn reload(&self) -> Result<(), ConfigError> {
-        self.tuned.follow(|| {
+        self.settings.follow(|| {
             let new = Self::load(&self.data_dir, self.given.clone())?;
             self.space.set_limit(new.space.limit());
-            Ok(new.tuned.now())
+            Ok(new.settings.now())
         })
     }
 
@@ -428,8 +428,8 @@ pub fn options(data_dir: &Path, given: RunOptions) -> Result<RunOptions, ConfigE
 }
 
 /// One job per core, with one core left for the web interface.
-fn usual_encoders() -> usize {
-    std::thread::available_parallelism().map_or(1, |cores| (cores.get() - 1).clamp(1, MOST_ENCODERS))
+fn default_encoders() -> usize {
+    std::thread::available_parallelism().map_or(1, |cores| (cores.get() - 1).clamp(1, MAX_DEFAULT_ENCODERS))
 }
 
 fn machine_name() -> String {

@@ -29,7 +29,7 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_replication::{
-    backup::{DEPOSIT, DEPOSIT_KEY},
+    backup::{PEER_BACKUP, PEER_BACKUP_KEY},
     own_disk,
 };
 use horahora_storage::{
@@ -176,7 +176,7 @@ fn copy_local_data(old: &Store, new: &Store) -> Result<(), StoreError> {
     tracing::warn!("the old database is only partly readable: some accounts, lists or settings are missing");
     // Members may have a complete backup. Without this record the node does not replace it with an incomplete one.
     let mut batch = Batch::default();
-    batch.remove(&DEPOSIT, DEPOSIT_KEY);
+    batch.remove(&PEER_BACKUP, PEER_BACKUP_KEY);
     new.write(batch)
 }
 

@@ -13,7 +13,7 @@ use horahora_ledger::events::{Event, Events};
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{UPLOADS, UploadRow, UploadStand},
+    tables::{UPLOADS, UploadRow, UploadStatus},
 };
 use horahora_system::{clock, disk::Disk, file_system, opaque::Opaque, tasks::Tasks};
 use tokio::io::AsyncWriteExt;
@@ -75,20 +75,20 @@ impl Upload {
     /// Time at which the upload is deleted if nothing happens. None if there was already a decision on it.
     #[must_use]
     pub fn expires(&self) -> Option<Timestamp> {
-        (self.row.stand == UploadStand::Open).then(|| self.row.at.plus_ms(ABANDONED_MS))
+        (self.row.stand == UploadStatus::Open).then(|| self.row.at.plus_ms(ABANDONED_MS))
     }
 
     /// The state as used in the API.
     #[must_use]
     pub fn state(&self) -> &'static str {
         match &self.row.stand {
-            UploadStand::Refused(_) => "refused",
-            UploadStand::Taken(_) => "taken",
-            UploadStand::Failed(_) => "failed",
+            UploadStatus::Refused(_) => "refused",
+            UploadStatus::Taken(_) => "taken",
+            UploadStatus::Failed(_) => "failed",
             _ if !self.is_whole() => "coming",
             _ if self.row.words.is_none() => "untitled",
-            UploadStand::Approved => "reading",
-            UploadStand::Open => "waiting",
+            UploadStatus::Approved => "reading",
+            UploadStatus::Open => "waiting",
         }
     }
 }
@@ -178,7 +178,7 @@ impl Uploads {
             let open: Vec<_> = theirs
                 .iter()
                 // Complete files of trusted users are added to the archive without delay.
-                .filter(|one| one.row.stand == UploadStand::Open)
+                .filter(|one| one.row.stand == UploadStatus::Open)
                 .filter(|one| by.rank < Rank::Trusted || !one.is_whole())
                 .map(|one| one.row.bytes)
                 .collect();
@@ -196,7 +196,7 @@ impl Uploads {
                 bytes,
                 at: clock::now(),
                 words: None,
-                stand: UploadStand::Open,
+                stand: UploadStatus::Open,
             };
             self.put(&id, &row)?;
         }
@@ -295,7 +295,7 @@ impl Uploads {
     ) -> Result<u64, UploadError> {
         let hold = self.0.holds.take_over(id).await.ok_or(UploadError::Busy)?;
         let upload = self.get(id)?;
-        if upload.row.stand != UploadStand::Open {
+        if upload.row.stand != UploadStatus::Open {
             return Err(UploadError::Settled);
         }
         if upload.offset != offset {
@@ -323,7 +323,7 @@ impl Uploads {
             };
             timeout = DATA_TIMEOUT;
             if here + piece.len() as u64 > upload.row.bytes {
-                came = Err(UploadError::Words(format!(
+                came = Err(UploadError::InvalidMetadata(format!(
                     "The upload is larger than the announced {} bytes.",
                     upload.row.bytes
                 )));
@@ -349,8 +349,8 @@ impl Uploads {
         }
         self.touch(id, |row| {
             row.stand = match refused {
-                Some(reason) => UploadStand::Refused(cut(reason, DESCRIPTION)),
-                None => UploadStand::Approved,
+                Some(reason) => UploadStatus::Refused(cut(reason, DESCRIPTION)),
+                None => UploadStatus::Approved,
             };
             Ok(())
         })?;
@@ -402,7 +402,7 @@ impl Uploads {
         let waiting = fs::metadata(self.folder(&id).join(&row.name)).map_or(0, |file| file.len());
         // Only complete uploads are decided on. Their clients may still ask for the offset after the file was moved to the
         // archive.
-        let offset = if row.stand == UploadStand::Open { waiting } else { row.bytes };
+        let offset = if row.stand == UploadStatus::Open { waiting } else { row.bytes };
         Upload { id, row, offset, waiting }
     }
 

@@ -29,7 +29,7 @@ use horahora_protocol::{
 use horahora_storage::{
     blobs::{Blobs, journal},
     db::{Store, StoreError},
-    tables::{BROUGHT, CAPTURES, RENDERED, SEGMENTS, SegmentRow},
+    tables::{CAPTURES, RENDERED, SEGMENTS, SHARED_VIDEOS, SegmentRow},
 };
 use thiserror::Error;
 use tokio::sync::{Mutex, MutexGuard};
@@ -173,7 +173,7 @@ impl GarbageCollector {
     }
 
     async fn keep_unpublished_imports(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
-        for (_, imported) in self.store.scan(&BROUGHT, b"", None, usize::MAX)? {
+        for (_, imported) in self.store.scan(&SHARED_VIDEOS, b"", None, usize::MAX)? {
             candidates.remove(&imported);
             let manifest = self.read_manifest(&imported, false).await?;
             manifest.iter().for_each(|manifest| keep_blobs_of(manifest, candidates));

@@ -27,7 +27,7 @@ use horahora_sources::{Closed, Fetched, Ingest};
 use horahora_storage::{
     blobs::Blobs,
     db::{Store, StoreError},
-    tables::{CaptureRow, Code, Failure, JobKey, JobRow, VideoRow, Words},
+    tables::{CaptureRow, Code, Failure, JobKey, JobRow, UploadMetadata, VideoRow},
 };
 use horahora_system::{disk::Disk, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools};
 
@@ -215,7 +215,7 @@ impl Jobs {
 
     /// Quiet hours, in which no new job starts.
     #[must_use]
-    pub fn rest(&self) -> &QuietHours {
+    pub fn quiet_hours(&self) -> &QuietHours {
         &self.0.deps.quiet_hours
     }
 
@@ -311,7 +311,7 @@ impl Jobs {
 
     /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being
     /// encoded.
-    pub fn growing(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
+    pub fn renditions_in_progress(&self, capture: &Cid) -> Result<Vec<Rendition>, StoreError> {
         playable_renditions(&self.0.deps.store, capture)
     }
 
@@ -387,7 +387,7 @@ impl Jobs {
     pub async fn describe(
         &self,
         video: &VideoId,
-        words: &Words,
+        words: &UploadMetadata,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         self.0.details.describe(video, words, thumbnail).await

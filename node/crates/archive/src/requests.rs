@@ -23,7 +23,7 @@ use horahora_protocol::{
     codec,
     entry::{Body, Request},
     group::GroupId,
-    request::{Options, RequestChange, Stand},
+    request::{Options, RequestChange, RequestStatus},
 };
 use horahora_sources::{Ingest, LinkInfo, SourceError, check_link};
 use horahora_storage::{
@@ -81,7 +81,7 @@ const PAGE: usize = 1_000;
 
 /// Whether new videos of a request's source are archived automatically.
 fn archives_new(row: &RequestRow) -> bool {
-    row.stand == Stand::Active && options_of(row).follow
+    row.stand == RequestStatus::Active && options_of(row).follow
 }
 
 /// The reason why a request was not accepted.
@@ -169,8 +169,8 @@ impl Requests {
         let (id, row) = self.find_or_create(text, group, options).await?;
         let before = options_of(&row);
         let options = edit_options(before.clone())?;
-        if row.stand == Stand::Paused || options != before {
-            self.change(&id, Some(Stand::Active), Some(options)).await?;
+        if row.stand == RequestStatus::Paused || options != before {
+            self.change(&id, Some(RequestStatus::Active), Some(options)).await?;
         }
         Ok(id)
     }
@@ -256,7 +256,7 @@ impl Requests {
     }
 
     fn retry_or_relist(&self, key: &[u8], row: RequestRow) -> Result<(), StoreError> {
-        if row.stand == Stand::Paused {
+        if row.stand == RequestStatus::Paused {
             return Ok(());
         }
         let view = self.views.view(&row)?;
@@ -319,7 +319,7 @@ impl Requests {
     ) -> Result<(Vec<RequestView>, Option<Vec<u8>>), StoreError> {
         let rows = self.store.scan(&REQUESTS, b"", after, limit)?;
         let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| key.clone())).flatten();
-        let wanted = rows.iter().filter(|(_, row)| row.stand != Stand::Removed);
+        let wanted = rows.iter().filter(|(_, row)| row.stand != RequestStatus::Removed);
         let views = wanted.map(|(_, row)| self.views.view(row)).collect::<Result<_, _>>()?;
         Ok((views, next))
     }
@@ -331,7 +331,7 @@ impl Requests {
     pub async fn change(
         &self,
         id: &Cid,
-        stand: Option<Stand>,
+        stand: Option<RequestStatus>,
         options: Option<Options>,
     ) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
@@ -392,8 +392,8 @@ impl Requests {
         Audience::remember(&id, placement, &mut choice);
         self.store.write(choice)?;
         // The request was paused or removed, and is wanted again.
-        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != Stand::Active) {
-            self.change(&id, Some(Stand::Active), None).await?;
+        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
+            self.change(&id, Some(RequestStatus::Active), None).await?;
         }
         let _one = self.submitting.lock().await;
         if let Some((key, row)) = find(&self.store, &id)? {

@@ -7,7 +7,7 @@ use horahora_ledger::{
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
 };
-use horahora_protocol::{Cid, VideoId, group::GroupId, request::Stand};
+use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{REQUESTS, RequestRow, State, VIDEOS, VideoRow},
@@ -229,7 +229,11 @@ impl Sharing {
         let mut requests = Vec::new();
         for row in self.own_requests(&[home, local])? {
             let is_private = is_public && has_secret(&row.url);
-            if row.stand != Stand::Removed && !is_local(&row.url) && !is_private && self.is_open(&row)? {
+            if row.stand != RequestStatus::Removed
+                && !is_local(&row.url)
+                && !is_private
+                && self.is_open(&row)?
+            {
                 requests.push(row);
             }
         }
@@ -271,12 +275,12 @@ impl Sharing {
             }
             submitted => submitted?,
         };
-        if old.stand == Stand::Paused {
-            self.requests.change(&new, Some(Stand::Paused), None).await?;
+        if old.stand == RequestStatus::Paused {
+            self.requests.change(&new, Some(RequestStatus::Paused), None).await?;
         }
         // A request with a secret link stays on this node. Only its videos go to the group.
         if new != old.id {
-            self.requests.change(&old.id, Some(Stand::Removed), None).await?;
+            self.requests.change(&old.id, Some(RequestStatus::Removed), None).await?;
         }
         Ok(())
     }

@@ -293,7 +293,7 @@ impl From<UploadError> for ApiError {
             UploadError::Offset(_) => (StatusCode::CONFLICT, "wrong-offset"),
             UploadError::Busy => (StatusCode::LOCKED, "upload-busy"),
             UploadError::Cut(_) => (StatusCode::CONFLICT, "upload-cut"),
-            UploadError::Words(_) => (StatusCode::BAD_REQUEST, "bad-words"),
+            UploadError::InvalidMetadata(_) => (StatusCode::BAD_REQUEST, "bad-words"),
             UploadError::Picture => (StatusCode::BAD_REQUEST, "bad-picture"),
             UploadError::Settled => (StatusCode::CONFLICT, "upload-settled"),
             UploadError::Io(ref error) if is_full(error) => (StatusCode::INSUFFICIENT_STORAGE, "disk-full"),

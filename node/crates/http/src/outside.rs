@@ -19,7 +19,7 @@ pub mod links;
 /// Number of characters of the node's ID in the name of its session cookie.
 const ID_CHARS: usize = 8;
 /// Maximum length of the path.
-const MOST_CHARS: usize = 200;
+const MAX_CHARS: usize = 200;
 
 /// Translates between browsers and this node. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -137,7 +137,7 @@ fn read_base(sent: &str) -> Option<String> {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "/-_.~%".contains(letter);
     let fine = base.is_empty()
         || (base.starts_with('/')
-            && base.len() <= MOST_CHARS
+            && base.len() <= MAX_CHARS
             && base.chars().all(plain)
             && base[1..].split('/').all(|part| !["", ".", ".."].contains(&part)));
     fine.then(|| base.to_owned())

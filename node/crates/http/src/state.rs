@@ -18,7 +18,7 @@ use horahora_ledger::{
 use horahora_net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::NodeKey;
 use horahora_replication::{
-    audit::Audits, handover::Handovers, mirror::Mirror, peer_backup::Deposits, scrub::Scrub,
+    audit::StorageChecks, handover::Handovers, mirror::Mirror, peer_backup::PeerBackups, scrub::Scrub,
     statistics::History,
 };
 use horahora_search::Search;
@@ -175,7 +175,7 @@ pub struct NodeParts {
     /// Comments, danmaku and votes.
     pub community: Community,
     /// Captures that are still being made.
-    pub growing: CapturesInProgress,
+    pub in_progress: CapturesInProgress,
     /// Downloads of blobs from other nodes.
     pub fetch: Fetch,
     /// Announcements in the distributed hash table.
@@ -209,7 +209,7 @@ pub struct NodeParts {
     /// Adds archived videos to groups, and withdraws them.
     pub sharing: Sharing,
     /// Storage checks of other nodes.
-    pub audits: Audits,
+    pub audits: StorageChecks,
     /// Check and repair of all stored data.
     pub scrub: Scrub,
     /// Files that users upload.
@@ -225,9 +225,9 @@ pub struct NodeParts {
     /// Notifications to the node's admin.
     pub notify: Notify,
     /// Pauses and quiet hours.
-    pub rest: QuietHours,
+    pub quiet_hours: QuietHours,
     /// Backups of this node on other members.
-    pub deposits: Deposits,
+    pub peer_backups: PeerBackups,
     /// Cached rows of the home page.
     pub popular: Popular,
     /// Latest log lines.

@@ -14,7 +14,7 @@ use crate::item::server_id;
 const PORT: u16 = 7359;
 const QUESTION: &str = "who is jellyfinserver?";
 /// Maximum size of a question in bytes.
-const LONGEST: usize = 256;
+const MAX_REQUEST_BYTES: usize = 256;
 /// Pause after a failure.
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -33,7 +33,7 @@ pub fn answer_apps(state: &AppState, listener: &TcpListener) {
                 return;
             }
         };
-        let mut question = [0; LONGEST];
+        let mut question = [0; MAX_REQUEST_BYTES];
         loop {
             let answered = async {
                 let (length, from) = socket.recv_from(&mut question).await?;

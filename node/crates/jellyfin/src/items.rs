@@ -29,7 +29,7 @@ use crate::{
 
 /// Default and maximum number of items in a row of the home screen.
 const ROW: usize = 20;
-const LONGEST_ROW: usize = 100;
+const MAX_ROW: usize = 100;
 
 type Items = Result<Json<Answer<Item>>, ApiError>;
 
@@ -86,7 +86,7 @@ async fn items(request: ListRequest) -> Result<Response, ApiError> {
 
 /// The page for a row of the home screen.
 fn row(params: &Params) -> Page {
-    Page { skip: 0, limit: params.number("limit").unwrap_or(ROW).min(LONGEST_ROW) }
+    Page { skip: 0, limit: params.number("limit").unwrap_or(ROW).min(MAX_ROW) }
 }
 
 /// `GET /Items/Latest`: the latest videos in the archive, as a plain list.

@@ -182,8 +182,8 @@ impl Selector<'_> {
         let mut search = self.filter(query)?;
         let keeps_order = query.sort.is_none() || query.by_watched;
         // In a list of two parts, an inexact count would move the pages of the second.
-        let is_whole_list = !query.by_watched || query.marks != Marks::default();
-        if keeps_order && is_whole_list && is_plain(&search) {
+        let is_complete_list = !query.by_watched || query.marks != Marks::default();
+        if keeps_order && is_complete_list && is_plain(&search) {
             // Videos after the page are only counted, because the home screen needs few of them and must be fast.
             let (mut playable, mut unchecked) = (Vec::new(), videos.into_iter());
             while playable.len() < query.page.skip.saturating_add(query.page.limit) {

@@ -11,7 +11,7 @@ use horahora_system::text::fold;
 use crate::found::View;
 
 /// Maximum length of a search text in characters.
-const LONGEST_TERM: usize = 256;
+const MAX_TERM_CHARS: usize = 256;
 
 /// Kinds of items, as in `IncludeItemTypes`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,7 +87,7 @@ impl ItemQuery {
         let sorts = params.list("sortBy");
         let starts = params.text("nameStartsWith").map(sort_name);
         let limit = params.number::<usize>("limit").unwrap_or(usize::MAX);
-        let term = params.text("searchTerm").map(|term| term.chars().take(LONGEST_TERM).collect());
+        let term = params.text("searchTerm").map(|term| term.chars().take(MAX_TERM_CHARS).collect());
         Self {
             ids: params.ids("ids"),
             parent: params.id("parentId"),

@@ -4,14 +4,14 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp, Verified, VideoId,
     entry::{Body, Capture, Entry, Listing, Origin},
     group::{GroupId, Role},
-    growing::Growing,
-    request::Stand,
+    growing::CaptureProgress,
+    request::RequestStatus,
 };
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
-        PROFILES, State, TOLD, VIDEOS, VideoRow, told_key,
+        PROFILES, SUMMARIES, State, VIDEOS, VideoRow, summary_key,
     },
 };
 use horahora_system::clock;
@@ -82,7 +82,7 @@ impl Catalogue {
             Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
                 let admin = view.group.role(&entry.node) == Some(Role::Admin);
                 let source = comments::Source { group: entry.group, node: entry.node, admin };
-                for video in comments::apply_said(&self.store, source, body, tx)? {
+                for video in comments::apply_post(&self.store, source, body, tx)? {
                     self.events.emit(Event::Posts(Some(video)));
                 }
             }
@@ -158,7 +158,7 @@ impl Catalogue {
         }
         let now = clock::now();
         row.title = listing.title.clone().or(row.title);
-        if row.stand == Stand::Removed {
+        if row.stand == RequestStatus::Removed {
             return Ok(true);
         }
         let before = row.count;
@@ -274,7 +274,7 @@ impl Catalogue {
     }
 
     /// Shows a video that another node is capturing, unless something better is known.
-    pub fn show_in_progress(&self, record: &Growing) -> Result<(), StoreError> {
+    pub fn show_in_progress(&self, record: &CaptureProgress) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         let known: Option<VideoRow> = self.store.get(&VIDEOS, record.video.as_str().as_bytes())?;
         if known.as_ref().is_some_and(|video| video.manifest.is_some())
@@ -332,7 +332,7 @@ impl Catalogue {
             tx.put(&CAPTURES, &key, &row);
             return self.update_shown(&row.video, tx);
         }
-        tx.remove(&TOLD, &told_key(&body.capture, &body.manifest));
+        tx.remove(&SUMMARIES, &summary_key(&body.capture, &body.manifest));
         row.revisions.retain(|revision| *revision != body.manifest);
         if row.revisions.is_empty() {
             row.groups.retain(|known| known != group);
@@ -366,7 +366,7 @@ impl Catalogue {
         renditions::close_all(self, key, row, tx)?;
         for revision in revisions {
             tx.remove(&MANIFESTS, &revision.to_bytes());
-            tx.remove(&TOLD, &[key, &revision.to_bytes()].concat());
+            tx.remove(&SUMMARIES, &[key, &revision.to_bytes()].concat());
         }
         let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, row.video.as_str().as_bytes())?;
         let Some(mut video) = known else { return Ok(()) };

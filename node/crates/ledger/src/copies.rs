@@ -37,9 +37,9 @@ use tokio::sync::watch;
 mod audits;
 mod held;
 
-pub use held::ToldShelf;
+pub use held::SentShelf;
 
-use held::HeldCaptures;
+use held::StoredCaptures;
 
 /// Reported copies of all nodes, under `group ‖ node`.
 pub const COPIES: Table<CopiesRow> = Table::named("copies");
@@ -81,7 +81,7 @@ impl CopiesRow {
 struct NodeCopies {
     /// The other fields of the report. The list of shelves is empty here.
     row: CopiesRow,
-    held: HeldCaptures,
+    held: StoredCaptures,
     /// Captures that the node published after its latest report, each with the time of its entry.
     published: BTreeMap<u64, Timestamp>,
 }
@@ -122,7 +122,7 @@ pub struct Copies {
     store: Store,
     me: NodeId,
     all: Arc<RwLock<All>>,
-    audits: Arc<Mutex<audits::Audits>>,
+    audits: Arc<Mutex<audits::StorageChecks>>,
     /// Change counters: one for this node's own copies, one for those of other nodes.
     own: watch::Sender<u64>,
     others: watch::Sender<u64>,
@@ -134,7 +134,7 @@ impl Copies {
         let mut all = All::new();
         for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
             let Some((group, node)) = copies_of(&key) else { continue };
-            let held = HeldCaptures::from_stored(&std::mem::take(&mut row.shelves));
+            let held = StoredCaptures::from_stored(&std::mem::take(&mut row.shelves));
             all.entry(group).or_default().insert(node, NodeCopies { row, held, ..NodeCopies::default() });
         }
         Ok(Self {
@@ -293,7 +293,7 @@ impl Copies {
         group: &GroupId,
         status: OwnStatus,
         known: &[u8],
-    ) -> (Vec<u8>, Vec<ToldShelf>) {
+    ) -> (Vec<u8>, Vec<SentShelf>) {
         let all = self.all.read();
         let own = all.get(group).and_then(|nodes| nodes.get(&self.me)).map(|own| own.held.clone());
         drop(all);
@@ -316,7 +316,7 @@ impl Copies {
     }
 
     /// Stores the report of another node.
-    pub fn apply(&self, said: &Holdings, shelves: &[ToldShelf]) -> Result<CopiesUpdate, StoreError> {
+    pub fn apply(&self, said: &Holdings, shelves: &[SentShelf]) -> Result<CopiesUpdate, StoreError> {
         let mut all = self.all.write();
         let nodes = all.entry(said.group).or_default();
         let others = nodes.iter().filter(|(node, _)| **node != said.node);

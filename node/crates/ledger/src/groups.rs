@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use horahora_protocol::{
     Cid, NodeId, NodeKey, Timestamp, Verified,
     approval::Rules,
-    community::Talk,
+    community::Feature,
     entry::{Body, Entry},
     feed::FeedId,
     group::{Change, Fact, Facts, Fork, Forks, Genesis, Group, GroupChange, GroupId, Place, Role, fold},
@@ -247,13 +247,13 @@ impl Groups {
 
     /// Whether any of these groups allows this type of interaction with its videos. Without groups it is allowed.
     #[must_use]
-    pub fn let_talk(&self, groups: &[GroupId], talk: Talk) -> bool {
+    pub fn let_talk(&self, groups: &[GroupId], talk: Feature) -> bool {
         groups.is_empty() || groups.iter().any(|group| self.lets_talk(group, talk))
     }
 
     /// Whether a group allows this type of interaction with its videos.
     #[must_use]
-    pub fn lets_talk(&self, group: &GroupId, talk: Talk) -> bool {
+    pub fn lets_talk(&self, group: &GroupId, talk: Feature) -> bool {
         self.get(group).is_none_or(|view| !view.group.rules.off.contains(&talk))
     }
 

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use horahora_protocol::{
     Cid, NodeId, NodeKey, Timestamp, Verified, VideoId,
     group::GroupId,
-    growing::{Growing as Record, Grown},
+    growing::{CaptureProgress, Grown},
     limits,
     manifest::{Manifest, Rendition, Segment},
     summary::Summary,
@@ -24,7 +24,7 @@ const OFFLINE_MS: u64 = 45_000;
 /// Interval at which a node repeats its record without progress.
 const BEAT_MS: u64 = 10_000;
 /// Maximum number of records in one answer.
-const ANSWER: usize = 32;
+const MAX_RESPONSE_RECORDS: usize = 32;
 
 /// Handle to the unfinished captures. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -180,7 +180,7 @@ impl CapturesInProgress {
     }
 
     /// Processes a record of another node.
-    pub fn apply(&self, record: &Verified<Record>) -> AppliedRecord {
+    pub fn apply(&self, record: &Verified<CaptureProgress>) -> AppliedRecord {
         if record.node == self.key.node_id() {
             return AppliedRecord::Old;
         }
@@ -242,13 +242,14 @@ impl CapturesInProgress {
         let have = if making.run == run { have } else { &none };
         if making.node != self.key.node_id() {
             let all = making.records.iter().filter(|block| {
-                Record::decode(block).is_ok_and(|record| record.rungs.iter().any(|rung| rung.beyond(have)))
+                CaptureProgress::decode(block)
+                    .is_ok_and(|record| record.rungs.iter().any(|rung| rung.beyond(have)))
             });
-            return all.take(ANSWER).cloned().collect();
+            return all.take(MAX_RESPONSE_RECORDS).cloned().collect();
         }
         let mut told: BTreeMap<_, _> = have.iter().map(|(id, n)| (id.clone(), *n as usize)).collect();
         let mut records = Vec::new();
-        for _ in 0..ANSWER {
+        for _ in 0..MAX_RESPONSE_RECORDS {
             let (record, reached) = making.since(*capture, group, &told, clock::now());
             if record.rungs.iter().all(|rung| rung.segments.is_empty()) {
                 break;
@@ -290,12 +291,12 @@ impl CapturesInProgress {
     }
 }
 
-fn is_unknown(captures: &BTreeMap<Cid, UnfinishedCapture>, record: &Record) -> bool {
+fn is_unknown(captures: &BTreeMap<Cid, UnfinishedCapture>, record: &CaptureProgress) -> bool {
     !captures.contains_key(&record.capture)
 }
 
 impl UnfinishedCapture {
-    fn of(record: &Record) -> Self {
+    fn of(record: &CaptureProgress) -> Self {
         Self {
             node: record.node,
             groups: vec![record.group],
@@ -321,7 +322,7 @@ impl UnfinishedCapture {
         group: GroupId,
         told: &BTreeMap<String, usize>,
         now: Timestamp,
-    ) -> (Record, BTreeMap<String, usize>) {
+    ) -> (CaptureProgress, BTreeMap<String, usize>) {
         let mut reached = told.clone();
         let mut room = limits::GROWING_SEGMENTS;
         let mut rungs = Vec::new();
@@ -333,7 +334,7 @@ impl UnfinishedCapture {
             let head = Rendition { segments: Vec::new(), ..rung.clone() };
             rungs.push(Grown { head, from: u32::try_from(from).unwrap_or(u32::MAX), segments });
         }
-        let record = Record {
+        let record = CaptureProgress {
             v: 1,
             node: self.node,
             group,
@@ -349,7 +350,7 @@ impl UnfinishedCapture {
         (record, reached)
     }
 
-    fn take(&mut self, record: &Verified<Record>) -> AppliedRecord {
+    fn take(&mut self, record: &Verified<CaptureProgress>) -> AppliedRecord {
         let mut news = record.at > self.at;
         let kept: usize = self.rungs.values().map(|rung| rung.segments.len()).sum();
         let room = limits::SEGMENTS.saturating_sub(kept);

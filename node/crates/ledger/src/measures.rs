@@ -18,7 +18,7 @@ use horahora_protocol::{
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        CAPTURES, CaptureRow, HIDDEN, HiddenRow, MEASURES, MeasureRow, SaidRow, THRESHOLD, THRESHOLD_KEY,
+        CAPTURES, CaptureRow, HIDDEN, HiddenRow, MEASURES, MeasureRow, PostRow, THRESHOLD, THRESHOLD_KEY,
         TRUST, VIDEOS, VideoRow, measure_key,
     },
 };
@@ -214,7 +214,7 @@ impl EffectiveMeasures {
 
     /// Measure in effect for a comment or danmaku, through its author or their node.
     #[must_use]
-    pub fn of_said(&self, said: &SaidRow) -> Option<EffectiveMeasure> {
+    pub fn of_post(&self, said: &PostRow) -> Option<EffectiveMeasure> {
         self.strongest([Target::Person(said.who), Target::Node(said.home)])
     }
 

@@ -106,7 +106,7 @@ pub async fn encode(
     // A larger pipe needs fewer context switches. It also works if this fails.
     let _ = rustix::pipe::fcntl_setpipe_size(&stdout, PIPE_BYTES);
     let (position, mut positions) = tokio::sync::watch::channel(0.0);
-    let mut growing = Growing { recipe: recipe(tools, &args), job, rendition: None };
+    let mut in_progress = RenditionInProgress { recipe: recipe(tools, &args), job, rendition: None };
     let ((pieces, mut cut), kept) = (mpsc::channel(1), Notify::new());
     let keep = async {
         loop {
@@ -114,7 +114,7 @@ pub async fn encode(
                 piece = cut.recv() => match piece {
                     Some(piece) => {
                         let heavy = is_heavy(&piece);
-                        growing.take(piece, blobs, journal, &mut report).await?;
+                        in_progress.take(piece, blobs, journal, &mut report).await?;
                         if heavy {
                             kept.notify_one();
                         }
@@ -148,9 +148,9 @@ pub async fn encode(
     let (kept, complaints) = running.within(limit, work).await.map_err(broken)?;
     let whole = kept?;
     match running.finish(complaints).await {
-        Ok(()) => growing.finish(whole),
+        Ok(()) => in_progress.finish(whole),
         // Keep what ffmpeg made before it failed.
-        Err(error @ ProcessError::Failed { .. }) => growing.finish(whole).map_err(|_| broken(error)),
+        Err(error @ ProcessError::Failed { .. }) => in_progress.finish(whole).map_err(|_| broken(error)),
         Err(error) => Err(broken(error)),
     }
 }
@@ -187,13 +187,13 @@ fn is_heavy(piece: &Piece) -> bool {
     matches!(piece, Piece::Segment { bytes, .. } if bytes.len() > AHEAD_BYTES)
 }
 
-struct Growing<'a> {
+struct RenditionInProgress<'a> {
     recipe: Recipe,
     job: &'a Job<'a>,
     rendition: Option<Rendition>,
 }
 
-impl Growing<'_> {
+impl RenditionInProgress<'_> {
     async fn take(
         &mut self,
         piece: Piece,

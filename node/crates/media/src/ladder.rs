@@ -14,7 +14,7 @@ const STEPS: [u32; 3] = [720, 480, 240];
 const TALLEST: u32 = 1080;
 /// Longest time between key frames for which a stream is still copied. With more, players would take too long to
 /// change the quality.
-pub(super) const LONGEST_GOP: f64 = 10.0;
+pub(super) const MAX_GOP: f64 = 10.0;
 /// Highest frame rate that is kept. Faster sources are reduced to [`SLOWER`].
 const FASTEST: f64 = 120.0;
 pub(super) const SLOWER: u32 = 60;
@@ -273,7 +273,7 @@ fn copies_video(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
         && !video.interlaced
         && (-LATE..1.0).contains(&first)
         && video.start.abs() < LATE
-        && timing.longest_gop(duration) <= LONGEST_GOP
+        && timing.longest_gop(duration) <= MAX_GOP
 }
 
 /// Whether browsers play the audio in sync without re-encoding.

@@ -16,7 +16,7 @@ const PICTURES: &str = "jpeg_pipe,png_pipe,webp_pipe,gif,gif_pipe,bmp_pipe,image
 const TIMEOUT: Duration = Duration::from_secs(120);
 const BYTES: usize = 4 << 20;
 /// Smaller thumbnails are placeholders of the site.
-const LEAST_BYTES: usize = 1000;
+const MIN_BYTES: usize = 1000;
 
 /// A frame of the video to use as the poster.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,7 +34,7 @@ pub struct Frame {
 pub async fn poster(tools: &Toolset, thumbnail: Option<&Path>, video: Option<Frame>) -> Option<Vec<u8>> {
     if let Some(file) = thumbnail
         && let Some(jpeg) =
-            jpeg(tools, PICTURES, file, None, FIT).await.filter(|jpeg| jpeg.len() >= LEAST_BYTES)
+            jpeg(tools, PICTURES, file, None, FIT).await.filter(|jpeg| jpeg.len() >= MIN_BYTES)
     {
         return Some(jpeg);
     }
@@ -43,7 +43,7 @@ pub async fn poster(tools: &Toolset, thumbnail: Option<&Path>, video: Option<Fra
     // A frame that compresses to less than this shows nothing either, for example because it is black.
     if at.is_some()
         && let Some(jpeg) =
-            jpeg(tools, CONTAINERS, &file, at, &fit).await.filter(|jpeg| jpeg.len() >= LEAST_BYTES)
+            jpeg(tools, CONTAINERS, &file, at, &fit).await.filter(|jpeg| jpeg.len() >= MIN_BYTES)
     {
         return Some(jpeg);
     }

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 /// Number of answers that are remembered.
 const ANSWERS: NonZeroUsize = NonZeroUsize::new(64).expect("it is not 0");
 /// Maximum size of such an answer. Longer ones list the frames of long videos.
-const ANSWER_BYTES: usize = 64 << 10;
+const MAX_OUTPUT_BYTES: usize = 64 << 10;
 
 static LATEST: LazyLock<Mutex<LruCache<Question, Arc<[u8]>>>> =
     LazyLock::new(|| Mutex::new(LruCache::new(ANSWERS)));
@@ -53,7 +53,7 @@ pub(super) async fn remembered<E>(
         return Ok(answer);
     }
     let answer: Arc<[u8]> = ask.await?.into();
-    if let Some(question) = question.filter(|_| answer.len() <= ANSWER_BYTES) {
+    if let Some(question) = question.filter(|_| answer.len() <= MAX_OUTPUT_BYTES) {
         LATEST.lock().put(question, Arc::clone(&answer));
     }
     Ok(answer)

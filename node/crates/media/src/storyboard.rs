@@ -16,10 +16,10 @@ pub const SIDE: u32 = 5;
 const LONGER: f64 = 160.0;
 /// Usual number of images per video. Short and long videos have fewer or more, because the time between images is
 /// limited.
-const USUAL: u64 = 120;
+const DEFAULT_TILES: u64 = 120;
 const CLOSEST_MS: u64 = 1_000;
 const FARTHEST_MS: u64 = 10_000;
-const MOST: u64 = 1_000;
+const MAX_TILES: u64 = 1_000;
 const SHEET_BYTES: usize = 1 << 20;
 /// Time limit as a multiple of the video's duration.
 const SLOWEST: f64 = 4.0;
@@ -43,7 +43,7 @@ impl Layout {
     #[must_use]
     pub fn of(video: &VideoStream, duration: f64) -> Self {
         let ms = (duration * 1000.0) as u64;
-        let every_ms = (ms / USUAL).clamp(CLOSEST_MS, FARTHEST_MS).max(ms / MOST);
+        let every_ms = (ms / DEFAULT_TILES).clamp(CLOSEST_MS, FARTHEST_MS).max(ms / MAX_TILES);
         let (width, height) = (f64::from(video.width), f64::from(video.height));
         let scale = LONGER / width.max(height);
         let even = |length: f64| ((length * scale / 2.0).round() as u32).max(1) * 2;

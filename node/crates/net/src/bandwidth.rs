@@ -13,11 +13,11 @@ use horahora_system::{clock, settings::LiveSettings};
 use serde::{Deserialize, Serialize};
 use tokio::{sync::watch, time::timeout};
 
-/// Last manual pause or resumption, under [`REST_KEY`].
-pub const REST: Table<Override> = Table::named("meta");
+/// Last manual pause or resumption, under [`OVERRIDE_KEY`].
+pub const OVERRIDE: Table<Override> = Table::named("meta");
 
-/// Key of the only row of [`REST`].
-pub const REST_KEY: &[u8] = b"rest";
+/// Key of the only row of [`OVERRIDE`].
+pub const OVERRIDE_KEY: &[u8] = b"rest";
 
 /// Maximum time between checks of the system clock, which may be changed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -38,9 +38,9 @@ pub struct Override {
 #[derive(Debug, Clone)]
 pub struct QuietHours {
     store: Store,
-    tuned: LiveSettings,
+    settings: LiveSettings,
     meter: DataUsage,
-    said: Arc<watch::Sender<Option<Override>>>,
+    manual: Arc<watch::Sender<Option<Override>>>,
 }
 
 /// Pause in effect.
@@ -66,9 +66,9 @@ pub enum Why {
 
 impl QuietHours {
     /// Creates the pauses from the settings, the data usage and the stored override.
-    pub fn open(store: Store, tuned: LiveSettings, meter: DataUsage) -> Result<Self, StoreError> {
-        let said = store.get(&REST, REST_KEY)?;
-        Ok(Self { store, tuned, meter, said: Arc::new(watch::Sender::new(said)) })
+    pub fn open(store: Store, settings: LiveSettings, meter: DataUsage) -> Result<Self, StoreError> {
+        let manual = store.get(&OVERRIDE, OVERRIDE_KEY)?;
+        Ok(Self { store, settings, meter, manual: Arc::new(watch::Sender::new(manual)) })
     }
 
     /// Counter of the data used.
@@ -80,7 +80,7 @@ impl QuietHours {
     /// Data used this month and the monthly limit in bytes. `None` if there is no limit.
     #[must_use]
     pub fn month(&self) -> Option<(u64, u64)> {
-        Some((self.meter.used(clock::now()).0, self.tuned.now().month?))
+        Some((self.meter.used(clock::now()).0, self.settings.now().month?))
     }
 
     /// The current pause, if any.
@@ -90,8 +90,12 @@ impl QuietHours {
     }
 
     fn at(&self, now: Timestamp) -> Option<QuietPeriod> {
-        let pause =
-            self.said.borrow().as_ref().filter(|said| said.rests && said.counts(now)).map(|said| said.until);
+        let pause = self
+            .manual
+            .borrow()
+            .as_ref()
+            .filter(|manual| manual.rests && manual.counts(now))
+            .map(|manual| manual.until);
         match pause {
             Some(until) => Some(QuietPeriod { until, why: Why::Said }),
             None => self.automatic(now).next(),
@@ -107,14 +111,19 @@ impl QuietHours {
 
     /// Automatic pauses, without those that a user has overridden.
     fn automatic(&self, now: Timestamp) -> impl Iterator<Item = QuietPeriod> + use<> {
-        let over = self.said.borrow().as_ref().filter(|said| said.counts(now)).map(|said| said.over.clone());
+        let over = self
+            .manual
+            .borrow()
+            .as_ref()
+            .filter(|manual| manual.counts(now))
+            .map(|manual| manual.over.clone());
         let over = over.unwrap_or_default();
         self.set(now).into_iter().flatten().filter(move |resting| !over.contains(&resting.why))
     }
 
     /// Automatic pauses according to the settings.
     fn set(&self, now: Timestamp) -> [Option<QuietPeriod>; 2] {
-        let tuning = self.tuned.now();
+        let tuning = self.settings.now();
         let month = tuning.month.and_then(|most| {
             let (used, ends) = self.meter.used(now);
             (used >= most).then_some(QuietPeriod { until: Some(ends), why: Why::Month })
@@ -139,23 +148,23 @@ impl QuietHours {
         self.say(until.map(|until| Override { rests: false, until: Some(until), over }))
     }
 
-    fn say(&self, said: Option<Override>) -> Result<(), StoreError> {
+    fn say(&self, manual: Option<Override>) -> Result<(), StoreError> {
         let mut batch = Batch::default();
-        match &said {
-            Some(said) => batch.put(&REST, REST_KEY, said),
-            None => batch.remove(&REST, REST_KEY),
+        match &manual {
+            Some(manual) => batch.put(&OVERRIDE, OVERRIDE_KEY, manual),
+            None => batch.remove(&OVERRIDE, OVERRIDE_KEY),
         }
         self.store.write(batch)?;
-        self.said.send_replace(said);
+        self.manual.send_replace(manual);
         Ok(())
     }
 
     /// Waits until the node is no longer paused.
     pub async fn over(&self) {
-        let (mut said, mut tuned) = (self.said.subscribe(), self.tuned.changes());
+        let (mut manual, mut settings) = (self.manual.subscribe(), self.settings.changes());
         while let Some(resting) = self.now() {
             let news = async {
-                tokio::select! { _ = said.changed() => {}, _ = tuned.changed() => {} }
+                tokio::select! { _ = manual.changed() => {}, _ = settings.changed() => {} }
             };
             let _ = timeout(resting.wait(clock::now()), news).await;
         }
@@ -220,22 +229,22 @@ mod tests {
         // From one hour ago to one hour from now.
         let time = |minute: u64| format!("{:02}:{:02}", minute / 60 % 24, minute % 60);
         let hours = Hours::try_from(format!("{}-{}", time(minute + 23 * 60), time(minute + 60))).unwrap();
-        let (tuned, meter) = (LiveSettings::default(), DataUsage::open(store.clone()).unwrap());
-        let open = || QuietHours::open(store.clone(), tuned.clone(), meter.clone()).unwrap();
-        let rest = open();
-        assert_eq!(rest.now(), None);
-        tuned.set(SettingValues { rest_hours: Some(hours), ..SettingValues::default() });
-        let resting = rest.now().unwrap();
+        let (settings, meter) = (LiveSettings::default(), DataUsage::open(store.clone()).unwrap());
+        let open = || QuietHours::open(store.clone(), settings.clone(), meter.clone()).unwrap();
+        let quiet_hours = open();
+        assert_eq!(quiet_hours.now(), None);
+        settings.set(SettingValues { rest_hours: Some(hours), ..SettingValues::default() });
+        let resting = quiet_hours.now().unwrap();
         assert!(resting.why == Why::Hours && resting.until.unwrap().ms_since(now) <= 3_600_000, "{resting}");
-        rest.end().unwrap();
-        assert_eq!(rest.now(), None);
+        quiet_hours.end().unwrap();
+        assert_eq!(quiet_hours.now(), None);
         let later = now.plus_ms(clock::DAY_MS);
-        assert!(rest.at(later).is_some(), "the quiet hours apply again tomorrow");
-        rest.begin(Some(60_000)).unwrap();
-        assert_eq!(rest.now().unwrap().why, Why::Said);
-        rest.begin(None).unwrap();
-        assert_eq!(rest.now(), Some(QuietPeriod { until: None, why: Why::Said }));
-        tuned.set(SettingValues { month: Some(1_000), ..SettingValues::default() });
+        assert!(quiet_hours.at(later).is_some(), "the quiet hours apply again tomorrow");
+        quiet_hours.begin(Some(60_000)).unwrap();
+        assert_eq!(quiet_hours.now().unwrap().why, Why::Said);
+        quiet_hours.begin(None).unwrap();
+        assert_eq!(quiet_hours.now(), Some(QuietPeriod { until: None, why: Why::Said }));
+        settings.set(SettingValues { month: Some(1_000), ..SettingValues::default() });
         let same = open();
         assert!(same.now().is_some(), "the pause is kept after a restart");
         same.end().unwrap();

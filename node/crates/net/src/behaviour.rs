@@ -96,13 +96,13 @@ pub(super) fn build(keypair: identity::Keypair, with_mdns: bool) -> Result<Swarm
         .build())
 }
 
-type Trouble = Box<dyn std::error::Error + Send + Sync>;
+type BoxedError = Box<dyn std::error::Error + Send + Sync>;
 
 fn behaviour(
     keypair: &identity::Keypair,
     relayed: relay::client::Behaviour,
     with_mdns: bool,
-) -> Result<Behaviour, Trouble> {
+) -> Result<Behaviour, BoxedError> {
     let peer_id = keypair.public().to_peer_id();
     let agent = concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned();
     let identify = identify::Config::new(message::IDENTIFY.to_owned(), keypair.public())

@@ -266,7 +266,7 @@ async fn read(
         let answer: Answer = match timeout(READ_TIMEOUT, codec::read(&mut stream)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return blame(waiting, of_io(&error)?),
-            Err(_) if waiting.lock().is_empty() => idle_answer(),
+            Err(_) if waiting.lock().is_empty() => idle_response(),
             Err(_) => return blame(waiting, Offence::Stalled),
         };
         if answer.id == 0 {
@@ -321,7 +321,7 @@ async fn body(
     Ok((hash.finalize(), blob.into()))
 }
 
-fn idle_answer() -> Answer {
+fn idle_response() -> Answer {
     Answer { id: 0, bytes: None }
 }
 

@@ -51,7 +51,7 @@ pub use peer_store::PeerStore;
 
 pub use misbehaviour::{Misbehaviour, Offence};
 pub use serve::{BlobProvider, PendingRemoval};
-pub use sync::deposits::forget as forget_deposits;
+pub use sync::deposits::forget as forget_peer_backups;
 pub use sync::{Deps as SyncDeps, FeedSync, Joining, find_holders, join_group, preview_group};
 pub use traffic::{Flow, Traffic};
 
@@ -198,7 +198,7 @@ impl Net {
         let (news, event_receiver) = mpsc::channel(EVENTS);
         let forks = forks::Forks::start(control.clone(), news.clone(), tasks)?;
         let (tell_place, place) = watch::channel(Place::default());
-        let (tell_peers, peers) = watch::channel(Peers::new());
+        let (announce_peers, peers) = watch::channel(Peers::new());
         let (refusals, traffic, book) =
             (Misbehaviour::default(), Traffic::new(options.limits), PeerStore::new(store.clone()));
         let owner = swarm::SwarmTask::new(
@@ -208,7 +208,7 @@ impl Net {
             inbox,
             news,
             tell_place,
-            tell_peers,
+            announce_peers,
             refusals.clone(),
             book.clone(),
         );

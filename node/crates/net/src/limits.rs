@@ -19,11 +19,11 @@ const SMALL_PIECE: usize = 16 << 10;
 /// Bandwidth limits of this node.
 #[derive(Debug)]
 pub struct Limits {
-    tuned: LiveSettings,
+    settings: LiveSettings,
     up: Gate,
     down: Gate,
     while_paused: DefaultDirectRateLimiter,
-    rest: Option<QuietHours>,
+    quiet_hours: Option<QuietHours>,
 }
 
 impl Default for Limits {
@@ -36,42 +36,48 @@ impl Limits {
     /// Uses the limits from the settings. While the node is paused, data that no user is waiting for is slowed down
     /// further.
     #[must_use]
-    pub fn new(tuned: LiveSettings, rest: Option<QuietHours>) -> Self {
-        Self { tuned, up: Gate::default(), down: Gate::default(), while_paused: limiter(PAUSED_RATE), rest }
+    pub fn new(settings: LiveSettings, quiet_hours: Option<QuietHours>) -> Self {
+        Self {
+            settings,
+            up: Gate::default(),
+            down: Gate::default(),
+            while_paused: limiter(PAUSED_RATE),
+            quiet_hours,
+        }
     }
 
-    fn resting(&self) -> Option<QuietPeriod> {
-        self.rest.as_ref()?.now()
+    fn quiet_period(&self) -> Option<QuietPeriod> {
+        self.quiet_hours.as_ref()?.now()
     }
 
     /// Whether a blob may be sent. When the monthly data limit is reached, only urgent ones are.
     pub(super) fn gives(&self, urgent: bool) -> bool {
-        urgent || !self.rest.as_ref().is_some_and(QuietHours::is_spent)
+        urgent || !self.quiet_hours.as_ref().is_some_and(QuietHours::is_spent)
     }
 
     /// Number of bytes sent at once. Small on a limited connection, so that urgent data does not wait long.
     pub(super) fn piece(&self) -> usize {
-        if self.tuned.now().up.is_some() || self.resting().is_some() { SMALL_PIECE } else { PIECE }
+        if self.settings.now().up.is_some() || self.quiet_period().is_some() { SMALL_PIECE } else { PIECE }
     }
 
     /// Waits until this many bytes may be sent. `urgent` means that a user is waiting for them.
     pub(super) async fn wait_to_send(&self, bytes: usize, urgent: bool) {
-        if !urgent && self.resting().is_some() {
+        if !urgent && self.quiet_period().is_some() {
             pass(&self.while_paused, bytes).await;
         }
-        self.up.pass(self.tuned.now().up, bytes).await;
+        self.up.pass(self.settings.now().up, bytes).await;
         self.count(bytes);
     }
 
     /// Waits until this many bytes may be received.
     pub(super) async fn wait_to_receive(&self, bytes: usize) {
-        self.down.pass(self.tuned.now().down, bytes).await;
+        self.down.pass(self.settings.now().down, bytes).await;
         self.count(bytes);
     }
 
     fn count(&self, bytes: usize) {
-        if let Some(rest) = &self.rest {
-            rest.meter().count(bytes as u64);
+        if let Some(quiet_hours) = &self.quiet_hours {
+            quiet_hours.meter().count(bytes as u64);
         }
     }
 }
@@ -123,21 +129,22 @@ mod tests {
     fn only_urgent_blobs_are_sent_when_the_monthly_limit_is_reached() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
-        let tuned = LiveSettings::new(SettingValues { month: Some(1_000), ..SettingValues::default() });
-        let rest = QuietHours::open(store.clone(), tuned.clone(), DataUsage::open(store).unwrap()).unwrap();
-        let limits = Limits::new(tuned.clone(), Some(rest));
+        let settings = LiveSettings::new(SettingValues { month: Some(1_000), ..SettingValues::default() });
+        let quiet_hours =
+            QuietHours::open(store.clone(), settings.clone(), DataUsage::open(store).unwrap()).unwrap();
+        let limits = Limits::new(settings.clone(), Some(quiet_hours));
         limits.count(999);
         assert!(limits.gives(false));
         limits.count(1);
         assert!(limits.gives(true) && !limits.gives(false));
-        tuned.set(SettingValues { month: Some(2_000), ..SettingValues::default() });
+        settings.set(SettingValues { month: Some(2_000), ..SettingValues::default() });
         assert!(limits.gives(false), "the limit was raised");
     }
 
     #[tokio::test]
     async fn data_over_the_limit_waits() {
-        let tuned = LiveSettings::new(SettingValues { up: Some(1_000_000), ..SettingValues::default() });
-        let (limits, begun) = (Limits::new(tuned, None), clock::steady());
+        let settings = LiveSettings::new(SettingValues { up: Some(1_000_000), ..SettingValues::default() });
+        let (limits, begun) = (Limits::new(settings, None), clock::steady());
         for _ in 0..10 {
             limits.wait_to_send(128 << 10, true).await;
             limits.wait_to_receive(128 << 10).await;

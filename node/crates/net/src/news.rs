@@ -5,7 +5,7 @@ use horahora_protocol::{
     claim::Claim,
     feed::{FeedId, Head},
     group::GroupId,
-    growing::Growing,
+    growing::CaptureProgress,
     message::Gossip,
 };
 use serde_bytes::ByteBuf;
@@ -21,7 +21,7 @@ pub(super) struct News {
     /// Feeds with new entries, each with its last one.
     pub(super) heads: Vec<(FeedId, Head)>,
     /// Records of unfinished captures, each with its signed block.
-    pub(super) growing: Vec<(ByteBuf, Verified<Growing>)>,
+    pub(super) growing: Vec<(ByteBuf, Verified<CaptureProgress>)>,
     pub(super) claims: Vec<Verified<Claim>>,
 }
 
@@ -35,7 +35,7 @@ impl News {
             return Err(Offence::Malformed);
         }
         let growing = gossip.growing.into_iter().map(|block| {
-            let record = Growing::decode(&block).map_err(|error| of_growing(&error))?;
+            let record = CaptureProgress::decode(&block).map_err(|error| of_growing(&error))?;
             if record.group == *group { Ok((block, record)) } else { Err(Offence::Malformed) }
         });
         let growing = growing.collect::<Result<_, _>>()?;

@@ -94,7 +94,7 @@ impl PeerStore {
         change(&mut row);
         let mut batch = Batch::default();
         if known.is_none() {
-            self.make_room(&mut batch);
+            self.free_disk_space(&mut batch);
         }
         batch.put(&PEERS, node.public_key(), &row);
         if let Err(error) = self.0.write(batch) {
@@ -102,7 +102,7 @@ impl PeerStore {
         }
     }
 
-    fn make_room(&self, batch: &mut Batch) {
+    fn free_disk_space(&self, batch: &mut Batch) {
         let mut all = self.all();
         if all.len() >= MAX_NODES {
             all.sort_by_key(|(_, row)| (row.followed, row.seen));

@@ -300,7 +300,7 @@ impl Server {
 pub struct BlobProvider {
     blobs: Blobs,
     catalogue: Catalogue,
-    growing: CapturesInProgress,
+    in_progress: CapturesInProgress,
     /// Contents of the last requested manifests.
     contents: Arc<Mutex<Contents>>,
     /// Blobs that are withheld from a node during a storage check, by the checking node.
@@ -317,11 +317,11 @@ type Contents = VecDeque<(Cid, Arc<BTreeSet<Cid>>)>;
 impl BlobProvider {
     /// Provides the blobs of this store.
     #[must_use]
-    pub fn new(blobs: Blobs, catalogue: Catalogue, growing: CapturesInProgress) -> Self {
+    pub fn new(blobs: Blobs, catalogue: Catalogue, in_progress: CapturesInProgress) -> Self {
         Self {
             blobs,
             catalogue,
-            growing,
+            in_progress,
             contents: Arc::default(),
             kept_back: Arc::default(),
             proving: Arc::default(),
@@ -331,8 +331,8 @@ impl BlobProvider {
 
     /// Whether a node may have a blob as part of a manifest or of an unfinished capture.
     async fn gives(&self, node: &NodeId, cid: Cid, of: Cid) -> bool {
-        if let Some(groups) = self.growing.groups(&of) {
-            return self.catalogue.may_have(&groups, node) && self.growing.has(&of, &cid);
+        if let Some(groups) = self.in_progress.groups(&of) {
+            return self.catalogue.may_have(&groups, node) && self.in_progress.has(&of, &cid);
         }
         // A viewer of an unfinished capture uses its id until the message arrives that it is complete.
         let complete =

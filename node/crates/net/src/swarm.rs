@@ -126,7 +126,7 @@ pub(super) struct SwarmTask {
     inbox: mpsc::Receiver<Command>,
     news: mpsc::Sender<NetEvent>,
     tell_place: watch::Sender<Place>,
-    tell_peers: watch::Sender<Peers>,
+    announce_peers: watch::Sender<Peers>,
     refusals: Misbehaviour,
     book: PeerStore,
 }
@@ -140,7 +140,7 @@ impl SwarmTask {
         inbox: mpsc::Receiver<Command>,
         news: mpsc::Sender<NetEvent>,
         tell_place: watch::Sender<Place>,
-        tell_peers: watch::Sender<Peers>,
+        announce_peers: watch::Sender<Peers>,
         refusals: Misbehaviour,
         book: PeerStore,
     ) -> Self {
@@ -163,7 +163,7 @@ impl SwarmTask {
             inbox,
             news,
             tell_place,
-            tell_peers,
+            announce_peers,
             refusals,
             book,
         }
@@ -206,7 +206,7 @@ impl SwarmTask {
             Command::Providers(key, found) => self.queries.find_providers(&mut self.swarm, &key, found),
             Command::Forget(node) => {
                 self.near.remove(&peer_id(&node));
-                self.tell_peers.send_modify(|peers| {
+                self.announce_peers.send_modify(|peers| {
                     if let Some(peer) = peers.get_mut(&node) {
                         peer.follow = false;
                     }
@@ -214,7 +214,7 @@ impl SwarmTask {
             }
             Command::Dial(node) => {
                 self.redial.remove(&node);
-                self.tell_peers.send_modify(|peers| {
+                self.announce_peers.send_modify(|peers| {
                     if let Some(peer) = peers.get_mut(&node) {
                         peer.follow = true;
                     }
@@ -342,7 +342,7 @@ impl SwarmTask {
             is_compatible: false,
             follow,
         };
-        self.tell_peers.send_if_modified(|peers| {
+        self.announce_peers.send_if_modified(|peers| {
             let news = peers.get(&node).is_none_or(|peer| peer.relayed != line.relayed);
             if news {
                 tracing::info!(%node, address = peer.address, relayed = peer.relayed, "node connected");
@@ -360,12 +360,12 @@ impl SwarmTask {
         if left == 0 {
             tracing::info!(%node, "node disconnected");
             self.remove_relay_offer(&peer_id);
-            self.tell_peers.send_modify(|peers| _ = peers.remove(&node));
+            self.announce_peers.send_modify(|peers| _ = peers.remove(&node));
             self.buckets.remove(&node);
             return;
         }
         let Some(best) = self.lines.best(&peer_id).cloned() else { return };
-        self.tell_peers.send_if_modified(|peers| {
+        self.announce_peers.send_if_modified(|peers| {
             let Some(peer) = peers.get_mut(&node) else { return false };
             let news = peer.relayed != best.relayed;
             peer.on(&best);
@@ -380,7 +380,7 @@ impl SwarmTask {
     fn on_identified(&mut self, peer_id: PeerId, info: &identify::Info) {
         let Some(node) = node_id(&peer_id) else { return };
         let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == message::SYNC);
-        let Some(peer) = self.tell_peers.borrow().get(&node).cloned() else { return };
+        let Some(peer) = self.announce_peers.borrow().get(&node).cloned() else { return };
         let remote: Option<Multiaddr> = peer.address.parse().ok();
         let usable: Vec<Multiaddr> = info
             .listen_addrs
@@ -406,7 +406,7 @@ impl SwarmTask {
             self.book.seen(&node, &texts);
         }
         let first = speaks && !peer.is_compatible;
-        self.tell_peers.send_modify(|peers| {
+        self.announce_peers.send_modify(|peers| {
             if let Some(peer) = peers.get_mut(&node) {
                 peer.is_compatible = speaks;
                 peer.software = info.agent_version.chars().take(64).collect();
@@ -414,7 +414,7 @@ impl SwarmTask {
         });
         if first {
             // Search for more nodes at once. After later ones, the library starts a search within half a second.
-            if self.tell_peers.borrow().values().filter(|peer| peer.is_compatible).count() == 1 {
+            if self.announce_peers.borrow().values().filter(|peer| peer.is_compatible).count() == 1 {
                 let _ = self.swarm.behaviour_mut().kad.bootstrap();
             }
             self.tell(NetEvent::Met(node));

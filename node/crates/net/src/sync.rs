@@ -89,14 +89,14 @@ pub struct Deps {
     /// Catalogue of videos and captures.
     pub catalogue: Catalogue,
     /// Unfinished captures.
-    pub growing: CapturesInProgress,
+    pub in_progress: CapturesInProgress,
     /// Claims of jobs.
     pub claims: Claims,
     pub events: Events,
     /// Disk space that this node provides for copies.
     pub share: StorageQuota,
     /// Quiet hours and other pauses.
-    pub rest: QuietHours,
+    pub quiet_hours: QuietHours,
     /// Background tasks.
     pub tasks: Tasks,
 }
@@ -108,7 +108,7 @@ struct Inner {
     /// Feeds and captures that are being fetched.
     pulling: Mutex<BTreeSet<Vec<u8>>>,
     /// Latest comparison with each node.
-    asked: Mutex<BTreeMap<NodeId, Asked>>,
+    asked: Mutex<BTreeMap<NodeId, Comparison>>,
     /// Number of requests that each node accepts, with the time of the calculation.
     budgets: Mutex<BTreeMap<NodeId, (f64, Timestamp)>>,
     /// Groups in which this node has compared claims with another member since the start.
@@ -197,7 +197,7 @@ impl FeedSync {
             tokio::select! {
                 event = events.recv() => match event {
                     Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { heads::compare_with(&sync, node).await }),
-                    Some(NetEvent::Asked(node, request, channel)) => self.spawn(move |sync| async move {
+                    Some(NetEvent::Comparison(node, request, channel)) => self.spawn(move |sync| async move {
                         let response = answer::answer(&sync, node, request).await;
                         sync.deps().net.send(Command::Answer(channel, response)).await;
                     }),
@@ -243,7 +243,7 @@ impl FeedSync {
 
     fn mark_abandoned_captures(&self) {
         let deps = self.deps();
-        for (capture, video, node) in deps.growing.silent() {
+        for (capture, video, node) in deps.in_progress.silent() {
             let who = deps.catalogue.name(&node).ok().flatten().unwrap_or_else(|| node.to_string());
             if let Err(error) = deps.catalogue.mark_abandoned(&capture, &video, &who) {
                 tracing::error!("could not mark the capture of {video} as abandoned: {error}");
@@ -319,7 +319,7 @@ impl FeedSync {
         });
     }
 
-    fn asked(&self) -> MutexGuard<'_, BTreeMap<NodeId, Asked>> {
+    fn asked(&self) -> MutexGuard<'_, BTreeMap<NodeId, Comparison>> {
         let mut asked = self.0.asked.lock();
         if asked.len() >= PRESENCES {
             asked.clear();
@@ -330,7 +330,7 @@ impl FeedSync {
 
 /// Latest comparison with a node.
 #[derive(Debug, Default)]
-struct Asked {
+struct Comparison {
     at: Timestamp,
     /// Time of the latest request for its copies.
     kept: Timestamp,

@@ -19,8 +19,8 @@ use horahora_http::{
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_ledger::apply;
-use horahora_protocol::{Cid, request::Stand as Goes};
-use horahora_storage::tables::{Code, LeftOut, State as Stand};
+use horahora_protocol::{Cid, request::RequestStatus};
+use horahora_storage::tables::{Code, LeftOut, State as JobState};
 use horahora_web::{ArchivePage, Lede, RequestRow as RequestView, StateView, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
@@ -31,7 +31,7 @@ use crate::{
     group_mark,
     jobs::job_views,
     quiet_hours::rest_lede,
-    request_options::{self, WishForm},
+    request_options::{self, OptionsForm},
     requests::{missing, next_step},
     shared_links::{self, SharedLink},
     sharing::choices,
@@ -78,7 +78,7 @@ pub(crate) struct ArchiveForm {
     #[serde(default)]
     group: String,
     #[serde(flatten)]
-    wish: WishForm,
+    wish: OptionsForm,
 }
 
 /// `POST /archive`: the form for browsers without JavaScript.
@@ -119,7 +119,8 @@ async fn archive_page(
     let waiting = jobs.len() - running;
     // Only admins can do what these requests need.
     let is_admin = state.auth.viewer(headers).is(Rank::Admin);
-    let needs = requests.iter().filter(|request| is_admin && request.state == Stand::NeedsOperator).count();
+    let needs =
+        requests.iter().filter(|request| is_admin && request.state == JobState::NeedsOperator).count();
     let needs = needs as u64;
     let failed: u64 = requests.iter().map(|request| request.counts.failed).sum();
     let (status, word, lead) = match (running, needs) {
@@ -203,14 +204,14 @@ pub(super) fn request_view(
     let next = checks_text(request);
     let wanted = (request.subscribers > 1).then(|| tr("request-wanted-by").with("n", request.subscribers));
     let wanted = wanted.map(String::from).unwrap_or_default();
-    let paused = request.stand == Goes::Paused;
+    let paused = request.stand == RequestStatus::Paused;
     let missing = missing(state, request, viewer, named)?;
     let left_out = request.left_out.as_ref();
     let lacks = missing.count > 0 || left_out.is_some();
     let status = match request.state {
         _ if paused => StateView::of("paused"),
-        Stand::Done if lacks => {
-            StateView { word: tr("state-incomplete").into(), ..StateView::of(Stand::NeedsOperator.name()) }
+        JobState::Done if lacks => {
+            StateView { word: tr("state-incomplete").into(), ..StateView::of(JobState::NeedsOperator.name()) }
         }
         status => StateView::of(status.name()),
     };
@@ -249,8 +250,8 @@ pub(super) fn request_view(
         missing: missing.first,
         missing_count: missing.count,
         retry: !paused
-            && ((request.state.ended() && request.state != Stand::Done)
-                || (request.state == Stand::Waiting && request.code != Some(Code::Approval))
-                || (request.state == Stand::Done && request.counts.failed > 0)),
+            && ((request.state.ended() && request.state != JobState::Done)
+                || (request.state == JobState::Waiting && request.code != Some(Code::Approval))
+                || (request.state == JobState::Done && request.counts.failed > 0)),
     })
 }

@@ -18,9 +18,9 @@ use horahora_http::{
 };
 use horahora_protocol::{
     Cid, NodeId,
-    community::{self, Vote, What},
+    community::{self, PostContent, Vote},
 };
-use horahora_storage::tables::{Gone, SaidRow, VideoRow};
+use horahora_storage::tables::{Gone, PostRow, VideoRow};
 use horahora_web::{Comment, Talk, tr};
 use serde::Deserialize;
 
@@ -59,13 +59,13 @@ pub(crate) async fn form(
                 "down" => Vote::Down,
                 _ => Vote::None,
             };
-            (state.comments.post(&headers, &video, What::Vote(vote)).await.map(|_| ()), String::new())
+            (state.comments.post(&headers, &video, PostContent::Vote(vote)).await.map(|_| ()), String::new())
         }
         "comment" => {
             let reply_to =
                 Some(form.reply_to.as_str()).filter(|to| !to.is_empty()).map(post_id).transpose()?;
             let text = form.text.replace("\r\n", "\n");
-            match state.comments.post(&headers, &video, What::Comment { text, reply_to }).await {
+            match state.comments.post(&headers, &video, PostContent::Comment { text, reply_to }).await {
                 Ok(said) => (Ok(()), format!("#c-{said}")),
                 Err(error) => (Err(error), String::new()),
             }
@@ -103,9 +103,9 @@ pub(super) fn talk(state: &AppState, video: &VideoRow, headers: &HeaderMap) -> R
         more: rows.len() >= MAX_COMMENTS,
         comments: threads(state, &rows, me),
         reach: reach(state, video)?,
-        comments_off: off.contains(&community::Talk::Comments),
-        votes_off: off.contains(&community::Talk::Votes),
-        danmaku_off: off.contains(&community::Talk::Danmaku),
+        comments_off: off.contains(&community::Feature::Comments),
+        votes_off: off.contains(&community::Feature::Votes),
+        danmaku_off: off.contains(&community::Feature::Danmaku),
         moderates: who.rank >= Some(Rank::Moderator),
         up: tally.up,
         down: tally.down,
@@ -136,7 +136,7 @@ fn reach(state: &AppState, video: &VideoRow) -> Result<String, ApiError> {
 
 /// Comments with their replies. A reply to a reply belongs to the thread of the first comment. The newest thread comes first.
 /// Within a thread the oldest reply comes first.
-fn threads(state: &AppState, rows: &[SaidRow], me: Option<NodeId>) -> Vec<Comment> {
+fn threads(state: &AppState, rows: &[PostRow], me: Option<NodeId>) -> Vec<Comment> {
     // Oldest first, so that a comment is known before its replies. A reply to an unknown comment starts a thread.
     let mut roots: BTreeMap<Cid, Cid> = BTreeMap::new();
     let mut threads: BTreeMap<Cid, Vec<Comment>> = BTreeMap::new();
@@ -157,10 +157,10 @@ fn threads(state: &AppState, rows: &[SaidRow], me: Option<NodeId>) -> Vec<Commen
     roots.filter(|root| !root.replies.is_empty() || root.gone.as_ref() != Some(&taken_back)).collect()
 }
 
-fn comment(state: &AppState, row: &SaidRow, me: Option<NodeId>) -> Comment {
+fn comment(state: &AppState, row: &PostRow, me: Option<NodeId>) -> Comment {
     let text = match &row.what {
-        What::Comment { text, .. } | What::Danmaku { text, .. } => text.clone(),
-        What::Vote(_) | What::Erase { .. } => String::new(),
+        PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => text.clone(),
+        PostContent::Vote(_) | PostContent::Erase { .. } => String::new(),
     };
     let (here, gone) = (row.home == state.key.node_id(), state.comments.why_hidden(row));
     Comment {
@@ -180,9 +180,9 @@ fn comment(state: &AppState, row: &SaidRow, me: Option<NodeId>) -> Comment {
     }
 }
 
-fn parent(row: &SaidRow) -> Option<Cid> {
+fn parent(row: &PostRow) -> Option<Cid> {
     match &row.what {
-        What::Comment { reply_to, .. } => *reply_to,
-        What::Danmaku { .. } | What::Vote(_) | What::Erase { .. } => None,
+        PostContent::Comment { reply_to, .. } => *reply_to,
+        PostContent::Danmaku { .. } | PostContent::Vote(_) | PostContent::Erase { .. } => None,
     }
 }

@@ -16,7 +16,7 @@ use horahora_http::{
     services::creators::UploadEstimate,
     state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
-use horahora_protocol::{VideoId, request::Stand};
+use horahora_protocol::{VideoId, request::RequestStatus};
 use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
@@ -206,5 +206,5 @@ pub(super) fn checks_text(request: &RequestView) -> Option<String> {
 
 /// Whether a request archives new videos of its source.
 fn archives_new(request: &RequestView) -> bool {
-    request.options.follow && request.stand == Stand::Active
+    request.options.follow && request.stand == RequestStatus::Active
 }

@@ -11,7 +11,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     manifest::Manifest,
 };
-use horahora_storage::tables::{State as Stand, VideoRow};
+use horahora_storage::tables::{State as JobState, VideoRow};
 use horahora_system::disk::size;
 use horahora_web::{HolderRow, Keep, StateView, tr};
 
@@ -22,8 +22,8 @@ pub(super) async fn holder_rows(
     manifest: Option<&Manifest>,
 ) -> Result<Vec<HolderRow>, ApiError> {
     if let (None, Some(capture)) = (row.manifest, row.capture) {
-        let maker = state.growing.elsewhere(&capture).map(|elsewhere| elsewhere.node);
-        let mine = maker.is_none() && !state.jobs.growing(&capture)?.is_empty();
+        let maker = state.in_progress.elsewhere(&capture).map(|elsewhere| elsewhere.node);
+        let mine = maker.is_none() && !state.jobs.renditions_in_progress(&capture)?.is_empty();
         let name = maker.map(|node| state.names.node(&node)).or_else(|| mine.then(|| state.name.clone()));
         let made = |node| HolderRow {
             node,
@@ -98,7 +98,7 @@ pub(super) fn keep(
         };
         return Ok(Some(Keep::Offered { detail }));
     };
-    if job.state == Stand::Done && held.is_whole() {
+    if job.state == JobState::Done && held.is_whole() {
         return Ok(Some(Keep::Kept { detail: size(held.bytes) }));
     }
     let now = state.events.of(&job.key.text());

@@ -10,7 +10,7 @@ use horahora_http::{
     state::AppState,
 };
 use horahora_net::claims::JobView as Claimed;
-use horahora_storage::tables::{Code, JobKey, JobRow, State as Stand};
+use horahora_storage::tables::{Code, JobKey, JobRow, State as JobState};
 use horahora_web::{JobRow as JobView, StateView, tr};
 
 /// The open jobs, or only those that are running on this node or another member of the group.
@@ -25,14 +25,14 @@ pub(super) async fn job_views(
         let claimed = claims.get(&job.key.text());
         job_view(state, job, claimed)
     });
-    let running = StateView::of(Stand::Running.name());
+    let running = StateView::of(JobState::Running.name());
     Ok(rows.filter(|view| !running_only || view.state == running).collect())
 }
 
 /// The row of a job, with the progress on this node or on the member that is working on it.
 pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>) -> JobView {
     let elsewhere = claimed.and_then(|view| view.claimant).is_some_and(|node| node != state.key.node_id());
-    let claimed = claimed.filter(|_| job.state != Stand::Running);
+    let claimed = claimed.filter(|_| job.state != JobState::Running);
     let now = state.events.of(&job.key.text());
     let tools_missing = state.tools.now().is_none() && !matches!(job.key, JobKey::Keep { .. });
     let said = claimed.and_then(|view| state.job_status.explain(view));
@@ -55,7 +55,7 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
     let what = match &job.key {
         JobKey::List { .. } => tr("job-listing"),
         JobKey::Capture { .. } => tr("job-capture"),
-        JobKey::Rendition { rung, .. } => tr("job-rendition").with("what", rung_words(rung)),
+        JobKey::Rendition { rung, .. } => tr("job-rendition").with("what", rung_label(rung)),
         JobKey::Keep { .. } => tr("job-keep"),
         JobKey::Look { .. } => tr("job-look"),
     };
@@ -68,12 +68,12 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
         doing,
         details: reason_details(job.code, job.reason.as_ref()).filter(|_| !elsewhere && now.is_none()),
         progress: claimed.filter(|_| elsewhere).map(|view| view.progress).or(now.map(|now| now.fraction)),
-        state: StateView::of(if elsewhere { Stand::Running.name() } else { job.state.name() }),
+        state: StateView::of(if elsewhere { JobState::Running.name() } else { job.state.name() }),
     }
 }
 
 /// The result of an encoding job: a resolution, an audio track or preview images.
-pub(super) fn rung_words(rung: &str) -> String {
+pub(super) fn rung_label(rung: &str) -> String {
     match rung.strip_prefix('v') {
         _ if rung == REDO => tr("rung-redo").into(),
         _ if rung == EXTRAS => tr("rung-extras").into(),

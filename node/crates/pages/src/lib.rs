@@ -8,7 +8,7 @@ use horahora_http::{
     state::AppState,
 };
 use horahora_protocol::group::GroupId;
-use horahora_storage::tables::{State as Stand, VideoRow};
+use horahora_storage::tables::{State as JobState, VideoRow};
 use horahora_web::{Card, GroupMark, StateView};
 use serde::Deserialize;
 
@@ -103,9 +103,9 @@ fn card(state: &AppState, video: &VideoRow) -> Card {
         rescued: video.gone.is_some() && assessment.is_some_and(|found| found.has_any_copy()),
         state: safety
             .filter(|_| video.state.ended())
-            .or_else(|| (video.state != Stand::Done).then(|| StateView::of(video.state.name()))),
+            .or_else(|| (video.state != JobState::Done).then(|| StateView::of(video.state.name()))),
         why: reason_text(video.code, video.reason.as_ref())
-            .filter(|_| video.state.ended() && video.state != Stand::Done),
+            .filter(|_| video.state.ended() && video.state != JobState::Done),
         tags: Vec::new(),
         views: None,
         own: library::own(&video.id),

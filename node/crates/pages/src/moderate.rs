@@ -21,7 +21,7 @@ use horahora_http::{
 use horahora_ledger::{apply, approval::VerdictRow, feeds::membership, groups::View};
 use horahora_protocol::{
     approval::{Approve, Category, Rules, Ruling, Step, Subject},
-    community::Talk,
+    community::Feature,
     copying::Exception,
     group::{GroupId, Role},
 };
@@ -179,7 +179,7 @@ async fn keep_rules(
         further: needed - 1,
         copies,
         exceptions,
-        off: Talk::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
+        off: Feature::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
         ..view.group.rules.clone()
     };
     membership::set_rules(&state.feeds, &view.id, rules).await?;
@@ -355,17 +355,17 @@ fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
 
 fn talk(rules: &Rules) -> Vec<Choice> {
     let words = |talk| match talk {
-        Talk::Comments => "mod-talk-comments",
-        Talk::Danmaku => "mod-talk-danmaku",
-        Talk::Votes => "mod-talk-votes",
-        Talk::Views => "mod-talk-views",
+        Feature::Comments => "mod-talk-comments",
+        Feature::Danmaku => "mod-talk-danmaku",
+        Feature::Votes => "mod-talk-votes",
+        Feature::Views => "mod-talk-views",
     };
-    let one = |talk: Talk| Choice {
+    let one = |talk: Feature| Choice {
         value: talk.name().to_owned(),
         label: tr(words(talk)).into(),
         chosen: !rules.off.contains(&talk),
     };
-    Talk::ALL.map(one).into()
+    Feature::ALL.map(one).into()
 }
 
 fn categories(queue: &Queue, filter: &Filter) -> Vec<Choice> {

@@ -42,7 +42,7 @@ pub(crate) async fn change(
 
 /// The first sentence of the archive page while the node is paused.
 pub(super) fn rest_lede(state: &AppState) -> Option<Lede> {
-    let QuietPeriod { until, why } = state.rest.now()?;
+    let QuietPeriod { until, why } = state.quiet_hours.now()?;
     let rest = match why {
         Why::Said => tr("rest-what"),
         Why::Hours => tr("rest-what-hours"),

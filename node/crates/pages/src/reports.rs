@@ -16,7 +16,7 @@ use horahora_http::{
         frame::{message_page, page_frame},
     },
 };
-use horahora_protocol::community::What;
+use horahora_protocol::community::PostContent;
 use horahora_storage::tables::ReportRow;
 use horahora_web::{Desk, ReportView, ReportsPage, reports, tr, tr_find};
 
@@ -101,8 +101,8 @@ pub(super) fn report_view(state: &AppState, id: &str, row: &ReportRow) -> Result
         href: video.as_ref().map(|video| format!("{}{place}", watch_path(video))),
         title: video.map_or_else(|| row.video.to_string(), |video| video.title),
         said: said.and_then(|said| match said.what {
-            What::Comment { text, .. } | What::Danmaku { text, .. } => Some(text),
-            What::Vote(_) | What::Erase { .. } => None,
+            PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => Some(text),
+            PostContent::Vote(_) | PostContent::Erase { .. } => None,
         }),
         kind: kind_words(&row.kind),
         text: row.text.clone(),

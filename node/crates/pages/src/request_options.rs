@@ -12,7 +12,7 @@ const MEGABYTE: u64 = 1_000_000;
 /// The fields of the form. Browsers do not send checkboxes that are off, so these fields are then empty.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct WishForm {
+pub(super) struct OptionsForm {
     follow: String,
     comments: String,
     words: String,
@@ -24,7 +24,7 @@ pub(super) struct WishForm {
     priority: String,
 }
 
-impl WishForm {
+impl OptionsForm {
     /// The options, validated like those of the API.
     pub(crate) fn options(&self) -> Result<Options, ApiError> {
         let text = |text: &str| if text.trim().is_empty() { Value::Null } else { json!(text.trim()) };

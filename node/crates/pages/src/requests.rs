@@ -16,13 +16,13 @@ use horahora_http::{
     services::archiving::{request_id, unknown_request},
     state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
-use horahora_protocol::request::Stand;
+use horahora_protocol::request::RequestStatus;
 use horahora_sources::is_too_old;
 use horahora_storage::tables::{Code, State as VideoState, VideoRow};
 use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageOptions, archive::request_view, request_options::WishForm, watch_path};
+use crate::{PageOptions, archive::request_view, request_options::OptionsForm, watch_path};
 
 /// Number of videos per page.
 const VIDEOS: usize = 100;
@@ -81,7 +81,7 @@ pub(crate) struct RequestForm {
     #[serde(rename = "do")]
     what: String,
     #[serde(flatten)]
-    wish: WishForm,
+    wish: OptionsForm,
 }
 
 /// `POST /archive/{id}`: the buttons of a request.
@@ -92,9 +92,9 @@ pub(crate) async fn change(
 ) -> Result<Response, ApiError> {
     let cid = request_id(&id)?;
     match change.what.as_str() {
-        "pause" => state.requests.change(&cid, Some(Stand::Paused), None).await?,
-        "resume" => state.requests.change(&cid, Some(Stand::Active), None).await?,
-        "remove" => state.requests.change(&cid, Some(Stand::Removed), None).await?,
+        "pause" => state.requests.change(&cid, Some(RequestStatus::Paused), None).await?,
+        "resume" => state.requests.change(&cid, Some(RequestStatus::Active), None).await?,
+        "remove" => state.requests.change(&cid, Some(RequestStatus::Removed), None).await?,
         "edit" => state.requests.change(&cid, None, Some(change.wish.options()?)).await?,
         "retry" => state.requests.retry(&cid).await?,
         "subscribe" => state.requests.want_too(&cid).await?,

@@ -64,7 +64,7 @@ pub(crate) async fn change(
         let page = SettingsPage { error, ..settings_page(&state, &headers, &shown(&new), &remarks) };
         return Ok((StatusCode::BAD_REQUEST, Html(view(&page))).into_response());
     }
-    let before = state.config.tuned.now().notify;
+    let before = state.config.settings.now().notify;
     let mut to = written::list(new.get("notify").map_or("", String::as_str));
     if what == "notify" {
         if to.is_empty() {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use url::Url;
 
 /// Port of the web interface, unless the page's address has another one.
-const USUAL_PORT: u16 = 8080;
+const DEFAULT_PORT: u16 = 8080;
 
 /// The parameters of the `share_target` in the web app manifest.
 #[derive(Debug, Default, Deserialize)]
@@ -41,7 +41,7 @@ impl SharedLink {
 /// Ways to send links to this page from other sites and apps.
 pub(super) fn help(headers: &HeaderMap) -> OtherApps {
     let base = base(headers);
-    let port = Url::parse(&base).ok().and_then(|url| url.port()).unwrap_or(USUAL_PORT);
+    let port = Url::parse(&base).ok().and_then(|url| url.port()).unwrap_or(DEFAULT_PORT);
     // Browsers decode the address of a bookmark before they run it.
     let page = base.replace('%', "%25");
     OtherApps {

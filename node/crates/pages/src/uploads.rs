@@ -17,7 +17,7 @@ use horahora_http::{
     services::user_uploads::metadata_from_form,
     state::{AppState, Shared, frame::page_frame},
 };
-use horahora_storage::tables::UploadStand;
+use horahora_storage::tables::UploadStatus;
 use horahora_system::disk::size;
 use horahora_web::{
     StateView, UploadForm, UploadPage, UploadRow, UploadsPage, tr, upload, upload_live, upload_panel, uploads,
@@ -256,7 +256,7 @@ fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
     let is_trusted = state.uploads.is_trusted(&one.row).unwrap_or(false);
     let (mut status, mut detail, mut href) = stand_of(one, is_trusted);
     let mut moves = matches!(one.state(), "waiting" | "reading") && is_trusted;
-    if let UploadStand::Taken(id) = &one.row.stand
+    if let UploadStatus::Taken(id) = &one.row.stand
         && let Ok(Some(video)) = state.catalogue.video(id)
     {
         href = Some(watch_path(&video));
@@ -265,8 +265,8 @@ fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
         moves = !video.state.ended();
     }
     let edits = match one.row.stand {
-        UploadStand::Open => true,
-        UploadStand::Taken(_) => is_trusted,
+        UploadStatus::Open => true,
+        UploadStatus::Taken(_) => is_trusted,
         _ => false,
     };
     UploadRow {
@@ -279,7 +279,7 @@ fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
         when: ago(one.row.at.0),
         size: size(one.row.bytes),
         progress: (!one.is_whole()).then(|| one.offset as f64 / one.row.bytes.max(1) as f64),
-        untitled: one.row.words.is_none() && one.row.stand == UploadStand::Open,
+        untitled: one.row.words.is_none() && one.row.stand == UploadStatus::Open,
         moves,
         edits,
         href,
@@ -307,8 +307,8 @@ fn stand_of(one: &Upload, is_trusted: bool) -> (StateView, String, Option<String
 
 fn reason_of(one: &Upload) -> String {
     match &one.row.stand {
-        UploadStand::Refused(reason) => reason.clone(),
-        UploadStand::Failed(reason) => translated(reason),
+        UploadStatus::Refused(reason) => reason.clone(),
+        UploadStatus::Failed(reason) => translated(reason),
         _ => String::new(),
     }
 }

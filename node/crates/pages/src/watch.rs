@@ -23,7 +23,7 @@ use horahora_protocol::{
     manifest::{self, Manifest, MediaKind, Storyboard, TextTrack},
 };
 use horahora_search::Found;
-use horahora_storage::tables::{CaptureRow, JobKey, JobRow, State as Stand, VideoRow};
+use horahora_storage::tables::{CaptureRow, JobKey, JobRow, State as JobState, VideoRow};
 use horahora_subtitles::{danmaku::READER, languages::track_names};
 use horahora_system::{disk::size, secrets};
 use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
@@ -36,7 +36,7 @@ use crate::{
     following::follow_video,
     group_mark,
     holders::{self, approves, holder_rows, mirror_words},
-    jobs::{job_view, rung_words},
+    jobs::{job_view, rung_label},
     library::{self, is_favourite},
     lists::{list_choices, playing},
     measures::hidden,
@@ -131,7 +131,7 @@ pub(super) async fn watch_page(
     let shown = manifest.as_ref().map(|(cid, _)| *cid).or(row.manifest);
     let row = &VideoRow { manifest: shown, ..row.clone() };
     let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
-    let elsewhere = row.capture.and_then(|capture| state.growing.elsewhere(&capture));
+    let elsewhere = row.capture.and_then(|capture| state.in_progress.elsewhere(&capture));
     let elsewhere = elsewhere.filter(|_| row.manifest.is_none());
     let renditions = match (&capture, manifest) {
         (Some((cid, capture)), Some(manifest)) => rendition_rows(state, *cid, capture, manifest).await?,
@@ -332,7 +332,7 @@ async fn player(
             ..base
         }));
     }
-    if !is_playable(&state.jobs.growing(&capture)?) {
+    if !is_playable(&state.jobs.renditions_in_progress(&capture)?) {
         return Ok(None);
     }
     let draft = state.media.draft(&capture.to_string()).await?;
@@ -358,12 +358,12 @@ async fn rendition_rows(
     let missing: Vec<_> = row.rungs.iter().filter(|rung| !made(rung)).collect();
     let claims = state.claims.views(missing.iter().map(|rung| key(rung).text()).collect()).await;
     for rung in missing {
-        let Some(job) = state.jobs.get(&key(rung))?.filter(|job| job.state != Stand::Done) else {
+        let Some(job) = state.jobs.get(&key(rung))?.filter(|job| job.state != JobState::Done) else {
             continue;
         };
         let view = job_view(state, &job, claims.get(&job.key.text()));
         rows.push(RenditionRow {
-            name: rung_words(rung),
+            name: rung_label(rung),
             detail: if job.state.ended() {
                 reason_text(job.code, job.reason.as_ref()).unwrap_or_default()
             } else {

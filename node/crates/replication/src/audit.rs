@@ -38,7 +38,7 @@ const PAGE: usize = 500;
 
 /// Handle to the storage checks. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Audits {
+pub struct StorageChecks {
     deps: Arc<Deps>,
     /// Time of the last attempt for each node, even if there was nothing to prove.
     tried: Arc<Mutex<BTreeMap<NodeId, Timestamp>>>,
@@ -70,7 +70,7 @@ pub struct Outcome {
     pub word: Audited,
 }
 
-impl Audits {
+impl StorageChecks {
     /// Creates the storage checks with these parts of the node.
     #[must_use]
     pub fn new(deps: Deps) -> Self {

@@ -28,11 +28,11 @@ use serde::{Deserialize, Serialize};
 
 use super::scrub::{SCRUB, SCRUB_KEY};
 
-/// Last backup that was sent to members, under [`DEPOSIT_KEY`].
-pub const DEPOSIT: Table<StoredBackup> = Table::named("meta");
+/// Last backup that was sent to members, under [`PEER_BACKUP_KEY`].
+pub const PEER_BACKUP: Table<StoredBackup> = Table::named("meta");
 
-/// Key of the only row of [`DEPOSIT`].
-pub const DEPOSIT_KEY: &[u8] = b"deposit";
+/// Key of the only row of [`PEER_BACKUP`].
+pub const PEER_BACKUP_KEY: &[u8] = b"deposit";
 
 /// Backup that was last sent to members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,7 +171,7 @@ fn start_new_feeds(store: &Store) -> Result<()> {
     batch.put(&OWN_FEED, OWN_FEED_KEY, &restarted(home));
     // The new data folder has neither a finished scrub nor a backup with members.
     batch.remove(&SCRUB, SCRUB_KEY);
-    batch.put(&DEPOSIT, DEPOSIT_KEY, &StoredBackup::default());
+    batch.put(&PEER_BACKUP, PEER_BACKUP_KEY, &StoredBackup::default());
     Ok(store.write(batch)?)
 }
 

@@ -48,7 +48,7 @@ const ROUND_MS: u64 = 60_000;
 /// Interval while more copies are waiting than can be fetched at once.
 const SOON_MS: u64 = 3_000;
 /// Interval while disk space is low and other nodes have not confirmed their copies.
-const ASK_AGAIN_MS: u64 = 15_000;
+const RETRY_INTERVAL_MS: u64 = 15_000;
 /// Minimum pause between two checks, as a multiple of the duration of the last one.
 const PAUSE_FACTOR: u64 = 20;
 /// Delay before a failed fetch is retried.
@@ -166,14 +166,14 @@ impl Mirror {
             let pause = Duration::from_millis(due.ms_since(clock::steady()));
             tokio::select! {
                 () = sleep(pause) => {
-                    let search = scarce::make_room(self, ).await.unwrap_or_else(|error| {
+                    let search = scarce::free_disk_space(self, ).await.unwrap_or_else(|error| {
                         tracing::error!("could not free disk space: {error}");
                         Search::default()
                     });
                     let begun = clock::steady();
                     let pause = match self.check().await {
                         Ok(true) => SOON_MS,
-                        Ok(false) if search.unproven => ASK_AGAIN_MS,
+                        Ok(false) if search.unproven => RETRY_INTERVAL_MS,
                         Ok(false) => ROUND_MS,
                         Err(error) => {
                             tracing::error!("could not check for missing copies: {error}");
@@ -442,7 +442,7 @@ impl Mirror {
         let mut alive = BTreeSet::from([self.deps.me]);
         let held = self.deps.catalogue.holdings.totals().bytes;
         let capacity = self.deps.share.capacity(held);
-        let room = if self.deps.jobs.rest().is_spent() { 0 } else { self.deps.share.room(held) };
+        let room = if self.deps.jobs.quiet_hours().is_spent() { 0 } else { self.deps.share.room(held) };
         let (me, domain) = (self.deps.me, self.deps.share.domain.clone());
         let member = |view: &&Arc<View>| self.deps.groups.takes_part(view);
         for view in self.deps.groups.all().iter().filter(member) {

@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 use anyhow::{Context, Result, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
 use horahora_ledger::groups::Groups;
-use horahora_net::{Net, forget_deposits};
+use horahora_net::{Net, forget_peer_backups};
 use horahora_protocol::{
     NodeId, NodeKey, Timestamp, limits,
     message::{Request, Response},
@@ -19,7 +19,7 @@ use horahora_system::{clock, tasks::Tasks};
 use serde_bytes::ByteBuf;
 use tokio::time::{sleep, timeout};
 
-use super::backup::{self, DEPOSIT, DEPOSIT_KEY, StoredBackup};
+use super::backup::{self, PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup};
 
 mod fetch;
 
@@ -28,7 +28,7 @@ pub use fetch::fetch;
 /// Number of members that should store the backup, if there are enough.
 const KEEPERS: usize = 3;
 /// Interval between checks whether the backup must be renewed.
-const LOOK: Duration = Duration::from_secs(600);
+const CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// Delay before the first check, while members are still connecting.
 const SOON: Duration = Duration::from_secs(60);
 /// Maximum age of the backup.
@@ -36,13 +36,13 @@ const AGE_MS: u64 = clock::DAY_MS;
 /// Interval between attempts to find more members for the backup.
 const MORE_MS: u64 = 3 * 3_600_000;
 /// Time after which a member that does not answer is skipped.
-const ANSWER_LIMIT: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const PURPOSE: &str = "horahora 2026-12-18 backup that members keep";
 const NONCE: usize = 24;
 
 /// Handle to this node's backups on other members. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Deposits(Arc<Deps>);
+pub struct PeerBackups(Arc<Deps>);
 
 /// Dependencies of the backups.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ pub struct Deps {
     pub net: Net,
 }
 
-impl Deposits {
+impl PeerBackups {
     /// Creates the backups with these parts of the node.
     #[must_use]
     pub fn new(deps: Deps) -> Self {
@@ -85,15 +85,15 @@ impl Deposits {
                     Ok(false) => {}
                     Err(error) => tracing::error!("{error}"),
                 }
-                forget_deposits(&deposits.0.dir, |node| deposits.0.groups.is_fellow(node));
-                sleep(LOOK).await;
+                forget_peer_backups(&deposits.0.dir, |node| deposits.0.groups.is_fellow(node));
+                sleep(CHECK_INTERVAL).await;
             }
         });
     }
 
     /// Last backup that was sent to members.
     pub fn left(&self) -> Result<Option<StoredBackup>, StoreError> {
-        self.0.store.get(&DEPOSIT, DEPOSIT_KEY)
+        self.0.store.get(&PEER_BACKUP, PEER_BACKUP_KEY)
     }
 
     fn is_due(&self) -> Result<bool, StoreError> {
@@ -115,7 +115,7 @@ impl Deposits {
             return false;
         }
         for node in self.members() {
-            let asked = timeout(ANSWER_LIMIT, self.0.net.ask(&node, Request::Withdraw { part: 0 })).await;
+            let asked = timeout(RESPONSE_TIMEOUT, self.0.net.ask(&node, Request::Withdraw { part: 0 })).await;
             if matches!(asked, Ok(Ok(Response::Deposit { .. }))) {
                 return true;
             }
@@ -160,7 +160,7 @@ impl Deposits {
             }
         }
         ensure!(!left.with.is_empty(), "no member accepted the backup; they may run an older version");
-        self.0.store.put(&DEPOSIT, DEPOSIT_KEY, &left)?;
+        self.0.store.put(&PEER_BACKUP, PEER_BACKUP_KEY, &left)?;
         tracing::info!(
             members = left.with.len(),
             bytes = sealed.len(),
@@ -174,7 +174,7 @@ impl Deposits {
         let of = u32::try_from(parts.len()).unwrap_or(u32::MAX);
         for (part, bytes) in (0..).zip(parts) {
             let request = Request::Deposit { at, part, of, bytes: ByteBuf::from(bytes) };
-            let asked = timeout(ANSWER_LIMIT, self.0.net.ask(node, request)).await;
+            let asked = timeout(RESPONSE_TIMEOUT, self.0.net.ask(node, request)).await;
             if !matches!(asked, Ok(Ok(Response::Heard))) {
                 tracing::debug!(%node, "a member did not accept the backup of this node: {asked:?}");
                 return false;

@@ -221,7 +221,7 @@ impl Scrub {
             }
             _ => self.begin(false)?,
         };
-        if let Some(rest) = deps.jobs.rest().now().filter(|_| !round.hurried) {
+        if let Some(rest) = deps.jobs.quiet_hours().now().filter(|_| !round.hurried) {
             return Ok(rest.wait(clock::now()));
         }
         let next = deps.store.scan(&CAPTURES, b"", round.after.as_deref(), 1)?.into_iter().next();

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// Statistics of the node by time.
 pub const HISTORY: Table<Sample> = Table::named("history");
 
-const EVERY: Duration = Duration::from_secs(300);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(300);
 const HOUR_MS: u64 = 3_600_000;
 /// Ages after which only one sample per hour, and then only one per day, is kept.
 const FINE_MS: u64 = 2 * clock::DAY_MS;
@@ -68,7 +68,7 @@ impl History {
     pub fn start(&self, tasks: &Tasks) {
         let history = self.clone();
         tasks.spawn("history", async move {
-            let mut tick = tokio::time::interval(EVERY);
+            let mut tick = tokio::time::interval(SAMPLE_INTERVAL);
             loop {
                 tick.tick().await;
                 let one = history.clone();

@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_storage::{
     blobs::Blobs,
     db::{Store, StoreError},
-    tables::{BROUGHT, CAPTURES, CaptureRow, DROPPED, HOLDINGS, Holding},
+    tables::{CAPTURES, CaptureRow, DROPPED, HOLDINGS, Holding, SHARED_VIDEOS},
 };
 use serde::{Deserialize, Serialize};
 
@@ -59,7 +59,7 @@ pub async fn verify(
         linked.extend(row.revisions.iter().copied());
         linked.extend(row.draft.iter().flat_map(Manifest::blobs).map(|blob| blob.cid));
         let last = row.revisions.last();
-        let last_whole = match last {
+        let last_complete = match last {
             Some(last) => store.get(&HOLDINGS, &last.to_bytes())?.is_some_and(|row: Holding| row.is_whole()),
             None => false,
         };
@@ -69,7 +69,7 @@ pub async fn verify(
             let whole = holding.is_some_and(|holding| holding.is_whole());
             let dropped = store.get(&DROPPED, row.video.as_str().as_bytes())?.is_some();
             // Earlier revisions may be missing, as after a restore, if the last one is complete.
-            let needed = last == Some(revision) || !last_whole;
+            let needed = last == Some(revision) || !last_complete;
             let claimed = whole || (row.by.is_none() && !dropped && needed);
             let absent = |cid: &Cid| !claimed && !blobs.has(cid);
             if absent(revision) {
@@ -101,7 +101,7 @@ pub async fn verify(
     }
     if only.is_none() {
         // Videos from an imported CAR file are processed one after the other.
-        for (_, brought) in store.scan(&BROUGHT, b"", None, usize::MAX)? {
+        for (_, brought) in store.scan(&SHARED_VIDEOS, b"", None, usize::MAX)? {
             linked.insert(brought);
             if let Ok(block) = blobs.read_verified(brought).await
                 && let Ok(manifest) = Manifest::decode(&block)

@@ -14,9 +14,9 @@ use super::any_of::AnyOf;
 /// Weight of longer words that start with the keyword.
 const BEGINNING: f32 = 0.3;
 /// Minimum length of a keyword that also finds longer words. Shorter ones would match too many.
-const LEAST_BEGINNING: usize = 3;
+const MIN_PREFIX_CHARS: usize = 3;
 /// Maximum length of a keyword that also finds longer words.
-const MOST_BEGINNING: usize = 32;
+const MAX_PREFIX_CHARS: usize = 32;
 
 /// The indexed term for a creator.
 pub(super) fn maker_term(site: &str, id: &str) -> String {
@@ -49,7 +49,7 @@ pub(super) fn in_field(field: Field, phrase: &[text::Token]) -> Option<Box<dyn C
 /// Finds longer words that start with this one. They are next to each other in the index. A regular expression would give the
 /// same result, but building its automaton takes longer than the search.
 fn beginning(field: Field, word: &str) -> Option<Box<dyn Clause>> {
-    let long = (LEAST_BEGINNING..=MOST_BEGINNING).contains(&word.chars().count())
+    let long = (MIN_PREFIX_CHARS..=MAX_PREFIX_CHARS).contains(&word.chars().count())
         && word.chars().all(char::is_alphanumeric);
     let bound = |text: &str| Bound::Excluded(Term::from_field_text(field, text));
     let clause = long.then(|| RangeQuery::new(bound(word), bound(&format!("{word}{}", char::MAX))))?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{CAPTURES, CaptureRow, TOLD, VideoRow, told_key},
+    tables::{CAPTURES, CaptureRow, SUMMARIES, VideoRow, summary_key},
 };
 
 /// Reads only the capture that is shown, because other captures may be private.
@@ -14,7 +14,9 @@ pub(super) fn of(store: &Store, video: &VideoRow) -> Result<BTreeSet<String>, St
     let Some(capture) = video.capture.filter(|_| video.url.starts_with("http")) else { return Ok(titles) };
     let row: Option<CaptureRow> = store.get(&CAPTURES, &capture.to_bytes())?;
     for revision in row.iter().flat_map(|row| &row.revisions).filter(|id| Some(**id) != video.manifest) {
-        titles.extend(store.get(&TOLD, &told_key(&capture, revision))?.map(|stored| stored.summary.title));
+        titles.extend(
+            store.get(&SUMMARIES, &summary_key(&capture, revision))?.map(|stored| stored.summary.title),
+        );
     }
     titles.retain(|title| !title.is_empty() && *title != video.title);
     Ok(titles)

@@ -3,7 +3,7 @@
 use horahora_system::text::fold;
 
 /// Maximum length of a sort name in bytes. Longer titles rarely differ only after it.
-const LONGEST: usize = 96;
+const MAX_NAME_BYTES: usize = 96;
 /// Number of digits to which numbers are padded with zeros, so that part 2 comes before part 10.
 const DIGITS: usize = 10;
 
@@ -13,7 +13,7 @@ pub fn sort_name(name: &str) -> String {
     let folded = fold(name);
     let plain = folded.trim_start_matches(|letter: char| !letter.is_alphanumeric());
     let (mut sorted, mut rest) = (String::new(), if plain.is_empty() { folded.as_str() } else { plain });
-    while let Some(letter) = rest.chars().next().filter(|_| sorted.len() < LONGEST) {
+    while let Some(letter) = rest.chars().next().filter(|_| sorted.len() < MAX_NAME_BYTES) {
         let digits = rest.len() - rest.trim_start_matches(|letter: char| letter.is_ascii_digit()).len();
         if digits > 0 {
             sorted.extend(std::iter::repeat_n('0', DIGITS.saturating_sub(digits)));
@@ -24,7 +24,7 @@ pub fn sort_name(name: &str) -> String {
             rest = &rest[letter.len_utf8()..];
         }
     }
-    sorted.truncate(sorted.floor_char_boundary(LONGEST));
+    sorted.truncate(sorted.floor_char_boundary(MAX_NAME_BYTES));
     sorted
 }
 
@@ -37,6 +37,6 @@ mod tests {
         let names = ["!!!", "Part 2", "part 10", "《雨季》", "【音MAD】真夜中"];
         assert!(names.map(sort_name).is_sorted(), "{:?}", names.map(sort_name));
         assert_eq!([sort_name(""), sort_name("【Ａ】")], ["", "a】"]);
-        assert!(sort_name(&"音9".repeat(99)).len() <= LONGEST);
+        assert!(sort_name(&"音9".repeat(99)).len() <= MAX_NAME_BYTES);
     }
 }

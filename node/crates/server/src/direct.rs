@@ -16,10 +16,10 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, header};
 use parking_lot::Mutex;
 use rustix::io::{ReadWriteFlags, preadv2};
 
-use crate::FileAnswer;
+use crate::FileResponse;
 
 /// Maximum number of checked requests to remember.
-const MOST: usize = 1_024;
+const MAX_CHECKED: usize = 1_024;
 /// Distance between the bytes that are tried in a range. The kernel reads and evicts neighbouring pages together.
 const STEP: u64 = 256 << 10;
 
@@ -88,7 +88,7 @@ impl Direct {
         &self,
         from: IpAddr,
         request: &Request<B>,
-    ) -> Option<(FileAnswer, Arc<fs::File>)> {
+    ) -> Option<(FileResponse, Arc<fs::File>)> {
         let (method, path, headers) = (request.method(), request.uri().path(), request.headers());
         let OpenFile { file, bytes, tag, media_type } =
             if method == Method::GET && headers.contains_key(header::RANGE) {
@@ -96,7 +96,7 @@ impl Direct {
             } else {
                 self.files.find(from, method, path, headers)?
             };
-        let answer = FileAnswer::new(headers, bytes, &tag, media_type);
+        let answer = FileResponse::new(headers, bytes, &tag, media_type);
         is_in_memory(&file, &answer.range.clone().unwrap_or(0..1)).then_some((answer, file))
     }
 
@@ -104,7 +104,7 @@ impl Direct {
         let version = self.files.version();
         {
             let mut checked = self.checked.lock();
-            if checked.version != version || checked.requests.len() > MOST {
+            if checked.version != version || checked.requests.len() > MAX_CHECKED {
                 *checked = Checked { version, requests: HashMap::new() };
             }
             let same = |request: &&CheckedRequest| {

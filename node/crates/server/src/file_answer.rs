@@ -12,7 +12,7 @@ const IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=3153600
 
 /// Status and headers of an answer.
 #[derive(Debug)]
-pub struct FileAnswer {
+pub struct FileResponse {
     /// Status.
     pub status: StatusCode,
     /// Headers.
@@ -21,7 +21,7 @@ pub struct FileAnswer {
     pub range: Option<Range<u64>>,
 }
 
-impl FileAnswer {
+impl FileResponse {
     /// Answers a request with the headers `asked` for data that never changes. `tag` identifies exactly this data, and
     /// `total` is its length.
     #[must_use]

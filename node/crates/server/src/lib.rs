@@ -27,7 +27,7 @@ mod sendfile;
 
 use direct::Direct;
 pub use direct::{Files, OpenFile, is_in_memory};
-pub use file_answer::FileAnswer;
+pub use file_answer::FileResponse;
 pub use sendfile::Sendable;
 use sendfile::{Connection, FileQueue};
 

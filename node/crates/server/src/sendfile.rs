@@ -30,7 +30,7 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::FileAnswer;
+use crate::FileResponse;
 
 /// Maximum size of an answer sent this way. Segments of videos are smaller.
 const LARGEST: usize = 64 << 20;
@@ -112,8 +112,8 @@ impl FileQueue {
     }
 
     /// An answer with a range of a file.
-    pub(super) fn answer(&self, answer: FileAnswer, file: Arc<fs::File>) -> Response {
-        let FileAnswer { status, headers, range } = answer;
+    pub(super) fn answer(&self, answer: FileResponse, file: Arc<fs::File>) -> Response {
+        let FileResponse { status, headers, range } = answer;
         let length = range.as_ref().map_or(0, |range| (range.end - range.start) as usize);
         let mut response = Response::new(match range {
             None => Body::empty(),

@@ -20,7 +20,7 @@ mod jar;
 mod rotation;
 
 /// Maximum size of cookies that are saved on the Sites page. A complete browser export has a few hundred KiB.
-pub const MOST_BYTES: usize = 2 << 20;
+pub const MAX_BYTES: usize = 2 << 20;
 /// Number of seconds before the last cookie expires, from which a warning is shown.
 const WARN_BEFORE_S: u64 = 7 * 86_400;
 /// Maximum size of a cookie file named in config.toml.

@@ -44,7 +44,7 @@ use pace::Pace;
 use stored::StoredFetched;
 use ytdlp::{Download, Tries, UnsupportedSites};
 
-pub use cookies::{CookieState, CookiesError, MOST_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
+pub use cookies::{CookieState, CookiesError, MAX_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};
@@ -230,7 +230,7 @@ pub struct Downloaded {
 #[derive(Debug, Clone)]
 pub struct Ingest {
     tools: Tools,
-    tuned: LiveSettings,
+    settings: LiveSettings,
     meter: DataUsage,
     plugins: Arc<Path>,
     pace: Arc<Pace>,
@@ -243,17 +243,17 @@ impl Ingest {
     /// Opens the access to source sites with these settings. Writes Horahora's yt-dlp plugins into the data folder.
     pub fn open(
         tools: Tools,
-        tuned: LiveSettings,
+        settings: LiveSettings,
         meter: DataUsage,
         store: Store,
         data: &Path,
     ) -> anyhow::Result<Self> {
         let (plugins, pace) = (write_plugins(data)?.into(), Arc::new(Pace::open(store)?));
-        Ok(Self { tools, tuned, meter, plugins, pace, unsupported: Arc::default(), warnings: None })
+        Ok(Self { tools, settings, meter, plugins, pace, unsupported: Arc::default(), warnings: None })
     }
 
     fn options(&self) -> Arc<SourceOptions> {
-        self.tuned.now().source
+        self.settings.now().source
     }
 
     /// Checks whether `text` can be a source, without contacting the site.

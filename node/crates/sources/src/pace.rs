@@ -36,7 +36,7 @@ const MINUTE_MS: u64 = 63_000;
 /// First pause after a site reported too many requests. It doubles each time until a request succeeds.
 const FIRST_PAUSE_MS: u64 = 30_000;
 /// Maximum pause.
-const LONGEST_PAUSE_MS: u64 = 8 * 3_600_000;
+const MAX_PAUSE_MS: u64 = 8 * 3_600_000;
 
 /// This node's usage of a site, as stored in [`SITES`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,7 +111,7 @@ pub(super) struct Pace {
 impl Pace {
     /// Opens the stored counts.
     pub(super) fn open(store: Store) -> Result<Self, StoreError> {
-        let (mut sites, latest) = (BTreeMap::new(), clock::now().plus_ms(2 * LONGEST_PAUSE_MS));
+        let (mut sites, latest) = (BTreeMap::new(), clock::now().plus_ms(2 * MAX_PAUSE_MS));
         for (key, mut asked) in store.scan(&SITES, b"", None, usize::MAX)? {
             // The pause was stored while the clock was wrong.
             if asked.until > latest {
@@ -277,7 +277,7 @@ impl SiteUsage {
         if self.until > now {
             return;
         }
-        let pause = FIRST_PAUSE_MS.saturating_mul(1 << self.refusals.min(16)).min(LONGEST_PAUSE_MS);
+        let pause = FIRST_PAUSE_MS.saturating_mul(1 << self.refusals.min(16)).min(MAX_PAUSE_MS);
         self.until = now.plus_ms(clock::jittered(pause));
         self.refusals += 1;
     }
@@ -415,7 +415,7 @@ mod tests {
             asked.refuse(now);
             let closed = asked.closed("example.org", &Rules::default(), now).unwrap();
             assert_eq!(closed.why.code, Code::RateLimited);
-            let pause = (FIRST_PAUSE_MS << times).min(LONGEST_PAUSE_MS);
+            let pause = (FIRST_PAUSE_MS << times).min(MAX_PAUSE_MS);
             assert!((pause..=pause * 3 / 2).contains(&closed.until.ms_since(now)), "{times}");
             now = closed.until;
         }

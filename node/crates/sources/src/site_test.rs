@@ -153,9 +153,9 @@ async fn try_video(ingest: &Ingest, url: &str, passed: &mut Vec<String>) -> Resu
 
 /// The same access to sites, with the same request limits, but yt-dlp downloads only the first 10 KB of each file.
 fn with_test_option(ingest: &Ingest) -> Ingest {
-    let mut settings = ingest.tuned.now();
+    let mut settings = ingest.settings.now();
     Arc::make_mut(&mut settings.source).ytdlp_args.push("--test".to_owned());
-    Ingest { tuned: LiveSettings::new(settings), ..ingest.clone() }
+    Ingest { settings: LiveSettings::new(settings), ..ingest.clone() }
 }
 
 fn files(outcome: DownloadOutcome) -> Result<Fetched, Failure> {

@@ -179,7 +179,7 @@ impl Blobs {
     pub async fn put_fetched(&self, cid: Cid, bytes: Bytes) -> Result<(), BlobError> {
         let blobs = self.clone();
         blocking(move || {
-            blobs.check_room(cid.codec(), bytes.len())?;
+            blobs.check_disk_space(cid.codec(), bytes.len())?;
             blobs.unmark(&cid);
             // Sync blocks at once: while a manifest cannot be read, the garbage collector deletes nothing that it may
             // link.
@@ -322,7 +322,7 @@ impl Blobs {
         })
     }
 
-    fn check_room(&self, codec: Codec, bytes: usize) -> Result<(), BlobError> {
+    fn check_disk_space(&self, codec: Codec, bytes: usize) -> Result<(), BlobError> {
         let Some(space) = self.space.as_ref().filter(|_| codec == Codec::Raw || self.is_disk_missing())
         else {
             return Ok(());
@@ -343,7 +343,7 @@ impl Blobs {
         if found.is_ok_and(|found| found == bytes) {
             return Ok(cid);
         }
-        self.check_room(codec, bytes.len())?;
+        self.check_disk_space(codec, bytes.len())?;
         if journal.is_some() {
             self.place(&cid, |temporary| fs::write(temporary, bytes))?;
             self.write_out.written(&self.dir, bytes.len() as u64);

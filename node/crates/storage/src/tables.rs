@@ -15,13 +15,13 @@ mod requests;
 mod uploads;
 mod videos;
 
-pub use community::{Gone, SaidRow, Tally, VoteRow};
+pub use community::{Gone, PostRow, Tally, VoteRow};
 pub use failure::{Code, Failure, Reaction};
 pub use jobs::{JobKey, JobRow, State, picture};
 pub use keys::{
     SESSION_PREFIX, age, aged_key, claim_key, copies_key, creator_key, creator_video_key, due_key, due_of,
-    entry_key, entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, request_video_key,
-    rung_prefix, said_key, said_prefix, segment_key, session_key, subject_key, time_of, told_key, vote_key,
+    entry_key, entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, post_key, post_prefix,
+    request_video_key, rung_prefix, segment_key, session_key, subject_key, summary_key, time_of, vote_key,
 };
 
 pub use moderation::{
@@ -29,11 +29,11 @@ pub use moderation::{
     MeasureRow, PAGES, REPORTS, ReportRow, SHELVES, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow,
 };
 pub use requests::{LeftOut, RequestRow};
-pub use uploads::{UPLOADS, UploadRow, UploadStand, Words};
+pub use uploads::{UPLOADS, UploadMetadata, UploadRow, UploadStatus};
 
 pub use videos::{
-    AUDITS, ApprovalHold, BROUGHT, CaptureRow, DROPPED, DroppedRow, Holding, MIRRORED, ManifestRow,
-    ManifestSummary, SegmentRow, VideoRow,
+    ApprovalHold, CaptureRow, DROPPED, DroppedRow, Holding, MIRRORED, ManifestRow, ManifestSummary,
+    SHARED_VIDEOS, STORAGE_CHECKS, SegmentRow, VideoRow,
 };
 
 /// This node's feed in its own first group.
@@ -93,7 +93,7 @@ pub const JOINS: Table<JoinRow> = Table::named("joins");
 pub const CLAIMS: Table<ClaimRow> = Table::named("claims");
 
 /// Summaries of the manifests of captures, under `capture ‖ manifest`.
-pub const TOLD: Table<ManifestSummary> = Table::named("told");
+pub const SUMMARIES: Table<ManifestSummary> = Table::named("told");
 
 /// Videos that a request lists, under `request ‖ number`.
 pub const REQUEST_VIDEOS: Table<VideoId> = Table::named("request_videos");
@@ -106,7 +106,7 @@ pub const CREATORS: Table<VideoId> = Table::named("creators");
 
 /// Times at which this node's captures were fetched, under `due ‖ capture`, where `due` is the time of the next check
 /// on the original site.
-pub const LOOKS: Table<Timestamp> = Table::named("looks");
+pub const RECHECKS: Table<Timestamp> = Table::named("looks");
 
 /// Renditions that members made for captures of others, under `capture ‖ rung ‖ 0`, until the manifest includes them.
 pub const RENDERED: Table<RenderedRow> = Table::named("rendered");
@@ -115,10 +115,10 @@ pub const RENDERED: Table<RenderedRow> = Table::named("rendered");
 pub const NAMES: Table<NodeId> = Table::named("names");
 
 /// Comments (newest first) and danmaku (in video order), under `video ‖ 0 ‖ kind ‖ place ‖ act`.
-pub const SAID: Table<SaidRow> = Table::named("said");
+pub const POSTS: Table<PostRow> = Table::named("said");
 
-/// Keys in [`SAID`] by act.
-pub const SAID_KEYS: Table<Block> = Table::named("said_keys");
+/// Keys in [`POSTS`] by act.
+pub const POST_KEYS: Table<Block> = Table::named("said_keys");
 
 /// Votes of users on videos, under `video ‖ 0 ‖ person`.
 pub const VOTES: Table<VoteRow> = Table::named("votes");

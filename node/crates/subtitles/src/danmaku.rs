@@ -28,7 +28,7 @@ pub const SEGMENTS: &str = "danmaku_segments";
 /// reader finds more comments than before.
 pub const READER: u32 = 4;
 /// Maximum number of comments that are read from one file.
-const MOST: usize = 500_000;
+const MAX_DANMAKU: usize = 500_000;
 
 /// Position of a comment on the video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

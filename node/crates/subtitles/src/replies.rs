@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 /// Maximum number of comments per video.
-const MOST: usize = 20_000;
+const MAX_COMMENTS: usize = 20_000;
 /// Maximum length of a comment and of a name in characters.
 const LETTERS: usize = 4_000;
 const NAME: usize = 120;
@@ -41,7 +41,7 @@ pub fn read(infos: &[Vec<u8>]) -> Vec<Reply> {
     for info in infos {
         let Ok(info) = serde_json::from_slice::<Info>(info) else { continue };
         for reply in info.comments.as_array().into_iter().flatten().filter_map(reply) {
-            if all.len() < MOST && seen.insert(reply.id.clone()) {
+            if all.len() < MAX_COMMENTS && seen.insert(reply.id.clone()) {
                 all.push(reply);
             }
         }

@@ -26,7 +26,7 @@ pub fn steady() -> Timestamp {
 }
 
 /// Interval for checking whether the clock was set back.
-const LOOK: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Completes when the system clock is set back by more than a day.
 pub async fn set_back() {
@@ -34,7 +34,7 @@ pub async fn set_back() {
     let mut most = ahead();
     while most - ahead() <= i128::from(DAY_MS) {
         most = most.max(ahead());
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }
 

@@ -28,7 +28,7 @@ use usage::Usage;
 #[derive(Debug, Clone)]
 pub struct Disk {
     dir: Arc<PathBuf>,
-    tuned: LiveSettings,
+    settings: LiveSettings,
     refused_space: Arc<RefusedSpace>,
     /// Maximum size of the folder in bytes. `u64::MAX` if there is none.
     limit: Arc<AtomicU64>,
@@ -85,7 +85,7 @@ impl StorageQuota {
 
     /// Maximum bytes of all stored data. None if only the disk limits it.
     fn most(&self) -> Option<u64> {
-        self.space.tuned.now().most.or(self.boundless.then_some(0))
+        self.space.settings.now().most.or(self.boundless.then_some(0))
     }
 
     /// Bytes that this node can store in total, including the `held` ones. Small changes keep the old value: all members use it
@@ -216,12 +216,12 @@ pub struct DiskFull {
 impl Disk {
     /// The disk of the folder `dir`.
     #[must_use]
-    pub fn new(dir: PathBuf, tuned: LiveSettings) -> Self {
+    pub fn new(dir: PathBuf, settings: LiveSettings) -> Self {
         let limit = Arc::new(AtomicU64::new(u64::MAX));
         Self {
             label: Label::new(&dir),
             dir: Arc::new(dir),
-            tuned,
+            settings,
             refused_space: Arc::default(),
             limit,
             usage: Usage::default(),
@@ -289,7 +289,7 @@ impl Disk {
     fn room_in(&self, folder: &str) -> io::Result<DiskSpace> {
         let found = rustix::fs::statvfs(self.dir.join(folder))?;
         let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-        let keep_free = self.tuned.now().keep_free;
+        let keep_free = self.settings.now().keep_free;
         Ok(DiskSpace { free: bytes(found.f_bavail), total: bytes(found.f_blocks), keep_free })
     }
 
@@ -420,17 +420,17 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let room = Disk::new(dir.path().to_owned(), LiveSettings::default()).room().unwrap();
         assert!(room.free > 0 && room.free <= room.total);
-        let tuned = LiveSettings::default();
+        let settings = LiveSettings::default();
         let space = |keep_free| {
-            tuned.set(SettingValues { keep_free, most: Some(1_000), ..SettingValues::default() });
-            Disk::new(dir.path().to_owned(), tuned.clone())
+            settings.set(SettingValues { keep_free, most: Some(1_000), ..SettingValues::default() });
+            Disk::new(dir.path().to_owned(), settings.clone())
         };
         assert!(space(0).check(1).is_ok());
         assert!(space(room.total).check(0).is_err());
         let said = space(0).check(room.total + 1).unwrap_err().to_string();
         assert!(said.contains("GB more are needed"), "{said}");
         assert!(space(0).check(u64::MAX).is_err());
-        assert!(Disk::new("/nonexistent".into(), tuned.clone()).check(1).is_ok());
+        assert!(Disk::new("/nonexistent".into(), settings.clone()).check(1).is_ok());
         let share = StorageQuota::new(space(0), String::new(), 0);
         let said = [0, 100, 1_200, 1_300].map(|held| share.capacity(held));
         assert_eq!(said, [1_000, 1_000, 1_000, 1_300], "small changes keep the old value");
@@ -441,9 +441,9 @@ mod tests {
     fn the_limit_for_the_data_folder_counts_everything_in_it() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("film"), vec![7; 4 << 20]).unwrap();
-        let tuned = LiveSettings::default();
-        tuned.set(SettingValues::default());
-        let disk = Disk::new(dir.path().to_owned(), tuned);
+        let settings = LiveSettings::default();
+        settings.set(SettingValues::default());
+        let disk = Disk::new(dir.path().to_owned(), settings);
         assert_eq!(disk.usage(), None, "there is no limit");
         disk.set_limit(Some(6 << 20));
         let limit = loop {

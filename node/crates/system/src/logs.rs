@@ -94,14 +94,14 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Logs {
     fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
         // Task spans are skipped: the line already shows the module.
         if let Some(span) = context.span(id).filter(|span| span.name() != "task") {
-            let mut words = Words::default();
+            let mut words = EventText::default();
             attributes.record(&mut words);
             span.extensions_mut().insert(Within(words.fields));
         }
     }
 
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
-        let mut words = Words::default();
+        let mut words = EventText::default();
         event.record(&mut words);
         let target = event.metadata().target();
         let room = names::name_of(target);
@@ -120,12 +120,12 @@ struct Within(String);
 
 /// Formats an event as `message key=value …`, like the log in the terminal.
 #[derive(Debug, Default)]
-struct Words {
+struct EventText {
     message: String,
     fields: String,
 }
 
-impl Visit for Words {
+impl Visit for EventText {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         // Writing to a String cannot fail.
         let _ = match field.name() {

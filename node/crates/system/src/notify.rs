@@ -17,7 +17,7 @@ const SCRIPT: &str = include_str!("notify.py");
 const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 const OUTPUT: usize = 1 << 16;
 /// Maximum length of a message with its title, which is the limit of Discord.
-const LONGEST: usize = 2_000;
+const MAX_MESSAGE_CHARS: usize = 2_000;
 /// Delay before a notification about a warning: most warnings end without help.
 const WARNING_DELAY_MS: u64 = clock::DAY_MS;
 
@@ -32,13 +32,13 @@ pub enum Grade {
 
 /// State of a known problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trouble {
+pub struct ProblemState {
     grade: Grade,
     since: Timestamp,
     told: bool,
 }
 
-impl Trouble {
+impl ProblemState {
     /// Whether a notification about it was sent.
     #[must_use]
     pub fn is_told(&self) -> bool {
@@ -47,7 +47,7 @@ impl Trouble {
 }
 
 /// Known problems by name.
-pub type Troubles = BTreeMap<String, Trouble>;
+pub type Troubles = BTreeMap<String, ProblemState>;
 
 /// Changes that people must be notified of.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -66,7 +66,7 @@ pub fn news(known: &Troubles, found: &BTreeMap<String, Grade>, now: Timestamp) -
     for (about, grade) in found {
         // A problem that becomes more severe counts as new. One that becomes less severe and then worse again does not.
         let before = known.get(about).filter(|before| before.grade >= *grade).cloned();
-        let mut trouble = before.unwrap_or(Trouble { grade: *grade, since: now, told: false });
+        let mut trouble = before.unwrap_or(ProblemState { grade: *grade, since: now, told: false });
         // The clock may have been set back since then.
         trouble.since = trouble.since.min(now);
         if !trouble.told && (trouble.grade == Grade::Bad || now.ms_since(trouble.since) >= WARNING_DELAY_MS) {
@@ -125,7 +125,7 @@ impl Notify {
         // Addresses contain passwords, and all users of this computer can see command-line arguments.
         let told = Invocation::new(&tools.python)
             .args(["-c", SCRIPT, title])
-            .args(messages(paragraphs, LONGEST.saturating_sub(letters(title) + 2)))
+            .args(messages(paragraphs, MAX_MESSAGE_CHARS.saturating_sub(letters(title) + 2)))
             .env("HORAHORA_TO", to);
         let sent = told.output(SEND_TIMEOUT, OUTPUT).await;
         let error = match &sent {

@@ -272,7 +272,7 @@ fn is_derived(track: &TextTrack, all: &[TextTrack]) -> bool {
 pub(super) mod tests {
     use horahora_protocol::{
         Codec, Timestamp,
-        manifest::{Blob, Look},
+        manifest::{Blob, Recheck},
     };
 
     use super::*;
@@ -311,7 +311,7 @@ pub(super) mod tests {
             ["m.ja.srt", "m.ja.vtt", "inside-0.en.vtt", "inside-job.de.vtt", "m.zh-Hans.vtt", "m.und.ass"];
         manifest.subtitles = texts.map(track).into();
         manifest.danmaku = vec![track("m.comments.json"), track("m.danmaku.xml")];
-        let look = Look { at: Timestamp(2), info: None, danmaku: vec![track("n.comments.json")] };
+        let look = Recheck { at: Timestamp(2), info: None, danmaku: vec![track("n.comments.json")] };
         manifest.looks = vec![look];
         let rest = [".ja.srt", ".de.vtt", ".zh-Hans.vtt", ".ass", ".comments.json", ".danmaku.xml", ".mp4"];
         let all = [&[".info.json", ".nfo", ".webp", "-poster.jpg"][..], &rest].concat();

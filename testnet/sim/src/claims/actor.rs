@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Claims, Fact, Grant, Input, JobNo, Kind, Rules, Said, Task},
+    claim::{ClaimState, Claims, Fact, Grant, Input, JobNo, Kind, Rules, Task},
 };
 
 use super::Lie;
@@ -47,7 +47,7 @@ pub(super) struct Run {
 pub(super) struct Disk {
     pub(super) grants: BTreeMap<JobNo, Grant>,
     /// The node's running claim, the witnesses that granted it, its progress, and the time of its last announcement.
-    pub(super) claim: Option<(Said, Vec<NodeId>, Micros, Micros)>,
+    pub(super) claim: Option<(ClaimState, Vec<NodeId>, Micros, Micros)>,
 }
 
 impl Actor {

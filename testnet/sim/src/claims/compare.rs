@@ -1,6 +1,6 @@
 //! Comparison of two nodes' states.
 
-use horahora_protocol::claim::{Input, Said};
+use horahora_protocol::claim::{ClaimState, Input};
 
 use super::{actor::Node, overlay::Reach, world::World};
 
@@ -29,21 +29,21 @@ impl World {
     }
 
     /// Claims that one node knows and the other does not.
-    fn news_for(&self, from: Node, to: Node) -> Vec<Said> {
+    fn news_for(&self, from: Node, to: Node) -> Vec<ClaimState> {
         let at = self.queue.now();
         let (from, to) = (&self.nodes[from as usize], &self.nodes[to as usize].machine);
-        let news = |known: &Said, said: &Said| {
+        let news = |known: &ClaimState, said: &ClaimState| {
             (known.claimant, known.epoch, known.beat) != (said.claimant, said.epoch, said.beat)
         };
         let now = from.clock(at);
         // Both lists are sorted by job, so one pass over both is enough.
         let mut known = to.leases().peekable();
-        let mut new = |said: &Said| {
+        let mut new = |said: &ClaimState| {
             while known.next_if(|lease| lease.said.job < said.job).is_some() {}
             known.peek().is_none_or(|lease| lease.said.job != said.job || news(&lease.said, said))
         };
         let passed = from.machine.leases().filter(|lease| lease.holds(now) && new(&lease.said));
-        let mut said: Vec<Said> = passed.map(|lease| lease.relayed(now)).collect();
+        let mut said: Vec<ClaimState> = passed.map(|lease| lease.relayed(now)).collect();
         said.extend(from.machine.own().filter(|said| {
             to.job(said.job).and_then(|(_, known)| known).is_none_or(|known| news(known, said))
         }));

@@ -7,7 +7,7 @@ use super::{
     actor::{Node, Run},
     central,
     overlay::Reach,
-    world::{Event, LOOK_AGAIN, News, SECOND, World},
+    world::{CHECK_RETRY, Event, News, SECOND, World},
 };
 
 impl World {
@@ -86,7 +86,7 @@ impl World {
             return;
         }
         if !self.reaches(node, by) {
-            self.queue.after(LOOK_AGAIN, Event::Look { node, life, job, by });
+            self.queue.after(CHECK_RETRY, Event::Look { node, life, job, by });
             return;
         }
         let refutes = self.is_wrong(job, by) || self.nodes[node as usize].lie == Some(Lie::Deny);

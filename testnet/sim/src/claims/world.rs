@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, rc::Rc};
 use fastrand::Rng;
 use horahora_protocol::{
     NodeId,
-    claim::{Fact, Input, JobNo, Kind, Output, Said, Standing, Task, Vote},
+    claim::{ClaimState, Fact, Input, JobNo, Kind, Output, Standing, Task, Vote},
     limits,
     rank::Subject,
 };
@@ -34,8 +34,8 @@ const COMPARE: Micros = limits::COMPARE_MS * 1_000;
 /// Mean time for which a crashed node is offline.
 pub(super) const AWAY: Micros = 120 * SECOND;
 /// Duration of a check, and the delay before another attempt if a node was not reachable.
-const LOOK: Micros = SECOND;
-pub(super) const LOOK_AGAIN: Micros = 30 * SECOND;
+const CHECK_TIME: Micros = SECOND;
+pub(super) const CHECK_RETRY: Micros = 30 * SECOND;
 /// Time at which the network is split.
 const CUT_AT: Micros = 120 * SECOND;
 /// Maximum length of a run: 20 times the duration of the central queue, plus an hour.
@@ -54,7 +54,7 @@ pub(super) enum Event {
     Arrive(Rc<Message>, usize),
     Asked {
         to: Node,
-        said: Box<Said>,
+        said: Box<ClaimState>,
     },
     Voted {
         to: Node,
@@ -109,7 +109,7 @@ pub(super) struct Message {
 
 #[derive(Debug, Clone)]
 pub(super) enum News {
-    Claim(Said),
+    Claim(ClaimState),
     Entry(usize),
 }
 
@@ -381,13 +381,13 @@ impl World {
             }
             Output::Start { job, epoch, look: Some(by) } => {
                 let (life, by) = (self.nodes[node as usize].life, self.numbers[&by]);
-                self.queue.after(LOOK, Event::LookFirst { node, life, job, epoch, by });
+                self.queue.after(CHECK_TIME, Event::LookFirst { node, life, job, epoch, by });
             }
             Output::Start { job, epoch, look: None } => self.start(node, job, epoch),
             Output::Stop { job, .. } => self.stop(node, job),
             Output::Check { job, by } => {
                 let (life, by) = (self.nodes[node as usize].life, self.numbers[&by]);
-                self.queue.after(LOOK, Event::Look { node, life, job, by });
+                self.queue.after(CHECK_TIME, Event::Look { node, life, job, by });
             }
         }
     }
@@ -445,7 +445,7 @@ impl World {
         }
     }
 
-    fn asked(&mut self, to: Node, said: Said) {
+    fn asked(&mut self, to: Node, said: ClaimState) {
         if !self.nodes[to as usize].is_up {
             return;
         }

@@ -8,14 +8,16 @@ use std::{
 
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Claims, Fact, Grant, Input, JobNo, Kind, Output, Place, Rules, Said, Standing, Task, Vote},
+    claim::{
+        ClaimState, Claims, Fact, Grant, Input, JobNo, Kind, Output, Place, Rules, Standing, Task, Vote,
+    },
     rank::{ORDINARY, Subject},
 };
 
 use super::{Bound, Holders};
 
 /// Time within which all jobs must be done after the last fault.
-const PATIENCE_MS: u64 = 3_600_000;
+const DEADLINE_MS: u64 = 3_600_000;
 /// Duration of a job on an ordinary node. It is longer than any limit of the search.
 const JOB_MS: u32 = 600_000;
 
@@ -63,7 +65,7 @@ struct Node {
     runs: BTreeMap<JobNo, u32>,
     /// Content of the disk: grants, the node's own claim with its grants, and entries.
     grants: BTreeMap<JobNo, Grant>,
-    claim: Option<(Said, Vec<NodeId>)>,
+    claim: Option<(ClaimState, Vec<NodeId>)>,
     facts: Vec<Fact>,
 }
 
@@ -76,8 +78,8 @@ struct Message {
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum What {
-    Claim(Said),
-    Ask(Said),
+    Claim(ClaimState),
+    Ask(ClaimState),
     Answer { by: NodeId, job: JobNo, epoch: u32, vote: Vote },
     Entry(Fact),
 }
@@ -200,7 +202,7 @@ impl State {
 
     /// Continues without further faults and with all messages delivered. All jobs must get done.
     pub(super) fn finish(mut self) -> Result<(), String> {
-        let end = self.now.plus_ms(PATIENCE_MS);
+        let end = self.now.plus_ms(DEADLINE_MS);
         while self.now < end {
             if let Some(message) = self.flight.keys().next().copied() {
                 self.arrive(message)?;
@@ -324,7 +326,7 @@ impl State {
     fn act(&mut self, number: usize, output: Output) -> Result<(), String> {
         match output {
             Output::Persist { grant } => {
-                let Said { job, epoch, claimant, .. } = grant.said;
+                let ClaimState { job, epoch, claimant, .. } = grant.said;
                 let granted = *self.grants.entry((number, job, epoch)).or_insert(claimant);
                 self.change(number, |node| node.grants.insert(job, grant));
                 if granted != claimant {
@@ -419,7 +421,7 @@ impl Node {
 impl Message {
     fn words(&self) -> String {
         let to = self.to;
-        let who = |said: &Said| (0..8).find(|node| id(*node) == said.claimant).unwrap_or(0);
+        let who = |said: &ClaimState| (0..8).find(|node| id(*node) == said.claimant).unwrap_or(0);
         match &self.what {
             What::Claim(said) => {
                 let (job, epoch) = (said.job.0, said.epoch);

@@ -24,7 +24,7 @@ use crate::support::{
 const LONG: Duration = Duration::from_secs(600);
 const HOURS: Duration = Duration::from_secs(3 * 3600);
 /// Requests per minute that the sites accept.
-const MOST: usize = 20;
+const MAX_PER_MINUTE: usize = 20;
 
 /// State and code of videos by ID.
 type Stands = BTreeMap<String, (String, String)>;
@@ -77,7 +77,7 @@ struct Pool {
 impl Pool {
     async fn new(count: usize, limit: Duration) -> Pool {
         let mut fixture = fixture().await.unwrap();
-        fixture.set_rule(MOST, LONG);
+        fixture.set_rule(MAX_PER_MINUTE, LONG);
         let args = format!("--ytdlp-args={}", fixture.ytdlp_args());
         let mut nodes = Vec::new();
         for _ in 0..count {
@@ -152,7 +152,7 @@ impl Pool {
         assert!(wrong.is_empty(), "each is downloaded once: {wrong:?}");
         let guests = self.fixture.guests();
         assert!(guests.len() > 1, "several nodes took part: {guests:?}");
-        assert!(guests.values().all(|(most, bans)| *most <= MOST && *bans == 0), "{guests:?}");
+        assert!(guests.values().all(|(most, bans)| *most <= MAX_PER_MINUTE && *bans == 0), "{guests:?}");
         record_measurement(&format!(
             "{what} by {} nodes in {took} s; each one's busiest minute had {guests:?} requests and bans",
             self.nodes.len()

@@ -3,10 +3,10 @@
 
 use std::{fs, io::Read, os::unix::fs::PermissionsExt as _, time::Duration};
 
-use horahora_ledger::apply::comments::{Source, apply_said};
+use horahora_ledger::apply::comments::{Source, apply_post};
 use horahora_protocol::{
     NodeKey, Timestamp, VideoId,
-    community::{Act, Place, Said, What},
+    community::{Act, Place, PostContent, UserPost},
     entry::Body,
 };
 use horahora_storage::db::{Batch, Store};
@@ -381,9 +381,12 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
             let what = match number {
                 number if number < COMMENTS => {
                     // All comments are replies to the first one.
-                    What::Comment { text: format!("word {number} {}", "あ".repeat(200)), reply_to: first }
+                    PostContent::Comment {
+                        text: format!("word {number} {}", "あ".repeat(200)),
+                        reply_to: first,
+                    }
                 }
-                number => What::Danmaku {
+                number => PostContent::Danmaku {
                     at_ms: number % 5_000,
                     text: format!("w{number}"),
                     colour: 0,
@@ -400,8 +403,8 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
             };
             let act = person.sign(act);
             first.get_or_insert(act.block().0);
-            let said = Body::Said(Said { v: 1, name: "crowd".to_owned(), act: act.into_signed() });
-            apply_said(&store, Source { group, node: home, admin: true }, &said, &mut batch).unwrap();
+            let said = Body::Said(UserPost { v: 1, name: "crowd".to_owned(), act: act.into_signed() });
+            apply_post(&store, Source { group, node: home, admin: true }, &said, &mut batch).unwrap();
             if number % 1_000 == 999 {
                 store.write(std::mem::take(&mut batch)).unwrap();
             }

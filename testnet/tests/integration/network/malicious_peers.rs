@@ -6,7 +6,7 @@ use horahora_protocol::{NodeId, Timestamp, limits, message};
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    hostile::{Hostile, Lie, Manner, Says, Story, Wants, forged_growing},
+    hostile::{Conduct, Hostile, Lie, Says, Story, Wants, forged_growing},
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ impl Honest {
 
     /// A peer with all public data of this node, which claims to have all blobs.
     fn liar(&self, seed: &str, wants: Wants, says: Says) -> Hostile {
-        Hostile::start(seed, Manner { story: Arc::clone(&self.story), wants, says, ..Manner::default() })
+        Hostile::start(seed, Conduct { story: Arc::clone(&self.story), wants, says, ..Conduct::default() })
             .unwrap()
     }
 }
@@ -291,7 +291,7 @@ async fn absurd_numbers_from_a_followed_peer_break_no_page() {
     let story = Story::clone(&a.story).with_own(liar.key(), "fixtube:absurd", |summary| {
         (summary.duration_ms, summary.bytes, summary.published_at) = (most, most, Some(Timestamp(most)));
     });
-    liar.behave(|manner| manner.story = Arc::new(story.unwrap()));
+    liar.behave(|conduct| conduct.story = Arc::new(story.unwrap()));
     let b = Victim::start(&["--peer", &liar.address().await.unwrap()]).await;
     let path = "/api/v1/videos/fixtube%3Aabsurd";
     b.node

@@ -13,7 +13,7 @@ use horahora_protocol::{
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    hostile::{Chronicle, Hostile, Manner, Says, Story, Wants},
+    hostile::{Chronicle, Conduct, Hostile, Says, Story, Wants},
 };
 use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
@@ -73,9 +73,9 @@ async fn refused(node: &Node, reason: &str) -> u64 {
 }
 
 fn quiet(seed: &str, story: Story) -> Hostile {
-    let manner =
-        Manner { story: Arc::new(story), wants: Wants::Never, says: Says::Truth, ..Manner::default() };
-    Hostile::start(seed, manner).unwrap()
+    let conduct =
+        Conduct { story: Arc::new(story), wants: Wants::Never, says: Says::Truth, ..Conduct::default() };
+    Hostile::start(seed, conduct).unwrap()
 }
 
 #[tokio::test]
@@ -337,7 +337,7 @@ async fn unordered_foreign_or_oversized_entries_are_refused_and_not_stored() {
     let honest = Chronicle::write(joiner.key(), &genesis, 1, &bodies).unwrap();
     drop(joiner);
     let before = group.digest().await;
-    let other = Hostile::start("another", Manner::default()).unwrap();
+    let other = Hostile::start("another", Conduct::default()).unwrap();
     let foreign = Chronicle::write(other.key(), &genesis, 1, &bodies).unwrap();
     let large = EntryBlocks { entry: ByteBuf::from(vec![0; 4096]), body: None };
     let with = |entries: Vec<EntryBlocks>| Chronicle { entries, ..honest.clone() };

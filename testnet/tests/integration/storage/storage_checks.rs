@@ -10,7 +10,7 @@ use horahora_protocol::{
 };
 use horahora_testnet::{
     cluster::Node,
-    hostile::{Hostile, Liar, Manner},
+    hostile::{Conduct, Hostile, Liar},
 };
 use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
@@ -125,7 +125,7 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let kept = barn.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
 
-    let liar = Hostile::start("who says too much", Manner::default()).unwrap();
+    let liar = Hostile::start("who says too much", Conduct::default()).unwrap();
     let group = let_in(&liar, attic).await;
     let from: NodeId = liar.connect(&barn.address().await.unwrap()).await.unwrap();
     liar.connect(&cellar.address().await.unwrap()).await.unwrap();
@@ -139,7 +139,7 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
                 .unwrap(),
         );
     }
-    liar.behave(|manner| manner.liar = Some(Liar { group, captures, from }));
+    liar.behave(|conduct| conduct.liar = Some(Liar { group, captures, from }));
     let id = liar.id().to_string();
     for node in [attic, cellar] {
         let believed = async || Ok(holder(node, "sm2", &id).await["counts"] == true);

@@ -9,7 +9,7 @@ use toml_edit::{DocumentMut, Key, TomlError};
 use super::{ConfigError, RunOptions, template};
 
 /// Maximum size of the file.
-const MOST_BYTES: u64 = 16 << 20;
+const MAX_BYTES: u64 = 16 << 20;
 /// Typographic quotation marks, which word processors insert.
 const TYPOGRAPHIC_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
 /// Maximum number of differing characters for a "did you mean" suggestion.
@@ -17,7 +17,7 @@ const TYPOS: usize = 3;
 
 /// Reads `config.toml`. The text is empty if there is no file.
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
-    match read_text::read_file(path, MOST_BYTES) {
+    match read_text::read_file(path, MAX_BYTES) {
         Ok(text) => Ok(text),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
         Err(why) => Err(ConfigError::Read { path: path.to_owned(), why }),

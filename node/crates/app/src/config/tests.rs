@@ -8,13 +8,13 @@ fn the_template_sets_nothing_and_all_its_settings_are_valid() {
     write_template(dir.path()).unwrap();
     let config = Config::load(dir.path(), RunOptions::default()).unwrap();
     assert_eq!(config.http, SocketAddr::from(([127, 0, 0, 1], 8080)));
-    assert!(config.mdns && config.tuned.now().source.ytdlp_args.is_empty());
+    assert!(config.mdns && config.settings.now().source.ytdlp_args.is_empty());
     let all = TEMPLATE.replace("# ", "").lines().skip(3).collect::<Vec<_>>().join("\n");
     std::fs::write(dir.path().join("config.toml"), all).unwrap();
     let config = Config::load(dir.path(), RunOptions::default()).unwrap();
     assert_eq!((config.name.as_str(), config.hosts.len()), ("attic", 1));
-    assert_eq!(config.tuned.now().source.ytdlp_args, ["--extractor-args", "youtube:lang=ja"]);
-    let site = &config.tuned.now().source.sites["nicovideo.jp"];
+    assert_eq!(config.settings.now().source.ytdlp_args, ["--extractor-args", "youtube:lang=ja"]);
+    let site = &config.settings.now().source.sites["nicovideo.jp"];
     assert_eq!((site.pause_s, site.bytes_per_s), (Some(3.0), Some(2_000_000)));
     assert_eq!(site.hours.unwrap().to_string(), "01:00-07:00");
 }
@@ -34,7 +34,7 @@ fn the_command_line_overrides_the_file_and_errors_are_reported() {
     let given = RunOptions { name: Some("given".to_owned()), ..RunOptions::default() };
     let config = Config::load(dir.path(), given).unwrap();
     assert_eq!(
-        (config.name.as_str(), config.tuned.now().source.proxy.as_deref()),
+        (config.name.as_str(), config.settings.now().source.proxy.as_deref()),
         ("given", Some("http://file:1"))
     );
     let quote = RunOptions { ytdlp_args: Some("--a 'b".to_owned()), ..RunOptions::default() };
@@ -55,7 +55,7 @@ fn some_settings_apply_at_once_and_the_others_are_listed() {
     let config = Config::load(dir.path(), given).unwrap();
     write("up_kb_s = 200\ndown_kb_s = 300\nav1 = true\n[sites.\"a.example\"]\npause_s = 2.0\n");
     config.reload().unwrap();
-    let now = config.tuned.now();
+    let now = config.settings.now();
     assert_eq!(
         (now.up, now.down),
         (Some(100_000), Some(300_000)),
@@ -65,5 +65,5 @@ fn some_settings_apply_at_once_and_the_others_are_listed() {
     assert_eq!(config.waiting().unwrap(), ["av1"]);
     write("down_kb_s = much");
     assert!(config.reload().is_err());
-    assert_eq!(config.tuned.now().down, Some(300_000), "an invalid file changes nothing");
+    assert_eq!(config.settings.now().down, Some(300_000), "an invalid file changes nothing");
 }

@@ -5,12 +5,12 @@ use std::cmp::Reverse;
 
 use horahora_accounts::{INVITATIONS, PROGRESS, SESSIONS, TOKENS};
 use horahora_ledger::{
-    apply::requests::LONGEST_MS, approval::VERDICTS, catalogue::Transaction, copies::COPIES,
+    apply::requests::MAX_INTERVAL_MS, approval::VERDICTS, catalogue::Transaction, copies::COPIES,
 };
-use horahora_net::bandwidth::{REST, REST_KEY};
-use horahora_protocol::{Timestamp, community::What};
+use horahora_net::bandwidth::{OVERRIDE, OVERRIDE_KEY};
+use horahora_protocol::{Timestamp, community::PostContent};
 use horahora_replication::{
-    backup::{DEPOSIT, DEPOSIT_KEY},
+    backup::{PEER_BACKUP, PEER_BACKUP_KEY},
     scrub::{SCRUB, SCRUB_KEY},
     statistics::HISTORY,
 };
@@ -18,10 +18,10 @@ use horahora_storage::{
     data_usage::{METER, METER_KEY},
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::{
-        ACTIONS, AUDITS, BACKUP_AT, BACKUP_KEY, Block, CAPTURES, CREATORS, Code, DROPPED, JOBS, KEPT, LISTS,
-        LOOKS, MEASURES, MIRRORED, PEERS, REPORTS, REQUEST_KEYS, REQUESTS, SAID, SAID_KEYS, SHELVES, SaidRow,
-        UPLOADS, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key, due_key, due_of, said_key,
-        time_of,
+        ACTIONS, BACKUP_AT, BACKUP_KEY, Block, CAPTURES, CREATORS, Code, DROPPED, JOBS, KEPT, LISTS,
+        MEASURES, MIRRORED, PEERS, POST_KEYS, POSTS, PostRow, RECHECKS, REPORTS, REQUEST_KEYS, REQUESTS,
+        SHELVES, STORAGE_CHECKS, UPLOADS, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, creator_video_key,
+        due_key, due_of, post_key, time_of,
     },
 };
 use horahora_system::clock::{self, DAY_MS};
@@ -32,7 +32,7 @@ const TOLERANCE_MS: u64 = DAY_MS;
 /// Longest pause of a job: until the daily limit of a site is reset.
 const JOB_MS: u64 = DAY_MS;
 /// Longest interval until a video is checked for changes on its original site.
-const LOOK_MS: u64 = 183 * DAY_MS;
+const MAX_RECHECK_INTERVAL_MS: u64 = 183 * DAY_MS;
 /// Interval between the checks of videos whose due time was corrected.
 const APART_MS: u64 = 60_000;
 /// Longest time that users can choose, for invitations, tokens and pauses of the node.
@@ -174,7 +174,7 @@ impl Correction<'_> {
         })?;
         self.rows(&REQUESTS, |row| {
             let changed = row.changed.as_mut().is_some_and(|(at, _)| self.correct(at, 0));
-            self.correct(&mut row.next_at, LONGEST_MS) | changed
+            self.correct(&mut row.next_at, MAX_INTERVAL_MS) | changed
         })
     }
 
@@ -213,34 +213,34 @@ impl Correction<'_> {
 
     fn looks(&self) -> Result<(), StoreError> {
         let mut batch = Batch::default();
-        let all = self.store.keys(&LOOKS, None, usize::MAX)?;
+        let all = self.store.keys(&RECHECKS, None, usize::MAX)?;
         let ahead = all.iter().filter_map(|key| {
             let (at, capture) = due_of(key)?;
-            self.is_ahead(at, LOOK_MS).then_some((key, capture))
+            self.is_ahead(at, MAX_RECHECK_INTERVAL_MS).then_some((key, capture))
         });
         for (number, (key, capture)) in (0..).zip(ahead) {
-            let mut fetched = if_readable(self.store.get(&LOOKS, key))?.unwrap_or(self.now);
+            let mut fetched = if_readable(self.store.get(&RECHECKS, key))?.unwrap_or(self.now);
             self.correct(&mut fetched, 0);
-            batch.remove(&LOOKS, key);
-            batch.put(&LOOKS, &due_key(self.now.plus_ms(number * APART_MS), &capture), &fetched);
+            batch.remove(&RECHECKS, key);
+            batch.put(&RECHECKS, &due_key(self.now.plus_ms(number * APART_MS), &capture), &fetched);
         }
         self.store.write(batch)
     }
 
     /// Keeps the order in which the comments were written.
     fn comments(&self) -> Result<(), StoreError> {
-        let ahead = |(_, row): &(Vec<u8>, SaidRow)| {
-            matches!(row.what, What::Comment { .. }) && self.is_ahead(row.at, 0)
+        let ahead = |(_, row): &(Vec<u8>, PostRow)| {
+            matches!(row.what, PostContent::Comment { .. }) && self.is_ahead(row.at, 0)
         };
-        let mut wrong: Vec<_> = self.store.readable(&SAID)?.into_iter().filter(ahead).collect();
+        let mut wrong: Vec<_> = self.store.readable(&POSTS)?.into_iter().filter(ahead).collect();
         wrong.sort_by_key(|(_, row)| Reverse(row.at));
         let mut batch = Batch::default();
         for (number, (key, row)) in (0..).zip(wrong) {
             let place = (u64::MAX - self.now.0).saturating_add(number);
-            let new = said_key(&row.video, 0, place, &row.id);
-            batch.remove(&SAID, &key);
-            batch.put(&SAID_KEYS, &row.id.to_bytes(), &Block(new.clone()));
-            batch.put(&SAID, &new, &SaidRow { at: self.now, ..row });
+            let new = post_key(&row.video, 0, place, &row.id);
+            batch.remove(&POSTS, &key);
+            batch.put(&POST_KEYS, &row.id.to_bytes(), &Block(new.clone()));
+            batch.put(&POSTS, &new, &PostRow { at: self.now, ..row });
         }
         self.store.write(batch)
     }
@@ -280,7 +280,7 @@ impl Correction<'_> {
     fn nodes(&self) -> Result<(), StoreError> {
         self.rows(&PEERS, |row| self.correct(&mut row.seen, 0))?;
         self.rows(&COPIES, |row| self.correct(&mut row.at, 0))?;
-        self.rows(&AUDITS, |word| {
+        self.rows(&STORAGE_CHECKS, |word| {
             word.failing.as_mut().is_some_and(|at| self.correct(at, 0)) | self.correct(&mut word.at, 0)
         })
     }
@@ -288,11 +288,13 @@ impl Correction<'_> {
     /// Times of this node's own recurring tasks and pauses.
     fn own_work(&self) -> Result<(), StoreError> {
         self.row(&BACKUP_AT, BACKUP_KEY, |at| self.correct(at, 0))?;
-        self.row(&DEPOSIT, DEPOSIT_KEY, |left| self.correct(&mut left.at, 0))?;
+        self.row(&PEER_BACKUP, PEER_BACKUP_KEY, |left| self.correct(&mut left.at, 0))?;
         self.row(&SCRUB, SCRUB_KEY, |round| {
             round.ended.as_mut().is_some_and(|at| self.correct(at, 0)) | self.correct(&mut round.begun, 0)
         })?;
-        self.row(&REST, REST_KEY, |rest| rest.until.as_mut().is_some_and(|at| self.correct(at, YEAR_MS)))?;
+        self.row(&OVERRIDE, OVERRIDE_KEY, |rest| {
+            rest.until.as_mut().is_some_and(|at| self.correct(at, YEAR_MS))
+        })?;
         // The data used this month is kept, and the next month starts at zero.
         let month = clock::month(self.now).number;
         self.row(&METER, METER_KEY, |used| {

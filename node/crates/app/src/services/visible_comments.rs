@@ -1,10 +1,10 @@
 //! Comments, danmaku and votes, filtered for a viewer.
 
 use horahora_ledger::{catalogue::Catalogue, groups::Groups};
-use horahora_protocol::community::Talk;
+use horahora_protocol::community::Feature;
 use horahora_storage::{
     db::StoreError,
-    tables::{SaidRow, Tally, VideoRow},
+    tables::{PostRow, Tally, VideoRow},
 };
 
 use crate::{
@@ -43,7 +43,7 @@ impl VisibleComments {
         }
     }
 
-    pub fn comments(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<SaidRow>, StoreError> {
+    pub fn comments(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<PostRow>, StoreError> {
         // Filter first, so that hidden comments do not take the place of visible ones.
         let mut rows = self.community.comments(&video.id, LOOKED_AT)?;
         rows.retain(|row| self.may_see(viewer, row));
@@ -57,7 +57,7 @@ impl VisibleComments {
         viewer: Viewer,
         video: &VideoRow,
         all: u64,
-        rows: &[SaidRow],
+        rows: &[PostRow],
     ) -> Result<u64, StoreError> {
         let groups = self.catalogue.groups_of_video(video)?;
         if groups.iter().all(|group| self.visibility.shows_group(viewer, group)) {
@@ -67,7 +67,7 @@ impl VisibleComments {
     }
 
     /// The danmaku comments that the viewer may see.
-    pub fn danmaku(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<SaidRow>, StoreError> {
+    pub fn danmaku(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<PostRow>, StoreError> {
         let mut rows = self.community.danmaku(&video.id, 2 * DRAWN)?;
         rows.retain(|row| self.shows_post(viewer, row));
         rows.truncate(DRAWN);
@@ -79,19 +79,19 @@ impl VisibleComments {
         let mut tally = self.community.tally(&video.id)?;
         for talk in self.disabled_features(video)? {
             match talk {
-                Talk::Comments => tally.comments = 0,
-                Talk::Danmaku => tally.danmaku = 0,
-                Talk::Votes => (tally.up, tally.down) = (0, 0),
-                Talk::Views => tally.views.clear(),
+                Feature::Comments => tally.comments = 0,
+                Feature::Danmaku => tally.danmaku = 0,
+                Feature::Votes => (tally.up, tally.down) = (0, 0),
+                Feature::Views => tally.views.clear(),
             }
         }
         Ok(tally)
     }
 
     /// The functions that are switched off for a video.
-    pub fn disabled_features(&self, video: &VideoRow) -> Result<Vec<Talk>, StoreError> {
+    pub fn disabled_features(&self, video: &VideoRow) -> Result<Vec<Feature>, StoreError> {
         let mut off = Vec::new();
-        for talk in Talk::ALL {
+        for talk in Feature::ALL {
             if !self.community.lets(video, talk)? {
                 off.push(talk);
             }
@@ -99,12 +99,12 @@ impl VisibleComments {
         Ok(off)
     }
 
-    fn shows_post(&self, viewer: Viewer, row: &SaidRow) -> bool {
-        row.gone.is_none() && self.catalogue.measures().of_said(row).is_none() && self.may_see(viewer, row)
+    fn shows_post(&self, viewer: Viewer, row: &PostRow) -> bool {
+        row.gone.is_none() && self.catalogue.measures().of_post(row).is_none() && self.may_see(viewer, row)
     }
 
     /// Whether the viewer sees a group with this entry, and the group has not switched off entries of this type.
-    fn may_see(&self, viewer: Viewer, row: &SaidRow) -> bool {
+    fn may_see(&self, viewer: Viewer, row: &PostRow) -> bool {
         let lets = |group| row.what.talk().is_none_or(|talk| self.groups.lets_talk(group, talk));
         row.groups.iter().any(|group| self.visibility.shows_group(viewer, group) && lets(group))
     }

@@ -4,7 +4,7 @@
 use std::{fs, io, path::Path};
 
 use horahora_protocol::group::GroupId;
-use horahora_storage::tables::{UploadStand, Words};
+use horahora_storage::tables::{UploadMetadata, UploadStatus};
 
 use super::{
     Upload, UploadError, Uploads,
@@ -22,7 +22,7 @@ impl Uploads {
     ///
     /// # Errors
     /// If the details are invalid, or a moderator has already decided.
-    pub async fn describe(&self, id: &str, words: Words) -> Result<Upload, UploadError> {
+    pub async fn describe(&self, id: &str, words: UploadMetadata) -> Result<Upload, UploadError> {
         let words = check(words)?;
         self.open_details(id)?;
         remove(&self.folder(id).join(FROM_FILE))?;
@@ -46,7 +46,7 @@ impl Uploads {
         name: &str,
         group: Option<GroupId>,
     ) -> Result<(), UploadError> {
-        let words = check(Words { title: title_of(name), group, ..Words::default() })?;
+        let words = check(UploadMetadata { title: title_of(name), group, ..UploadMetadata::default() })?;
         fs::write(self.folder(id).join(FROM_FILE), "")?;
         self.set_words(id, words)?;
         self.read_tags(id).await?;
@@ -57,7 +57,7 @@ impl Uploads {
     /// Takes the details from the tags in a complete file, unless the user entered some.
     pub(super) async fn read_tags(&self, id: &str) -> Result<(), UploadError> {
         let (upload, mark) = (self.get(id)?, self.folder(id).join(FROM_FILE));
-        if !upload.is_whole() || upload.row.stand != UploadStand::Open || !mark.exists() {
+        if !upload.is_whole() || upload.row.stand != UploadStatus::Open || !mark.exists() {
             return Ok(());
         }
         let (title, description) = self.0.jobs.embedded_details(&self.file(&upload)).await;
@@ -66,15 +66,15 @@ impl Uploads {
             && let Some(words) = upload.row.words
         {
             let title = if title.trim().is_empty() { words.title.clone() } else { title };
-            self.set_words(id, check(Words { title, description, ..words })?)?;
+            self.set_words(id, check(UploadMetadata { title, description, ..words })?)?;
         }
         Ok(())
     }
 
-    fn set_words(&self, id: &str, words: Words) -> Result<(), UploadError> {
+    fn set_words(&self, id: &str, words: UploadMetadata) -> Result<(), UploadError> {
         self.touch(id, |row| {
             let group = words.group.or_else(|| row.words.as_ref()?.group);
-            row.words = Some(Words { group, ..words });
+            row.words = Some(UploadMetadata { group, ..words });
             Ok(())
         })
     }
@@ -97,9 +97,9 @@ impl Uploads {
     fn open_details(&self, id: &str) -> Result<(), UploadError> {
         let row = self.get(id)?.row;
         match row.stand {
-            UploadStand::Open => Ok(()),
+            UploadStatus::Open => Ok(()),
             // A moderator approved the details of other users, so they stay as they are.
-            UploadStand::Taken(_) if self.is_trusted(&row)? => {
+            UploadStatus::Taken(_) if self.is_trusted(&row)? => {
                 let dir = self.folder(id);
                 fs::create_dir_all(&dir)?;
                 Ok(fs::write(dir.join(CHANGED), "")?)
@@ -117,7 +117,7 @@ impl Uploads {
     pub(super) async fn publish_details(&self, id: &str) -> Result<(), UploadError> {
         let Some(_busy) = self.busy(id) else { return Ok(()) };
         let row = self.get(id)?.row;
-        let (UploadStand::Taken(video), Some(words)) = (&row.stand, &row.words) else { return Ok(()) };
+        let (UploadStatus::Taken(video), Some(words)) = (&row.stand, &row.words) else { return Ok(()) };
         if !self.has_changed(id) || self.0.jobs.is_capturing(video)? {
             return Ok(());
         }

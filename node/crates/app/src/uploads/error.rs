@@ -50,7 +50,7 @@ pub enum UploadError {
     Cut(u64),
     /// The title, description or tags are invalid.
     #[error("{0}")]
-    Words(String),
+    InvalidMetadata(String),
     /// The thumbnail is not a supported image.
     #[error("The thumbnail must be a JPEG, PNG or WebP image of at most 8 MiB and 8,192 × 8,192 pixels.")]
     Picture,

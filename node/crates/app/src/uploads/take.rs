@@ -7,7 +7,7 @@ use horahora_ledger::events::Event;
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::StoreError,
-    tables::{UPLOADS, UploadRow, UploadStand},
+    tables::{UPLOADS, UploadRow, UploadStatus},
 };
 use horahora_system::clock::{self, DAY_MS};
 
@@ -34,7 +34,7 @@ impl Uploads {
     /// details.
     pub(super) fn settle(&self, id: &str) -> Result<(), UploadError> {
         let upload = self.get(id)?;
-        let known = upload.row.stand == UploadStand::Approved || self.is_trusted(&upload.row)?;
+        let known = upload.row.stand == UploadStatus::Approved || self.is_trusted(&upload.row)?;
         let is_ready = known && matches!(upload.state(), "waiting" | "reading");
         if !is_ready && !self.has_changed(id) {
             return Ok(());
@@ -75,8 +75,8 @@ impl Uploads {
             ..Fetched::default()
         };
         let stand = match self.0.jobs.take_file(&words.title, files, words.group).await {
-            Ok(video) => UploadStand::Taken(video),
-            Err(failure) => UploadStand::Failed(failure.reason),
+            Ok(video) => UploadStatus::Taken(video),
+            Err(failure) => UploadStatus::Failed(failure.reason),
         };
         self.touch(id, |row| {
             row.stand = stand;
@@ -87,7 +87,7 @@ impl Uploads {
 
     /// Whether a job still reads the uploaded file.
     pub(super) fn is_needed(&self, row: &UploadRow) -> Result<bool, StoreError> {
-        let UploadStand::Taken(video) = &row.stand else { return Ok(false) };
+        let UploadStatus::Taken(video) = &row.stand else { return Ok(false) };
         self.0.jobs.is_capturing(video)
     }
 
@@ -102,14 +102,14 @@ impl Uploads {
                 None => false,
             };
             let over = match &row.stand {
-                UploadStand::Taken(video) if !self.is_needed(&row)? => {
+                UploadStatus::Taken(video) if !self.is_needed(&row)? => {
                     let there = self.0.jobs.is_held(video)?;
                     if there && !self.has_changed(&id) {
                         self.remove_files(&id)?;
                     }
                     age > if there { RESULT_VISIBLE_MS } else { ABANDONED_MS }
                 }
-                UploadStand::Taken(_) => false,
+                UploadStatus::Taken(_) => false,
                 _ => sender_left || age > ABANDONED_MS,
             };
             let lock = if over { self.busy(&id) } else { None };

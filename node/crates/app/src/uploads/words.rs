@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use horahora_storage::tables::{UploadRow, Words};
+use horahora_storage::tables::{UploadMetadata, UploadRow};
 use horahora_system::file_name;
 use imagesize::ImageType;
 use serde_json::json;
@@ -22,7 +22,7 @@ const NAME_BYTES: usize = 168;
 pub(super) const THUMBNAIL: &str = "thumbnail";
 
 /// The details in the format of yt-dlp's `info.json`.
-pub(super) fn info_of(row: &UploadRow, words: &Words) -> serde_json::Value {
+pub(super) fn info_of(row: &UploadRow, words: &UploadMetadata) -> serde_json::Value {
     json!({
         "title": words.title,
         "description": words.description,
@@ -34,10 +34,10 @@ pub(super) fn info_of(row: &UploadRow, words: &Words) -> serde_json::Value {
     })
 }
 
-pub(super) fn check(words: Words) -> Result<Words, UploadError> {
+pub(super) fn check(words: UploadMetadata) -> Result<UploadMetadata, UploadError> {
     let title = cut(words.title.trim(), TITLE);
     if title.is_empty() {
-        return Err(UploadError::Words("Enter a title.".to_owned()));
+        return Err(UploadError::InvalidMetadata("Enter a title.".to_owned()));
     }
     let mut tags: Vec<String> = Vec::new();
     for tag in words.tags.iter().map(|tag| cut(tag.trim(), TAG)).filter(|tag| !tag.is_empty()) {
@@ -46,7 +46,12 @@ pub(super) fn check(words: Words) -> Result<Words, UploadError> {
         }
     }
     tags.truncate(TAGS);
-    Ok(Words { title, description: cut(words.description.trim(), DESCRIPTION), tags, group: words.group })
+    Ok(UploadMetadata {
+        title,
+        description: cut(words.description.trim(), DESCRIPTION),
+        tags,
+        group: words.group,
+    })
 }
 
 pub(super) fn cut(text: &str, letters: usize) -> String {
@@ -128,10 +133,10 @@ mod tests {
 
     #[test]
     fn details_have_maximum_lengths() {
-        let words = |title: &str, tags: &[&str]| Words {
+        let words = |title: &str, tags: &[&str]| UploadMetadata {
             title: title.to_owned(),
             tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
-            ..Words::default()
+            ..UploadMetadata::default()
         };
         assert!(check(words(" \n ", &[])).is_err());
         let fine = check(words(" a\u{7}b ", &["x", " x", "", "y"])).unwrap();

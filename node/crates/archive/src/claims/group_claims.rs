@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use horahora_net::claims::JobView;
 use horahora_protocol::{
     Cid, NodeId, Timestamp, Verified,
-    claim::{self, Claim, Fact, Input, JobNo, Kind, Place, Said, Standing, Task},
+    claim::{self, Claim, ClaimState, Fact, Input, JobNo, Kind, Place, Standing, Task},
     group::GroupId,
     limits,
     rank::{self, Subject},
@@ -49,7 +49,7 @@ pub(super) struct GroupClaims {
 struct SignedClaim {
     block: Vec<u8>,
     at: Timestamp,
-    said: Said,
+    said: ClaimState,
     /// Number of votes that it contains.
     grants: usize,
 }
@@ -177,7 +177,12 @@ impl GroupClaims {
 
     /// Stores a signed claim, to show it to other nodes. Returns it in the form that the state machine reads, or `None`
     /// if it does not count.
-    pub(super) fn remember(&mut self, now: Timestamp, claim: &Verified<Claim>, held_ms: u64) -> Option<Said> {
+    pub(super) fn remember(
+        &mut self,
+        now: Timestamp,
+        claim: &Verified<Claim>,
+        held_ms: u64,
+    ) -> Option<ClaimState> {
         // Claims of non-members are not stored: there is no limit to their number.
         if !self.members.contains_key(&claim.node) {
             return None;
@@ -189,7 +194,7 @@ impl GroupClaims {
             claim.told && known.epoch == claim.epoch && known.standing == Standing::Witnessed
         });
         let said = match checked {
-            Some(known) => Said {
+            Some(known) => ClaimState {
                 beat: claim.beat,
                 remaining_ms: claim.remaining_ms.saturating_sub(held_ms),
                 estimate_ms: claim.estimate_ms,
@@ -236,7 +241,7 @@ impl GroupClaims {
     }
 
     /// Stores a claim that this node signed.
-    pub(super) fn remember_own(&mut self, now: Timestamp, said: &Said, claim: &Verified<Claim>) {
+    pub(super) fn remember_own(&mut self, now: Timestamp, said: &ClaimState, claim: &Verified<Claim>) {
         let signed =
             SignedClaim { block: claim.block().1, at: now, said: said.clone(), grants: claim.grants.len() };
         self.signed.insert((said.job, claim.node), signed);

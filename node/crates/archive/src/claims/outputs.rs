@@ -6,7 +6,7 @@ use horahora_ledger::{apply, events::Event};
 use horahora_net::claims::Claims;
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Fact, Input, JobNo, Kind, Output, Said},
+    claim::{ClaimState, Fact, Input, JobNo, Kind, Output},
     entry::Body,
     group::GroupId,
     limits,
@@ -95,7 +95,7 @@ impl Machines {
     }
 
     /// Stores a vote of this node with the signed claim that it is for.
-    async fn save_grant(&self, group: GroupId, said: &Said) -> Result<(), StoreError> {
+    async fn save_grant(&self, group: GroupId, said: &ClaimState) -> Result<(), StoreError> {
         let claims = &self.groups[&group];
         let known = claims.signed_word(clock::steady(), said.job, &said.claimant).map(|(block, _)| block);
         let own = || (said.claimant == self.me).then(|| self.witness.sign(&group, claims, said).block().1);
@@ -104,7 +104,7 @@ impl Machines {
     }
 
     /// Sends a claim of this node to the group.
-    fn publish_claim(&mut self, group: GroupId, said: &Said) -> Result<(), StoreError> {
+    fn publish_claim(&mut self, group: GroupId, said: &ClaimState) -> Result<(), StoreError> {
         let claim = self.witness.sign(&group, &self.groups[&group], said);
         let block = claim.block().1;
         if let Some(claims) = self.groups.get_mut(&group) {

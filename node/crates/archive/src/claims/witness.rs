@@ -5,7 +5,7 @@ use std::sync::Arc;
 use horahora_net::{FeedSync, claims::Claims};
 use horahora_protocol::{
     NodeId, NodeKey, Timestamp, Verified,
-    claim::{self, Claim, Granted, JobNo, Said},
+    claim::{self, Claim, ClaimState, Granted, JobNo},
     group::GroupId,
     limits,
     message::Vote,
@@ -35,7 +35,7 @@ impl Witness {
     }
 
     /// Asks a member to witness a claim of this node. The answer arrives as [`horahora_net::claims::Command::Voted`].
-    pub(super) fn ask_witness(&self, group: GroupId, claims: &GroupClaims, to: NodeId, said: &Said) {
+    pub(super) fn ask_witness(&self, group: GroupId, claims: &GroupClaims, to: NodeId, said: &ClaimState) {
         let claim = self.sign(&group, claims, said);
         let (sync, handle) = (self.sync.clone(), self.handle.clone());
         let (job, epoch, block) = (said.job, said.epoch, claim.block().1);
@@ -120,7 +120,7 @@ impl Witness {
     }
 
     /// Signs a claim of this node, together with the votes it has received.
-    pub(super) fn sign(&self, group: &GroupId, claims: &GroupClaims, said: &Said) -> Verified<Claim> {
+    pub(super) fn sign(&self, group: &GroupId, claims: &GroupClaims, said: &ClaimState) -> Verified<Claim> {
         let grants = claims.grants.get(&(said.job, said.epoch)).into_iter().flatten();
         let mut grants: Vec<_> = grants.map(|(_, grant)| ByteBuf::from(grant.clone())).collect();
         if claims.machine.granted(said.job).contains(&self.me) {

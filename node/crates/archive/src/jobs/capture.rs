@@ -6,7 +6,7 @@ use horahora_ledger::{apply, catalogue::Catalogue};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::Store,
-    tables::{BROUGHT, Code, Failure, JobRow},
+    tables::{Code, Failure, JobRow, SHARED_VIDEOS},
 };
 use horahora_system::settings::Adopt;
 
@@ -42,7 +42,7 @@ impl CaptureJob {
     /// Gets a video: from other nodes if the settings allow it, otherwise from its site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         let key = video.as_str().as_bytes();
-        if let Some(manifest) = self.store.get(&BROUGHT, key)? {
+        if let Some(manifest) = self.store.get(&SHARED_VIDEOS, key)? {
             self.peer_copier.copy_from_peer(video, job, self.catalogue.me(), manifest).await?;
             return end_car_copy(&self.store, video, manifest).map_err(local_io);
         }

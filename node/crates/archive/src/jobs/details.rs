@@ -12,7 +12,7 @@ use horahora_sources::read_info;
 use horahora_storage::{
     blobs::Blobs,
     db::Store,
-    tables::{Failure, JobKey, JobRow, VideoRow, Words},
+    tables::{Failure, JobKey, JobRow, UploadMetadata, VideoRow},
 };
 use horahora_system::{clock, tools::Tools};
 use serde_json::json;
@@ -49,7 +49,7 @@ impl DetailsEditor {
     pub(super) async fn describe(
         &self,
         video: &VideoId,
-        details: &Words,
+        details: &UploadMetadata,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let video = video_row(&self.store, video)?;
@@ -65,7 +65,7 @@ impl DetailsEditor {
         &self,
         video: &VideoRow,
         capture: Cid,
-        details: &Words,
+        details: &UploadMetadata,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let (_, journal) = self.folders.open(&capture)?;

@@ -12,7 +12,7 @@ use horahora_protocol::{
     entry::{Body, Listed, Listing},
     group::GroupId,
     limits,
-    request::Stand,
+    request::RequestStatus,
 };
 use horahora_sources::Item;
 use horahora_storage::{
@@ -129,7 +129,7 @@ impl ListedVideos {
         let shared = {
             let mut tx = Transaction::begin(&self.store);
             let row: Option<RequestRow> = self.store.get(&REQUESTS, key)?;
-            let Some(mut row) = row.filter(|row| row.stand != Stand::Removed) else { return Ok(()) };
+            let Some(mut row) = row.filter(|row| row.stand != RequestStatus::Removed) else { return Ok(()) };
             let (mut shared, before) = (Vec::new(), row.count);
             let list = row.is_list() || now.is_some_and(|now| now.list);
             let listing_reason = match (list, row.by_itself) {

@@ -23,7 +23,7 @@ use super::{
 };
 
 /// Maximum delay between two attempts.
-const LONGEST_PAUSE_MS: u64 = 8 * 3600 * 1000;
+const MAX_PAUSE_MS: u64 = 8 * 3600 * 1000;
 /// Shortest pause after the announced time of a video has passed.
 const LATE_START_MS: u64 = 2 * 60_000;
 /// The version of yt-dlp for which the failed jobs were last retried.
@@ -273,7 +273,7 @@ impl Queue {
                 // Retry sooner the first time, because the URL of the file may simply have expired.
                 let first = failure.code == Code::ExtractorBroken && job.attempts == 0;
                 let pause_ms = if first { 300_000 } else { pause_ms };
-                let pause = pause_ms.saturating_mul(1 << job.attempts.min(16)).min(LONGEST_PAUSE_MS);
+                let pause = pause_ms.saturating_mul(1 << job.attempts.min(16)).min(MAX_PAUSE_MS);
                 job.attempts = job.attempts.saturating_add(1);
                 job.not_before = now.plus_ms(clock::jittered(pause));
                 State::Waiting
@@ -373,7 +373,7 @@ fn attempt_for(at: Timestamp, now: Timestamp, attempts: u32) -> Timestamp {
     if at > now {
         at.min(now.plus_ms(clock::DAY_MS))
     } else {
-        let longest = if now.ms_since(at) < clock::DAY_MS { 3_600_000 } else { LONGEST_PAUSE_MS };
+        let longest = if now.ms_since(at) < clock::DAY_MS { 3_600_000 } else { MAX_PAUSE_MS };
         now.plus_ms((LATE_START_MS << attempts.min(16)).min(longest))
     }
 }

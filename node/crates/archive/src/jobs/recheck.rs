@@ -10,7 +10,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId, limits,
-    manifest::{File, Look, Manifest},
+    manifest::{File, Manifest, Recheck},
 };
 use horahora_sources::{DownloadOutcome, Downloaded, Ingest};
 use horahora_storage::{
@@ -258,7 +258,7 @@ impl RecheckJob {
         if files.is_empty() && info.is_none() {
             return Ok(());
         }
-        let mut look = Look { at: clock::now(), info: None, danmaku: std::mem::take(&mut files.danmaku) };
+        let mut look = Recheck { at: clock::now(), info: None, danmaku: std::mem::take(&mut files.danmaku) };
         if let Some(info) = info {
             let path = self.folders.path(&capture_id(self.me, job).0).join("media.info.json");
             std::fs::write(&path, info.to_string()).map_err(local_io)?;

@@ -3,23 +3,23 @@
 use horahora_protocol::{Cid, Timestamp};
 use horahora_storage::{
     db::Batch,
-    tables::{LOOKS, due_key},
+    tables::{RECHECKS, due_key},
 };
 
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Longest time between two checks of a video: half a year.
-const LONGEST_MS: u64 = 182 * DAY_MS;
+const MAX_INTERVAL_MS: u64 = 182 * DAY_MS;
 
 /// Returns the time of the next check: one day after the capture at `fetched`, then each time its age has doubled.
 fn next_recheck(fetched: Timestamp, now: Timestamp) -> Timestamp {
     // A capture time in the future means that the clock was wrong at that time.
-    let age = if fetched > now.plus_ms(DAY_MS) { LONGEST_MS } else { now.ms_since(fetched) };
-    now.plus_ms(age.clamp(DAY_MS, LONGEST_MS))
+    let age = if fetched > now.plus_ms(DAY_MS) { MAX_INTERVAL_MS } else { now.ms_since(fetched) };
+    now.plus_ms(age.clamp(DAY_MS, MAX_INTERVAL_MS))
 }
 
 /// Adds the time of a capture's next check to the batch.
 pub(super) fn plan_recheck(batch: &mut Batch, capture: &Cid, fetched: Timestamp, now: Timestamp) {
-    batch.put(&LOOKS, &due_key(next_recheck(fetched, now), capture), &fetched);
+    batch.put(&RECHECKS, &due_key(next_recheck(fetched, now), capture), &fetched);
 }
 
 #[cfg(test)]

@@ -298,7 +298,7 @@ impl WorkerKind {
             // Groups leave some kinds of renditions to each node.
             Self::Encode => &[2],
             Self::Keep => &[JobKey::KEEP_LANE],
-            Self::Recheck => &[JobKey::LOOK_LANE],
+            Self::Recheck => &[JobKey::RECHECK_LANE],
             Self::Import => &[0, 1],
         }
     }

@@ -38,7 +38,7 @@ const SHARE: u64 = 2;
 /// Number of videos on a page of a playlist. A check reads all pages, because new videos are last.
 const PAGE_VIDEOS: u64 = 100;
 /// Longest time between two checks of a source that fails.
-const LONGEST_FAILING_MS: u64 = DAY_MS / 4;
+const MAX_FAILING_INTERVAL_MS: u64 = DAY_MS / 4;
 /// Number of usual intervals for which a source must fail before a warning appears. Shorter outages need no attention.
 const WARN_AFTER_INTERVALS: u64 = 2;
 
@@ -261,9 +261,9 @@ fn next_check(row: &RequestRow, job: Option<&JobRow>, interval_ms: u64) -> Times
     let next = match job {
         Some(job) if job.state == State::Waiting => job.not_before,
         // The source may be gone for good, so the pause grows with the time for which it has failed.
-        Some(job) if job.state.ended() && job.state != State::Done => {
-            job.updated.plus_ms(job.updated.ms_since(job.created).min(LONGEST_FAILING_MS).max(interval_ms))
-        }
+        Some(job) if job.state.ended() && job.state != State::Done => job
+            .updated
+            .plus_ms(job.updated.ms_since(job.created).min(MAX_FAILING_INTERVAL_MS).max(interval_ms)),
         _ => last_check(row, job, interval_ms).plus_ms(interval_ms),
     };
     next.min(row.next_at)

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::apply::requests::{LONGEST_MS, list_job, put};
+use horahora_ledger::apply::requests::{MAX_INTERVAL_MS, list_job, put};
 use horahora_protocol::Timestamp;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
@@ -58,7 +58,7 @@ pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool
     row.by_itself = by_itself;
     if row.next_at.0 > 0 {
         // If this listing fails, the next one is at least a day away, because the source may be gone for good.
-        row.next_at = clock::now().plus_ms(row.interval_ms.clamp(DAY_MS, LONGEST_MS));
+        row.next_at = clock::now().plus_ms(row.interval_ms.clamp(DAY_MS, MAX_INTERVAL_MS));
     }
     let (mut batch, listing) = (Batch::default(), list_job(&row));
     put(&mut batch, key, &row);
@@ -75,7 +75,7 @@ pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool
 /// Whether a followed source is due for a new listing.
 fn is_due(row: &RequestRow, now: Timestamp) -> bool {
     // A time further away than the longest interval was set while the clock was wrong.
-    let is_time = row.next_at <= now || row.next_at.ms_since(now) > LONGEST_MS + DAY_MS;
+    let is_time = row.next_at <= now || row.next_at.ms_since(now) > MAX_INTERVAL_MS + DAY_MS;
     is_time && is_followed(row)
 }
 
@@ -84,7 +84,7 @@ mod tests {
     use horahora_ledger::apply::requests::schedule_next_listing;
     use horahora_protocol::{
         Cid, Codec, NodeKey,
-        request::{Options, Stand},
+        request::{Options, RequestStatus},
     };
 
     use super::*;
@@ -117,7 +117,7 @@ mod tests {
         assert!(is_due(&due, day) && !is_due(&due, Timestamp(DAY_MS - 1)));
         let wrong = RequestRow { next_at: Timestamp(1_501 * DAY_MS), ..due.clone() };
         assert!(is_due(&wrong, day), "the clock was years ahead when it was set");
-        assert!(!is_due(&RequestRow { stand: Stand::Paused, ..due.clone() }, day));
+        assert!(!is_due(&RequestRow { stand: RequestStatus::Paused, ..due.clone() }, day));
         assert!(!is_due(&RequestRow { options: Some(Options::default()), ..due }, day));
     }
 }

@@ -1,7 +1,7 @@
 //! Requests for all videos of a creator.
 
 use horahora_ledger::apply::requests::{canonical, source};
-use horahora_protocol::{group::GroupId, request::Stand};
+use horahora_protocol::{group::GroupId, request::RequestStatus};
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{Block, REQUEST_KEYS, REQUESTS, RequestRow},
@@ -49,7 +49,7 @@ pub(super) fn request_for_any(
             let known: Option<Block> = store.get(&REQUEST_KEYS, canonical(&url, group).as_bytes())?;
             let Some(Block(key)) = known else { continue };
             let row: Option<RequestRow> = store.get(&REQUESTS, &key)?;
-            let Some(row) = row.filter(|row| row.stand != Stand::Removed) else { continue };
+            let Some(row) = row.filter(|row| row.stand != RequestStatus::Removed) else { continue };
             if super::archives_new(&row) {
                 return Ok(Some(row));
             }

@@ -9,7 +9,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
-    request::{Options, Stand},
+    request::{Options, RequestStatus},
 };
 use horahora_sources::is_too_old;
 use horahora_storage::{
@@ -64,7 +64,7 @@ pub struct RequestView {
     /// Id of the group that the request belongs to.
     pub group: String,
     /// Whether the request is active, paused or removed.
-    pub stand: Stand,
+    pub stand: RequestStatus,
     /// Options, such as quality and filters.
     pub options: Options,
     /// Time of the last check for new videos, if the source is followed.

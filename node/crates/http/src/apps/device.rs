@@ -8,7 +8,7 @@ use percent_encoding::percent_decode_str;
 use crate::apps::{paths::APP, query::Params};
 
 /// Maximum length of each text in characters. IDs of browsers have about 200, and differ only at their end.
-const LONGEST: usize = 500;
+const MAX_CHARS: usize = 500;
 
 /// An app on a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +64,7 @@ pub(crate) fn fields(header: &HeaderValue) -> BTreeMap<String, String> {
     let field = |part: &str| {
         let (name, value) = part.split_once('=')?;
         let value = percent_decode_str(value.trim().trim_matches('"')).decode_utf8_lossy().into_owned();
-        let value = value.chars().filter(|letter| !letter.is_control()).take(LONGEST).collect();
+        let value = value.chars().filter(|letter| !letter.is_control()).take(MAX_CHARS).collect();
         Some((name.trim().to_ascii_lowercase(), value))
     };
     parts.filter_map(field).collect()

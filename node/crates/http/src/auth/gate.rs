@@ -78,7 +78,7 @@ pub(crate) fn visibility_of(state: &AppState, path: &str) -> Result<Visibility, 
         ["media", "live", capture, ..] => {
             let Some(capture) = cid(capture) else { return Ok(Visibility::Public) };
             let mut groups = state.catalogue.captures.groups_of(&capture)?;
-            groups.extend(state.growing.groups(&capture).unwrap_or_default());
+            groups.extend(state.in_progress.groups(&capture).unwrap_or_default());
             state.groups.visibility(&groups)
         }
         ["media", manifest, ..] => {

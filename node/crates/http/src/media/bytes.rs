@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::{Cid, manifest::Blob};
-use horahora_server::{FileAnswer, Sendable, is_in_memory};
+use horahora_server::{FileResponse, Sendable, is_in_memory};
 use horahora_storage::blobs::{BlobError, Blobs, Found};
 use horahora_system::file_name;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -51,8 +51,8 @@ pub(crate) async fn answer(
     asked: &HeaderMap,
 ) -> Result<Response, ApiError> {
     let total = content.parts.iter().map(|part| part.bytes).sum();
-    let FileAnswer { status, mut headers, range } =
-        FileAnswer::new(asked, total, &content.tag, content.media_type.clone());
+    let FileResponse { status, mut headers, range } =
+        FileResponse::new(asked, total, &content.tag, content.media_type.clone());
     let mut response = match range {
         Some(range) => body(blobs, fetch, &mut content, range).await?,
         None => Response::default(),

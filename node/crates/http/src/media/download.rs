@@ -131,9 +131,9 @@ fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
     };
     let fits = |bytes: u64| state.config.space.fits(FOLDER, bytes);
     // The size of the data folder is measured with a delay, so the earlier files are subtracted here.
-    let can_make_room =
+    let can_free_disk_space =
         || fits((2 * bytes).saturating_sub(reusable())) && state.download_folder.delete_finished() > 0;
-    let is_full = !fits(2 * bytes) && !can_make_room();
+    let is_full = !fits(2 * bytes) && !can_free_disk_space();
     let message = "This node does not have enough free disk space to prepare the file. You can download the \
         original files under Details.";
     match is_full {

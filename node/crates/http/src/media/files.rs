@@ -32,7 +32,7 @@ pub(crate) async fn live_poster(
     asked: HeaderMap,
 ) -> MediaResult {
     let cid = address(&capture)?;
-    if let Some(elsewhere) = state.growing.elsewhere(&cid) {
+    if let Some(elsewhere) = state.in_progress.elsewhere(&cid) {
         let poster = elsewhere.summary.poster.map(|blob| File {
             name: "poster.jpg".to_owned(),
             media_type: "image/jpeg".to_owned(),

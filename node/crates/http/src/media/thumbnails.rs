@@ -25,12 +25,12 @@ use crate::{
 /// Folder in the data folder.
 pub(crate) const FOLDER: &str = "thumbnails";
 /// Maximum number of images per subfolder. There are 1,024 subfolders, so all images together take about 1 GB.
-const MOST: usize = 100;
+const MAX_PER_FOLDER: usize = 100;
 /// Images that are created at once. Each takes a sixth of a second of one core.
 const AT_ONCE: usize = 2;
 
 /// Maximum time to wait for a place. After that, the visitor gets the original image.
-const LONGEST_WAIT: Duration = Duration::from_secs(8);
+const MAX_WAIT: Duration = Duration::from_secs(8);
 
 /// Limits how many images are created at once.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ pub async fn small(
     let poster = poster.ok_or_else(|| ApiError::not_found("unknown-file", "The video has no thumbnail."))?;
     // Fetched before the turn, because another node may answer slowly.
     let jpeg = state.media.read(poster, source).await?;
-    if let Ok(_turn) = tokio::time::timeout(LONGEST_WAIT, turns.0.acquire()).await {
+    if let Ok(_turn) = tokio::time::timeout(MAX_WAIT, turns.0.acquire()).await {
         // Somebody else may have asked for the same image meanwhile.
         if let Ok(image) = fs::read(&place) {
             return Ok(avif(image));
@@ -89,7 +89,7 @@ async fn shrink(state: &AppState, jpeg: &[u8], width: u32, place: &Path) -> anyh
     thumbnail(&tools, poster.path(), width, image.reopen()?).await?;
     let bytes = fs::read(&image)?;
     if state.blobs.room().is_none_or(|room| room.free > room.keep_free) {
-        make_room(folder);
+        free_disk_space(folder);
         image.persist(place)?;
     }
     Ok(bytes)
@@ -103,11 +103,11 @@ pub(crate) fn name(manifest: &Cid, width: u32) -> String {
 }
 
 /// Deletes the oldest images of a full folder.
-fn make_room(folder: &Path) {
+fn free_disk_space(folder: &Path) {
     let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();
     let mut images: Vec<_> = disk::entries(folder).map(|path| (age(&path), path)).collect();
     images.sort();
-    for (_, path) in images.iter().take(images.len().saturating_sub(MOST)) {
+    for (_, path) in images.iter().take(images.len().saturating_sub(MAX_PER_FOLDER)) {
         let _ = fs::remove_file(path);
     }
 }
@@ -123,15 +123,15 @@ mod tests {
     #[test]
     fn a_full_folder_loses_its_oldest_images() {
         let dir = tempfile::tempdir().unwrap();
-        for number in 0..MOST + 3 {
+        for number in 0..MAX_PER_FOLDER + 3 {
             let file =
                 fs::File::create(dir.path().join(format!("{}.avif", number % 7 * 1000 + number))).unwrap();
             let created = file.metadata().unwrap().modified().unwrap();
             file.set_modified(created - Duration::from_secs(1000 - number as u64)).unwrap();
         }
-        make_room(dir.path());
+        free_disk_space(dir.path());
         let left: Vec<_> = disk::entries(dir.path()).collect();
-        assert_eq!(left.len(), MOST);
+        assert_eq!(left.len(), MAX_PER_FOLDER);
         for old in ["0.avif", "1001.avif", "2002.avif"] {
             assert!(!dir.path().join(old).exists(), "{old}");
         }

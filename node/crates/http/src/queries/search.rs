@@ -11,7 +11,7 @@ const CARDS: usize = 20;
 /// Number of results that can be paged through. Beyond that, another keyword helps more.
 pub const DEEPEST: usize = 10_000;
 /// Maximum length of the search text in characters.
-const LONGEST: usize = 256;
+const MAX_QUERY_CHARS: usize = 256;
 /// Maximum number of sites in the filter.
 const SITES: usize = 32;
 const DAY_MS: i64 = 86_400_000;
@@ -39,7 +39,9 @@ impl SearchQuery {
             let value = value.trim();
             match &*name {
                 _ if value.is_empty() => {}
-                "q" if value.chars().count() > LONGEST => return Err(bad("q", "at most 256 letters")),
+                "q" if value.chars().count() > MAX_QUERY_CHARS => {
+                    return Err(bad("q", "at most 256 letters"));
+                }
                 "q" => value.clone_into(&mut asked.text),
                 "site" if asked.sites.len() >= SITES => {}
                 "site" if !asked.sites.iter().any(|site| site == value) => asked.sites.push(value.to_owned()),

@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// Interval between two checks. They also run when the settings or the rules change.
-const EVERY: Duration = Duration::from_secs(1_800);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1_800);
 /// Maximum number of videos deleted in one check. Each deletion has to read all manifests on this node.
 const BATCH: usize = 100;
 /// Interval between two attempts to free space while a download waits for it.
@@ -103,10 +103,10 @@ impl Cleaner {
 
     /// Starts the clean-up tasks.
     pub fn start(&self, tasks: &Tasks) {
-        let (cleaner, mut changes) = (self.clone(), self.config.tuned.changes());
+        let (cleaner, mut changes) = (self.clone(), self.config.settings.changes());
         tasks.spawn("cleanup", async move {
             loop {
-                if let Ok(Err(_)) = timeout(EVERY, changes.changed()).await {
+                if let Ok(Err(_)) = timeout(CHECK_INTERVAL, changes.changed()).await {
                     return;
                 }
                 changes.mark_unchanged();

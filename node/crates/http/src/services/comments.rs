@@ -11,9 +11,9 @@ use horahora_app::{
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     Cid,
-    community::{self, What},
+    community::{self, PostContent},
 };
-use horahora_storage::tables::{Gone, SaidRow, VideoRow};
+use horahora_storage::tables::{Gone, PostRow, VideoRow};
 use horahora_web::tr;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -81,7 +81,12 @@ impl Comments {
         }
     }
 
-    pub async fn post(&self, headers: &HeaderMap, video: &VideoRow, what: What) -> Result<Cid, ApiError> {
+    pub async fn post(
+        &self,
+        headers: &HeaderMap,
+        video: &VideoRow,
+        what: PostContent,
+    ) -> Result<Cid, ApiError> {
         Ok(self.community.say(&self.auth.me(headers)?, video, what).await?)
     }
 
@@ -101,13 +106,13 @@ impl Comments {
             let words = || tr("did-hide-said").with("name", &row.name).with("title", &video.title);
             return Ok(Some(ActionText::new(|| words().with("why", why(reason)))));
         }
-        self.post(headers, &video, What::Erase { target: *target }).await?;
+        self.post(headers, &video, PostContent::Erase { target: *target }).await?;
         Ok(None)
     }
 
     /// The reason why a comment is hidden, if it is.
-    pub fn why_hidden(&self, row: &SaidRow) -> Option<String> {
-        let hidden = || self.catalogue.measures().of_said(row);
+    pub fn why_hidden(&self, row: &PostRow) -> Option<String> {
+        let hidden = || self.catalogue.measures().of_post(row);
         row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|standing| self.videos.why_hidden(&standing)))
     }
 
@@ -121,8 +126,8 @@ pub fn post_id(text: &str) -> Result<Cid, ApiError> {
     text.parse().map_err(|_| CommunityError::Unknown.into())
 }
 
-fn for_player(row: &SaidRow) -> Option<Danmaku> {
-    let What::Danmaku { at_ms, text, colour, place } = &row.what else { return None };
+fn for_player(row: &PostRow) -> Option<Danmaku> {
+    let PostContent::Danmaku { at_ms, text, colour, place } = &row.what else { return None };
     let colour = format!("#{colour:06x}");
     // Niconico's commands for the position, for players that use its renderer.
     let command = match place {

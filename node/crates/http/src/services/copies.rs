@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Time limit for answers of other nodes, so that the page does not wait longer.
-const PATIENCE: Duration = Duration::from_millis(700);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// A node with a full or partial copy of a video.
 #[derive(Debug)]
@@ -97,7 +97,8 @@ impl Copies {
         let held = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
         let here = Holder { node: me, name: self.name.clone(), here: true, blobs: held.blobs, of };
-        let others = tokio::time::timeout(PATIENCE, self.fetch.holders(cid)).await.unwrap_or_default();
+        let others =
+            tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await.unwrap_or_default();
         let others = others.into_iter().map(|(node, held)| Holder {
             node,
             name: self.names.node(&node),

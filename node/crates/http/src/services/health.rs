@@ -12,7 +12,7 @@ use horahora_net::{FeedSync, Net, PORT, bandwidth::QuietHours};
 use horahora_protocol::{NodeKey, Timestamp};
 use horahora_replication::{
     backup::StoredBackup,
-    peer_backup::Deposits,
+    peer_backup::PeerBackups,
     scrub::{Round, Scrub},
     statistics::{History, Sample},
 };
@@ -21,7 +21,7 @@ use horahora_sources::CookieState;
 use horahora_storage::{
     blobs::{Blobs, Standing},
     db::{Store, StoreError},
-    tables::{BACKUP_AT, BACKUP_KEY, State as Stand},
+    tables::{BACKUP_AT, BACKUP_KEY, State as JobState},
 };
 use horahora_system::{clock, disk::size, notify::Notify, tools::Tools};
 use horahora_web::{
@@ -54,14 +54,14 @@ const SCARCE: u64 = 10_000_000_000;
 pub struct Health {
     blobs: Blobs,
     config: Config,
-    deposits: Deposits,
+    peer_backups: PeerBackups,
     feeds: Feeds,
     history: History,
     key: Arc<NodeKey>,
     net: Net,
     notify: Notify,
     requests: Requests,
-    rest: QuietHours,
+    quiet_hours: QuietHours,
     scrub: Scrub,
     search: Search,
     store: Store,
@@ -76,14 +76,14 @@ impl Health {
         Self {
             blobs: parts.blobs.clone(),
             config: parts.config.clone(),
-            deposits: parts.deposits.clone(),
+            peer_backups: parts.peer_backups.clone(),
             feeds: parts.feeds.clone(),
             history: parts.history.clone(),
             key: Arc::clone(&parts.key),
             net: parts.net.clone(),
             notify: parts.notify.clone(),
             requests: parts.requests.clone(),
-            rest: parts.rest.clone(),
+            quiet_hours: parts.quiet_hours.clone(),
             scrub: parts.scrub.clone(),
             search: parts.search.clone(),
             store: parts.store.clone(),
@@ -119,7 +119,7 @@ impl Health {
             self.check_peers(),
             self.check_clock(),
             copies(summary),
-            backup_age(self.store.get(&BACKUP_AT, BACKUP_KEY)?, self.deposits.left()?),
+            backup_age(self.store.get(&BACKUP_AT, BACKUP_KEY)?, self.peer_backups.left()?),
         ];
         findings.push(self.check_reachability());
         findings.extend(
@@ -132,7 +132,7 @@ impl Health {
         findings.extend(machine::permissions(&self.config.data_dir));
         findings.extend(self.check_data_limit());
         findings.extend(self.check_cookies());
-        let told = !self.config.tuned.now().notify.is_empty();
+        let told = !self.config.settings.now().notify.is_empty();
         findings.extend(self.notify.trouble().filter(|_| told).map(unsent_notifications));
         findings.extend(self.check_requests()?);
         findings.extend(self.check_followed()?);
@@ -226,9 +226,9 @@ impl Health {
 
     /// Checks the monthly data limit, if there is one.
     fn check_data_limit(&self) -> Option<Finding> {
-        let (used, most) = self.rest.month()?;
+        let (used, most) = self.quiet_hours.month()?;
         let said = tr("health-month-said").with("used", size(used)).with("most", size(most));
-        Some(match self.rest.is_spent() {
+        Some(match self.quiet_hours.is_spent() {
             true => finding(Warning, "health-month", said, Some(tr("health-month-do"))),
             false => finding(Good, "health-month", said, None),
         })
@@ -254,7 +254,7 @@ impl Health {
     /// Checks for requests that need attention.
     fn check_requests(&self) -> Result<Option<Finding>, ApiError> {
         let (latest, _) = self.requests.page(None, ROWS)?;
-        let waiting = latest.iter().filter(|request| request.state == Stand::NeedsOperator).count();
+        let waiting = latest.iter().filter(|request| request.state == JobState::NeedsOperator).count();
         let said = || tr("health-requests-said").with("n", waiting);
         Ok((waiting > 0).then(|| finding(Warning, "health-requests", said(), Some(tr("health-requests-do")))))
     }

@@ -7,7 +7,7 @@ use horahora_archive::jobs::Jobs;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::claims::JobView as Claimed;
 use horahora_protocol::{NodeId, NodeKey};
-use horahora_storage::tables::{JobKey, JobRow, State as Stand};
+use horahora_storage::tables::{JobKey, JobRow, State as JobState};
 use horahora_web::tr;
 
 use crate::{
@@ -45,7 +45,7 @@ impl JobStatus {
     /// The reason why this node cannot start a queued job now: its site is paused.
     pub fn why_paused(&self, job: &JobRow) -> Option<String> {
         let asks = matches!(job.key, JobKey::List { .. } | JobKey::Capture { .. } | JobKey::Look { .. });
-        let closed = (asks && job.state == Stand::Queued).then(|| self.jobs.closed(&job.url)).flatten()?;
+        let closed = (asks && job.state == JobState::Queued).then(|| self.jobs.closed(&job.url)).flatten()?;
         Some(translated(&without_folders(&closed.why.reason)))
     }
 

@@ -32,7 +32,7 @@ pub struct MediaFiles {
     blobs: Blobs,
     catalogue: Catalogue,
     fetch: Fetch,
-    growing: CapturesInProgress,
+    in_progress: CapturesInProgress,
     jobs: Jobs,
     store: Store,
     videos: Videos,
@@ -44,7 +44,7 @@ impl MediaFiles {
             blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
-            growing: parts.growing.clone(),
+            in_progress: parts.in_progress.clone(),
             jobs: parts.jobs.clone(),
             store: parts.store.clone(),
             videos: videos.clone(),
@@ -87,7 +87,7 @@ impl MediaFiles {
     pub(crate) async fn playable(&self, capture: &str) -> Result<PlayableCapture, ApiError> {
         let cid = media::address(capture)?;
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
-        if let (None, Some(elsewhere)) = (&row, self.growing.elsewhere(&cid)) {
+        if let (None, Some(elsewhere)) = (&row, self.in_progress.elsewhere(&cid)) {
             let presentation = Presentation::Growing { began: elsewhere.began, now: clock::now() };
             let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
             return Ok(PlayableCapture { renditions: elsewhere.renditions, presentation, source });
@@ -108,7 +108,11 @@ impl MediaFiles {
             });
         }
         let presentation = Presentation::Growing { began, now: clock::now() };
-        Ok(PlayableCapture { renditions: self.jobs.growing(&cid)?, presentation, source: Source::default() })
+        Ok(PlayableCapture {
+            renditions: self.jobs.renditions_in_progress(&cid)?,
+            presentation,
+            source: Source::default(),
+        })
     }
 
     pub async fn segment(

@@ -20,7 +20,7 @@ const NOTICES: Table<Troubles> = Table::named("meta");
 /// Prefix of the row keys. A hash of the address follows, because addresses can contain passwords.
 const NOTICES_KEY: &[u8] = b"notices";
 /// Time between two health checks. Problems that last less than this are rarely worth a message.
-const EVERY: Duration = Duration::from_secs(300);
+const CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Maximum time to wait for the result of a test notification while a page is loading.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,13 +62,13 @@ impl Notifier {
     /// Runs the health checks every few minutes, after each change of the settings and when a video is lost.
     pub fn start(&self, tasks: &Tasks) {
         let (notifier, mut changes, mut lost) =
-            (self.clone(), self.config.tuned.changes(), self.lost.clone());
+            (self.clone(), self.config.settings.changes(), self.lost.clone());
         tasks.spawn("notices", async move {
             // Addresses that were set before the start do not get a welcome message.
             let mut known = changes.borrow_and_update().notify.clone();
             loop {
                 tokio::select! {
-                    () = tokio::time::sleep(EVERY) => {}
+                    () = tokio::time::sleep(CHECK_INTERVAL) => {}
                     Ok(()) = lost.changed() => {}
                     changed = changes.changed() => if changed.is_err() { return },
                 }
@@ -85,7 +85,7 @@ impl Notifier {
     /// Sends a test notification to each address, which does not have to be in the settings.
     pub async fn send_test(&self, to: &[String]) -> Vec<TestResult> {
         let results = join_all(to.iter().map(|address| self.send_one_test(address))).await;
-        self.notify.keep(&self.config.tuned.now().notify);
+        self.notify.keep(&self.config.settings.now().notify);
         results
     }
 

@@ -19,7 +19,7 @@ const MAX_PAGE_BYTES: usize = 100_000;
 
 const HOUR_MS: f64 = 3_600_000.0;
 /// Maximum length of a pause. Without a length it has no end.
-const LONGEST_H: f64 = 24.0 * 365.0;
+const MAX_PAUSE_HOURS: f64 = 24.0 * 365.0;
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[schema(as = NewPage)]
@@ -37,7 +37,7 @@ pub struct Settings {
     events: Events,
     name: String,
     accounts: Accounts,
-    rest: QuietHours,
+    quiet_hours: QuietHours,
 }
 
 impl Settings {
@@ -48,7 +48,7 @@ impl Settings {
             events: parts.events.clone(),
             name: parts.name.clone(),
             accounts: parts.accounts.clone(),
-            rest: parts.rest.clone(),
+            quiet_hours: parts.quiet_hours.clone(),
         }
     }
 
@@ -100,16 +100,16 @@ impl Settings {
     }
 
     pub fn pause(&self, hours: Option<f64>) -> Result<ActionText, ApiError> {
-        if hours.is_some_and(|hours| !(hours > 0.0 && hours <= LONGEST_H)) {
+        if hours.is_some_and(|hours| !(hours > 0.0 && hours <= MAX_PAUSE_HOURS)) {
             return Err(ApiError::bad("bad-change", "`hours` must be more than 0 and at most a year."));
         }
-        self.rest.begin(hours.map(|hours| (hours * HOUR_MS) as u64))?;
+        self.quiet_hours.begin(hours.map(|hours| (hours * HOUR_MS) as u64))?;
         self.events.emit(Event::Jobs);
         Ok(ActionText::new(|| tr("did-rest")))
     }
 
     pub fn resume(&self) -> Result<ActionText, ApiError> {
-        self.rest.end()?;
+        self.quiet_hours.end()?;
         self.jobs.wake();
         self.events.emit(Event::Jobs);
         Ok(ActionText::new(|| tr("did-rest-end")))

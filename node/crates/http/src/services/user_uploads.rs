@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, StatusCode};
 use horahora_accounts::Rank;
 use horahora_app::uploads::{Sender, Upload, UploadError, Uploads};
-use horahora_storage::tables::Words;
+use horahora_storage::tables::UploadMetadata;
 use horahora_web::tr;
 
 use crate::{
@@ -58,9 +58,9 @@ impl UserUploads {
         Err(UploadError::Unknown.into())
     }
 
-    pub fn in_group(&self, words: Words, group: &str) -> Result<Words, ApiError> {
+    pub fn in_group(&self, words: UploadMetadata, group: &str) -> Result<UploadMetadata, ApiError> {
         let group = self.memberships.destination(group)?;
-        Ok(Words { group, ..words })
+        Ok(UploadMetadata { group, ..words })
     }
 
     pub async fn judge(
@@ -86,7 +86,7 @@ impl UserUploads {
 }
 
 /// Details from the text fields of a form. Tags are separated by commas.
-pub fn metadata_from_form(title: &str, description: &str, tags: &str) -> Words {
+pub fn metadata_from_form(title: &str, description: &str, tags: &str) -> UploadMetadata {
     let tags = tags.split([',', '、', '\n']).map(str::to_owned).collect();
-    Words { title: title.to_owned(), description: description.to_owned(), tags, group: None }
+    UploadMetadata { title: title.to_owned(), description: description.to_owned(), tags, group: None }
 }

@@ -28,7 +28,7 @@ use crate::{
 pub const VIDEOS_PER_PAGE: usize = 48;
 
 /// Time limit for a manifest from another node, so that the page does not wait longer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Finds videos and the captures to play.
 #[derive(Debug, Clone)]
@@ -175,8 +175,10 @@ impl Videos {
         let Some(cid) = video.capture else { return Ok((None, None)) };
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
         let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
-        let mut found =
-            tokio::time::timeout(PATIENCE, self.fetch.manifest(latest)).await.ok().and_then(Result::ok);
+        let mut found = tokio::time::timeout(MANIFEST_TIMEOUT, self.fetch.manifest(latest))
+            .await
+            .ok()
+            .and_then(Result::ok);
         let mut shown = latest;
         // If the latest manifest is unavailable, an earlier one on this node can be played.
         for earlier in row.iter().flat_map(|row| row.revisions.iter().rev()) {

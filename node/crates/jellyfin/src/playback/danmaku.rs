@@ -24,9 +24,9 @@ const FIXED_LANES: usize = LANES / 4;
 /// Space between two comments in a lane, in text heights.
 const GAP: f64 = 0.5;
 /// Maximum number of comments in the file. TV devices need seconds to read a larger one.
-const MOST: usize = 20_000;
+const MAX_DANMAKU: usize = 20_000;
 /// Maximum length of a line in letters.
-const LONGEST: usize = 200;
+const MAX_LINE_CHARS: usize = 200;
 /// Equal comments within this time are merged, as in the web player.
 const TOGETHER_MS: u64 = 10_000;
 /// Lines and duration of the text version, for apps that cannot draw ASS.
@@ -138,7 +138,7 @@ fn squeezed(text: &str) -> String {
 fn lines(text: &str) -> Vec<String> {
     let line = |line: &str| {
         let visible = line.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
-        visible.take(LONGEST).collect::<String>().trim_end().to_owned()
+        visible.take(MAX_LINE_CHARS).collect::<String>().trim_end().to_owned()
     };
     let mut lines: Vec<_> = text.split('\n').map(line).collect();
     while lines.last().is_some_and(String::is_empty) {
@@ -233,10 +233,10 @@ fn width_of(letter: char) -> f64 {
     }
 }
 
-/// Leaves out comments at equal distances if there are more than [`MOST`].
+/// Leaves out comments at equal distances if there are more than [`MAX_DANMAKU`].
 fn limited(placed: Vec<Placed>) -> impl Iterator<Item = Placed> {
     let all = placed.len().max(1);
-    let kept = all.min(MOST);
+    let kept = all.min(MAX_DANMAKU);
     let is_kept = move |at: usize| (at + 1) * kept / all > at * kept / all;
     placed.into_iter().enumerate().filter(move |(at, _)| is_kept(*at)).map(|(_, comment)| comment)
 }
@@ -362,7 +362,7 @@ mod tests {
 
         let one = block(&comment(0, "a", Place::Scroll), 1920.0).unwrap();
         assert_eq!(limited(vec![one.clone(); 3]).count(), 3);
-        assert_eq!(limited(vec![one; MOST * 3 / 2]).count(), MOST);
+        assert_eq!(limited(vec![one; MAX_DANMAKU * 3 / 2]).count(), MAX_DANMAKU);
         assert!(block(&comment(0, " \n\u{8}", Place::Scroll), 1920.0).is_none());
     }
 

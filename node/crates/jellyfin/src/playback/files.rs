@@ -27,7 +27,7 @@ use crate::{
 
 /// Sizes for measuring a connection, as in Jellyfin.
 const TEST_BYTES: usize = 102_400;
-const MOST_TEST_BYTES: usize = 100_000_000;
+const MAX_TEST_BYTES: usize = 100_000_000;
 const BLOCK: usize = 64 << 10;
 
 /// `GET /Videos/{id}/stream`, `…/stream.{container}` and the main playlists
@@ -44,7 +44,7 @@ pub(super) async fn stream(
             hls::main(&state, access, row, &params).await
         }
         ("stream", _) => {
-            let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+            let (access, film) = requested_video(&state, &id, request.headers(), request.uri()).await?;
             original(state, turn, access, film, request).await
         }
         _ => Err(ApiError::not_found("unknown-file", "The video does not have this file.")),
@@ -58,7 +58,7 @@ pub(super) async fn file(
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+    let (access, film) = requested_video(&state, &id, request.headers(), request.uri()).await?;
     original(state, turn, access, film, request).await
 }
 
@@ -69,7 +69,7 @@ pub(super) async fn download(
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let (access, film) = requested_film(&state, &id, request.headers(), request.uri()).await?;
+    let (access, film) = requested_video(&state, &id, request.headers(), request.uri()).await?;
     let ending = container(&film.manifest, &[]).unwrap_or_default();
     let name = attachment(&format!("{}.{ending}", film.row.title));
     let mut answer = original(state, turn, access, film, request).await?;
@@ -99,7 +99,7 @@ async fn original(
     Ok(access.guard(state, answer))
 }
 
-async fn requested_film(
+async fn requested_video(
     state: &AppState,
     id: &str,
     headers: &HeaderMap,
@@ -114,8 +114,8 @@ async fn requested_film(
 /// `GET /Playback/BitrateTest`: data with which apps measure the speed of the connection.
 pub(super) async fn bit_rate_test(params: Params) -> Result<Response, ApiError> {
     let size = params.number("size").unwrap_or(TEST_BYTES);
-    if !(1..=MOST_TEST_BYTES).contains(&size) {
-        let message = format!("The size must be between 1 and {MOST_TEST_BYTES}.");
+    if !(1..=MAX_TEST_BYTES).contains(&size) {
+        let message = format!("The size must be between 1 and {MAX_TEST_BYTES}.");
         return Err(ApiError::bad("bad-request", message));
     }
     // A proxy could compress equal bytes, and the measured speed would be too high.

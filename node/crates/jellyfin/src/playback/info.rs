@@ -54,7 +54,7 @@ pub(super) struct Opened {
 
 /// The request of an app.
 #[derive(Debug, Default)]
-struct Asked {
+struct PlaybackRequest {
     profile: Option<Profile>,
     bits: Option<u64>,
     audio: Option<u32>,
@@ -67,7 +67,7 @@ struct Asked {
     hls: bool,
 }
 
-impl Asked {
+impl PlaybackRequest {
     /// Reads the query and the body. Older apps use the query.
     fn read(params: &Params, body: &Body, language: Option<String>) -> Self {
         let number = |name: &str| {
@@ -103,7 +103,7 @@ pub(super) async fn info(
     body: Body,
 ) -> Result<Json<Info>, ApiError> {
     let row = app_video(&state, asker.viewer, &id).await?;
-    let asked = Asked::read(&params, &body, asker.subtitles.clone());
+    let asked = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
     Ok(Json(playback_info(&state, &asker, row, &asked, &base(&headers)).await?))
 }
 
@@ -117,7 +117,7 @@ pub(super) async fn open(
 ) -> Result<Json<Opened>, ApiError> {
     let id = params.text("itemId").or(body.text("ItemId")).unwrap_or_default();
     let row = app_video(&state, asker.viewer, id).await?;
-    let asked = Asked::read(&params, &body, asker.subtitles.clone());
+    let asked = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
     let info = playback_info(&state, &asker, row, &asked, &base(&headers)).await?;
     let none = || ApiError::not_found("unknown-file", "No node that can be reached has this video.");
     Ok(Json(Opened { media_source: info.media_sources.into_iter().next().ok_or_else(none)? }))
@@ -138,7 +138,7 @@ async fn playback_info(
     state: &AppState,
     user: &AppUser,
     row: VideoRow,
-    asked: &Asked,
+    asked: &PlaybackRequest,
     base: &str,
 ) -> Result<Info, ApiError> {
     state.videos.check_taken_down(&row)?;
@@ -183,7 +183,7 @@ fn give_address(source: &mut MediaSource, base: &str, query: &str) {
 }
 
 /// Decides how the device plays a video. `ends` is added to the query in the address of the playlist.
-fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, asked: &Asked, ends: &str) {
+fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, asked: &PlaybackRequest, ends: &str) {
     let index = asked.audio.or(source.default_audio_stream_index);
     let sounds = || source.media_streams.iter().filter(|stream| stream.kind == "Audio");
     let sound = sounds().find(|stream| Some(stream.index) == index).or_else(|| sounds().next());
@@ -227,7 +227,7 @@ fn starts_sooner_over_hls(manifest: &Manifest) -> bool {
     manifest.original.len() > 1 && (pictures(manifest).any(is_copied) || bytes > MERGED_BYTES)
 }
 
-fn wish(source: &MediaSource, asked: &Asked) -> StreamOptions {
+fn wish(source: &MediaSource, asked: &PlaybackRequest) -> StreamOptions {
     let profile = asked.profile.as_ref();
     let codecs = |kind: &str| profile.map(|profile| profile.streamed(kind)).unwrap_or_default();
     let in_playlist = profile
@@ -245,7 +245,7 @@ fn wish(source: &MediaSource, asked: &Asked) -> StreamOptions {
 }
 
 /// Gives each subtitle track the address of a format that the device shows. Tracks that it cannot show are left out.
-fn deliver_texts(source: &mut MediaSource, asked: &Asked, pass: &str) {
+fn deliver_texts(source: &mut MediaSource, asked: &PlaybackRequest, pass: &str) {
     let (id, over_hls) = (source.id.clone(), source.transcoding_url.is_some());
     source.media_streams.retain_mut(|stream| {
         if stream.kind != "Subtitle" {
@@ -288,7 +288,7 @@ mod tests {
     use std::sync::Arc;
 
     use horahora_protocol::manifest::{Recipe, Rendition};
-    use horahora_storage::tables::State as Stand;
+    use horahora_storage::tables::State as JobState;
     use serde_json::{Value, json};
 
     use super::*;
@@ -309,7 +309,7 @@ mod tests {
             manifest: None,
             poster: false,
             audio_only: false,
-            state: Stand::Done,
+            state: JobState::Done,
             code: None,
             reason: None,
             groups: Vec::new(),
@@ -327,7 +327,8 @@ mod tests {
         let film = Film { row, cid: manifest.capture, manifest: Arc::new(manifest) };
         let mut source = streams::source(&film.row, &film.manifest, true, None);
         "1f".clone_into(&mut source.id);
-        let asked = Asked::read(&Params::read(Some(query)), &Body::of(body), Some("jpn".to_owned()));
+        let asked =
+            PlaybackRequest::read(&Params::read(Some(query)), &Body::of(body), Some("jpn".to_owned()));
         choose(&mut source, &film, &asked, "PlaySessionId=y&tag=x");
         deliver_texts(&mut source, &asked, "x");
         source

@@ -17,7 +17,7 @@ use crate::playback::{
 };
 
 /// Time after which an app gets an answer without the properties.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Temporary files are in the folder of downloads, which is cleaned regularly.
 const FOLDER: &str = "downloads";
 /// Blobs read at the end. The index of an MP4 file can be there, and takes some MB for long videos.
@@ -43,7 +43,7 @@ pub(super) async fn probed(state: &AppState, film: &Film) -> Option<Probe> {
         }
         Ok::<_, ApiError>(whole)
     };
-    match tokio::time::timeout(PATIENCE, read).await {
+    match tokio::time::timeout(PROBE_TIMEOUT, read).await {
         Ok(Ok(probe)) => Some(probe),
         Ok(Err(error)) => {
             tracing::debug!(video = %film.row.id, "could not read the original file: {}", error.message);

@@ -4,7 +4,7 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
     approval::{Step, Subject, Verdict},
     group::GroupId,
-    request::{RequestChange, Stand},
+    request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
@@ -37,7 +37,7 @@ pub fn change_request(
     row.stand = change.stand;
     row.options = Some(change.options.clone());
     put(tx, key, row);
-    if row.stand == Stand::Removed {
+    if row.stand == RequestStatus::Removed {
         tx.remove(&LEFT_OUT, &row.id.to_bytes());
         // A new request for the same source must start from scratch, so remove its lookup keys. Keys of another request
         // stay.
@@ -87,15 +87,15 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
         JobKey::Rendition { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {}
     }
     match stand {
-        Some(Stand::Paused) => pause(&mut job),
-        Some(Stand::Removed) => {
+        Some(RequestStatus::Paused) => pause(&mut job),
+        Some(RequestStatus::Removed) => {
             (job.state, job.code, job.reason) = (
                 State::Refused,
                 Some(Code::Unwanted),
                 Some("The request for this video was removed.".to_owned()),
             );
         }
-        Some(Stand::Active) | None => {
+        Some(RequestStatus::Active) | None => {
             if let Some(hold) = hold {
                 apply_hold(&mut job, hold);
             }
@@ -105,7 +105,7 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
 }
 
 /// Combined status of a video's requests: the most active one.
-fn stand_of(store: &Store, requests: &[Cid]) -> Result<Option<Stand>, StoreError> {
+fn stand_of(store: &Store, requests: &[Cid]) -> Result<Option<RequestStatus>, StoreError> {
     let mut stands = Vec::new();
     for request in requests {
         stands.extend(find(store, request)?.map(|(_, row)| row.stand));
@@ -144,7 +144,7 @@ pub fn update_video(
     let hold = if is_local(&video.url) { None } else { approvals.hold(tx, &video)? };
     let key = JobKey::Capture { video: id.clone() };
     let Some(job) = update_job(store, tx, &key, stand, hold)? else { return Ok(()) };
-    if stand == Stand::Removed && video.all_captures().next().is_none() {
+    if stand == RequestStatus::Removed && video.all_captures().next().is_none() {
         tx.remove_video(&video);
         return Ok(());
     }
@@ -160,7 +160,7 @@ fn update_job(
     store: &Store,
     batch: &mut Batch,
     key: &JobKey,
-    stand: Stand,
+    stand: RequestStatus,
     hold: Option<ApprovalHold>,
 ) -> Result<Option<JobRow>, StoreError> {
     let job: Option<JobRow> = store.get_after(batch, &JOBS, key.text().as_bytes())?;
@@ -169,19 +169,19 @@ fn update_job(
     let Some(mut job) = job.filter(open) else { return Ok(None) };
     let held = matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved));
     match (stand, hold) {
-        (Stand::Active, Some(hold))
+        (RequestStatus::Active, Some(hold))
             if job.code == Some(hold.code) && job.reason.as_ref() == Some(&hold.reason) =>
         {
             return Ok(None);
         }
-        (Stand::Active, Some(hold)) => apply_hold(&mut job, hold),
-        (Stand::Active, None) if held => {
+        (RequestStatus::Active, Some(hold)) => apply_hold(&mut job, hold),
+        (RequestStatus::Active, None) if held => {
             (job.state, job.code, job.reason) = (State::Queued, None, None);
             job.not_before = Timestamp::default();
         }
-        (Stand::Active, None) => return Ok(None),
-        (Stand::Paused, _) => pause(&mut job),
-        (Stand::Removed, _) => {
+        (RequestStatus::Active, None) => return Ok(None),
+        (RequestStatus::Paused, _) => pause(&mut job),
+        (RequestStatus::Removed, _) => {
             let ended = JobRow { state: State::Refused, ..job.clone() };
             ended.put(batch);
             batch.remove(&JOBS, key.text().as_bytes());

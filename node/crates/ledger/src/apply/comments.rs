@@ -3,14 +3,14 @@
 
 use horahora_protocol::{
     Cid, NodeId, Verified, VideoId,
-    community::{Act, Removal, Said, Views, Vote, What},
+    community::{Act, PostContent, Removal, UserPost, Views, Vote},
     entry::Body,
     group::GroupId,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        Block, ERASED, Gone, SAID, SAID_KEYS, SaidRow, TALLIES, Tally, VOTES, VoteRow, erased_key, said_key,
+        Block, ERASED, Gone, POST_KEYS, POSTS, PostRow, TALLIES, Tally, VOTES, VoteRow, erased_key, post_key,
         vote_key,
     },
 };
@@ -28,7 +28,7 @@ pub struct Source {
 }
 
 /// Adds the effects of a member's entry to the batch. Returns the videos that changed.
-pub fn apply_said(
+pub fn apply_post(
     store: &Store,
     source: Source,
     body: &Body,
@@ -50,7 +50,7 @@ struct ApplyEntry<'a> {
 }
 
 impl ApplyEntry<'_> {
-    fn said(&mut self, said: &Said) -> Result<Vec<VideoId>, StoreError> {
+    fn said(&mut self, said: &UserPost) -> Result<Vec<VideoId>, StoreError> {
         let Ok(act) = said.act.clone().verify() else {
             tracing::warn!(node = %self.source.node, "ignored a comment or vote with an invalid signature");
             return Ok(Vec::new());
@@ -60,9 +60,9 @@ impl ApplyEntry<'_> {
             return Ok(Vec::new());
         }
         match &act.what {
-            What::Comment { .. } | What::Danmaku { .. } => {}
-            What::Vote(vote) => return self.vote(&act, *vote),
-            What::Erase { target } => {
+            PostContent::Comment { .. } | PostContent::Danmaku { .. } => {}
+            PostContent::Vote(vote) => return self.vote(&act, *vote),
+            PostContent::Erase { target } => {
                 return self.erase(target, act.who.public_key(), Gone::Erased);
             }
         }
@@ -80,7 +80,7 @@ impl ApplyEntry<'_> {
 
     fn add(&mut self, id: Cid, act: &Verified<Act>, name: &str) -> Result<Vec<VideoId>, StoreError> {
         let at = act.at;
-        let mut row = SaidRow {
+        let mut row = PostRow {
             id,
             who: act.who,
             name: name.to_owned(),
@@ -93,16 +93,16 @@ impl ApplyEntry<'_> {
         };
         row.gone = self.gone(&row)?;
         let key = match &row.what {
-            What::Danmaku { at_ms, .. } => said_key(&row.video, 1, *at_ms, &id),
-            What::Comment { .. } | What::Vote(_) | What::Erase { .. } => {
-                said_key(&row.video, 0, u64::MAX - at.min(clock::now()).0, &id)
+            PostContent::Danmaku { at_ms, .. } => post_key(&row.video, 1, *at_ms, &id),
+            PostContent::Comment { .. } | PostContent::Vote(_) | PostContent::Erase { .. } => {
+                post_key(&row.video, 0, u64::MAX - at.min(clock::now()).0, &id)
             }
         };
         if row.gone.is_none() {
             self.tally(&row.video, |tally| shown(tally, &row.what, true))?;
         }
-        self.batch.put(&SAID, &key, &row);
-        self.batch.put(&SAID_KEYS, &id.to_bytes(), &Block(key));
+        self.batch.put(&POSTS, &key, &row);
+        self.batch.put(&POST_KEYS, &id.to_bytes(), &Block(key));
         Ok(vec![row.video])
     }
 
@@ -152,19 +152,19 @@ impl ApplyEntry<'_> {
     }
 
     /// Updates a row according to all removals received so far.
-    fn settle(&mut self, key: &[u8], row: &mut SaidRow) -> Result<(), StoreError> {
+    fn settle(&mut self, key: &[u8], row: &mut PostRow) -> Result<(), StoreError> {
         let was_shown = row.gone.is_none();
         row.gone = self.gone(row)?;
         if was_shown && row.gone.is_some() {
             self.tally(&row.video, |tally| shown(tally, &row.what, false))?;
         }
-        self.batch.put(&SAID, key, row);
+        self.batch.put(&POSTS, key, row);
         Ok(())
     }
 
     /// Reason for hiding an act, if someone with the right to do so removed it, even before it arrived. The author
     /// comes first, then a moderator of their node, then the admins of its groups.
-    fn gone(&self, row: &SaidRow) -> Result<Option<Gone>, StoreError> {
+    fn gone(&self, row: &PostRow) -> Result<Option<Gone>, StoreError> {
         let by = |by: &[u8]| self.store.get_after(self.batch, &ERASED, &erased_key(&row.id, by));
         for one in [row.who.public_key(), row.home.public_key()] {
             if let Some(gone) = by(one)? {
@@ -183,10 +183,10 @@ impl ApplyEntry<'_> {
         Ok(views.videos.iter().map(|(video, _)| video.clone()).collect())
     }
 
-    fn row(&self, act: &Cid) -> Result<Option<(Vec<u8>, SaidRow)>, StoreError> {
-        let key: Option<Block> = self.store.get_after(self.batch, &SAID_KEYS, &act.to_bytes())?;
+    fn row(&self, act: &Cid) -> Result<Option<(Vec<u8>, PostRow)>, StoreError> {
+        let key: Option<Block> = self.store.get_after(self.batch, &POST_KEYS, &act.to_bytes())?;
         let Some(Block(key)) = key else { return Ok(None) };
-        Ok(self.store.get_after(self.batch, &SAID, &key)?.map(|row| (key, row)))
+        Ok(self.store.get_after(self.batch, &POSTS, &key)?.map(|row| (key, row)))
     }
 
     fn tally(&mut self, video: &VideoId, change: impl FnOnce(&mut Tally)) -> Result<(), StoreError> {
@@ -198,11 +198,11 @@ impl ApplyEntry<'_> {
     }
 }
 
-fn shown(tally: &mut Tally, what: &What, more: bool) {
+fn shown(tally: &mut Tally, what: &PostContent, more: bool) {
     match what {
-        What::Comment { .. } => add(&mut tally.comments, more),
-        What::Danmaku { .. } => add(&mut tally.danmaku, more),
-        What::Vote(_) | What::Erase { .. } => {}
+        PostContent::Comment { .. } => add(&mut tally.comments, more),
+        PostContent::Danmaku { .. } => add(&mut tally.danmaku, more),
+        PostContent::Vote(_) | PostContent::Erase { .. } => {}
     }
 }
 
@@ -224,7 +224,7 @@ mod tests {
         "niconico:sm9".parse().unwrap()
     }
 
-    fn said(person: u8, at: u64, what: What) -> (Cid, Body) {
+    fn said(person: u8, at: u64, what: PostContent) -> (Cid, Body) {
         let act = Act {
             v: 1,
             who: key(person).node_id(),
@@ -234,11 +234,11 @@ mod tests {
             what,
         };
         let act = key(person).sign(act);
-        (act.block().0, Body::Said(Said { v: 1, name: "p".to_owned(), act: act.into_signed() }))
+        (act.block().0, Body::Said(UserPost { v: 1, name: "p".to_owned(), act: act.into_signed() }))
     }
 
-    fn comment(text: &str) -> What {
-        What::Comment { text: text.to_owned(), reply_to: None }
+    fn comment(text: &str) -> PostContent {
+        PostContent::Comment { text: text.to_owned(), reply_to: None }
     }
 
     fn from(node: u8, admin: bool) -> Source {
@@ -256,13 +256,13 @@ mod tests {
         let store = Store::open(dir.path()).unwrap();
         for (source, body) in entries {
             let mut batch = Batch::default();
-            apply_said(&store, *source, body, &mut batch).unwrap();
+            apply_post(&store, *source, body, &mut batch).unwrap();
             store.write(batch).unwrap();
         }
-        let rows = store.scan(&SAID, b"", None, usize::MAX).unwrap().into_iter().map(|(_, row)| row);
+        let rows = store.scan(&POSTS, b"", None, usize::MAX).unwrap().into_iter().map(|(_, row)| row);
         let texts = rows.filter(|row| row.gone.is_none()).map(|row| match row.what {
-            What::Comment { text, .. } | What::Danmaku { text, .. } => text,
-            What::Vote(_) | What::Erase { .. } => String::new(),
+            PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => text,
+            PostContent::Vote(_) | PostContent::Erase { .. } => String::new(),
         });
         (store.get(&TALLIES, video().as_str().as_bytes()).unwrap().unwrap_or_default(), texts.collect())
     }
@@ -271,13 +271,14 @@ mod tests {
     fn the_order_of_arrival_makes_no_difference() {
         let (first, one) = said(1, 1, comment("one"));
         let (_, two) = said(2, 2, comment("two"));
-        let danmaku = What::Danmaku { at_ms: 5, text: "888".to_owned(), colour: 0, place: Place::Scroll };
+        let danmaku =
+            PostContent::Danmaku { at_ms: 5, text: "888".to_owned(), colour: 0, place: Place::Scroll };
         let (third, three) = said(1, 3, danmaku);
         let votes =
             [(1, 4, Vote::Up), (1, 5, Vote::Down), (2, 4, Vote::Up), (2, 6, Vote::None), (3, 1, Vote::Up)];
         let votes: Vec<_> =
-            votes.into_iter().map(|(who, at, vote)| said(who, at, What::Vote(vote)).1).collect();
-        let erase = said(1, 9, What::Erase { target: first }).1;
+            votes.into_iter().map(|(who, at, vote)| said(who, at, PostContent::Vote(vote)).1).collect();
+        let erase = said(1, 9, PostContent::Erase { target: first }).1;
         let removal = Body::Removal(Removal { v: 1, target: third, reason: "spam".to_owned() });
         let views = [(7, 3), (7, 5), (8, 2)].map(|(node, count)| {
             (from(node, false), Body::Views(Views { v: 1, videos: vec![(video(), count)] }))
@@ -315,7 +316,7 @@ mod tests {
     #[test]
     fn only_authors_and_moderators_can_remove_comments() {
         let (first, one) = said(1, 1, comment("one"));
-        let by_another = said(2, 9, What::Erase { target: first }).1;
+        let by_another = said(2, 9, PostContent::Erase { target: first }).1;
         let removal = Body::Removal(Removal { v: 1, target: first, reason: "spam".to_owned() });
         let (home, other, admin) = (from(7, false), from(8, false), from(9, true));
         for (source, body, shown) in [

@@ -229,12 +229,12 @@ pub fn videos_of(
 pub const DAY_MS: u64 = 24 * 3_600_000;
 
 /// Longest interval between two listings of a followed source.
-pub const LONGEST_MS: u64 = 8 * DAY_MS;
+pub const MAX_INTERVAL_MS: u64 = 8 * DAY_MS;
 
 /// Sets the time of the next listing: after one day if the last listing found new videos, otherwise after twice the
 /// last interval, up to eight days.
 pub fn schedule_next_listing(row: &mut RequestRow, at: Timestamp, news: bool) {
-    let longer = row.interval_ms.saturating_mul(2).clamp(DAY_MS, LONGEST_MS);
+    let longer = row.interval_ms.saturating_mul(2).clamp(DAY_MS, MAX_INTERVAL_MS);
     row.interval_ms = if news { DAY_MS } else { longer };
     row.next_at = at.plus_ms(row.interval_ms);
 }

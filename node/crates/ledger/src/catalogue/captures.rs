@@ -6,8 +6,8 @@ use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, limits};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        CAPTURES, CaptureRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED, RenderedRow, TOLD, VIDEOS,
-        VideoRow, rung_prefix, told_key,
+        CAPTURES, CaptureRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED, RenderedRow, SUMMARIES,
+        VIDEOS, VideoRow, rung_prefix, summary_key,
     },
 };
 
@@ -137,7 +137,7 @@ impl Captures {
         told: &ManifestSummary,
         batch: &mut Batch,
     ) {
-        batch.put(&TOLD, &told_key(&capture, manifest), told);
+        batch.put(&SUMMARIES, &summary_key(&capture, manifest), told);
         // A video with more captures than this is being abused.
         if !video.captures.contains(&capture) && video.captures.len() < limits::CAPTURES_SHOWN {
             video.captures.push(capture);
@@ -149,7 +149,7 @@ impl Captures {
         let mut among = Vec::new();
         for (capture, row) in self.after(video, batch)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
-            let told = self.store.get_after(batch, &TOLD, &told_key(&capture, &manifest))?;
+            let told = self.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
             let public = row.groups.is_empty() || row.groups.iter().any(|group| self.groups.is_public(group));
             let by = row.by.unwrap_or(self.me);
             let (disputed, told) = (row.disputed, told.unwrap_or_default());
@@ -239,7 +239,7 @@ impl Captures {
 
     /// First blob of each original file of a capture. Empty if its manifest has no summary.
     pub fn original_of(&self, capture: &Cid, manifest: &Cid) -> Result<Vec<Cid>, StoreError> {
-        Ok(self.store.get(&TOLD, &told_key(capture, manifest))?.unwrap_or_default().original)
+        Ok(self.store.get(&SUMMARIES, &summary_key(capture, manifest))?.unwrap_or_default().original)
     }
 
     /// Latest manifests of all known captures of a video, the shown one first.
@@ -281,7 +281,7 @@ impl Captures {
         let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
         for (id, row) in self.without_clips(video)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
-            let told = self.store.get(&TOLD, &told_key(&id, &manifest))?;
+            let told = self.store.get(&SUMMARIES, &summary_key(&id, &manifest))?;
             let has_no_media = told.as_ref().is_some_and(|told| told.original.is_empty());
             let told = told.unwrap_or_default();
             let (author, bytes) = (row.by.unwrap_or(self.me), told.summary.bytes);

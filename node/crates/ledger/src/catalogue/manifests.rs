@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 /// Maximum size of all cached manifests in encoded form. Decoded ones take about a quarter more. The largest possible
 /// manifest fits, or those of about eighty one-hour videos.
-const MOST_BYTES: u64 = limits::MANIFEST_BYTES as u64;
+const MAX_BYTES: u64 = limits::MANIFEST_BYTES as u64;
 
 /// Cache of manifests by address. Evicts the least recently used ones.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl ManifestCache {
         kept.remove(&cid);
         kept.manifests.put(cid, Entry { manifest, bytes });
         kept.bytes += bytes;
-        while kept.bytes > MOST_BYTES
+        while kept.bytes > MAX_BYTES
             && let Some((_, oldest)) = kept.manifests.pop_lru()
         {
             kept.bytes -= oldest.bytes;
@@ -125,15 +125,15 @@ mod tests {
         let cids = ["a", "b", "c"].map(|title| Cid::of(Codec::DagCbor, title.as_bytes()));
         let keep = |cid: Cid, bytes| cache.put(cid, Arc::new(manifest("large")), bytes);
         let are_kept = || cids.map(|cid| cache.kept.lock().manifests.contains(&cid));
-        keep(cids[0], MOST_BYTES / 2);
-        keep(cids[1], MOST_BYTES / 2);
-        keep(cids[1], MOST_BYTES / 2);
+        keep(cids[0], MAX_BYTES / 2);
+        keep(cids[1], MAX_BYTES / 2);
+        keep(cids[1], MAX_BYTES / 2);
         assert_eq!(are_kept(), [true, true, false], "adding a manifest twice counts once");
         cache.kept.lock().manifests.promote(&cids[0]);
         keep(cids[2], 1);
         assert_eq!(are_kept(), [true, false, true]);
-        keep(cids[1], MOST_BYTES);
+        keep(cids[1], MAX_BYTES);
         assert_eq!(are_kept(), [false, true, false]);
-        assert_eq!(cache.kept.lock().bytes, MOST_BYTES);
+        assert_eq!(cache.kept.lock().bytes, MAX_BYTES);
     }
 }

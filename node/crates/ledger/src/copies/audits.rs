@@ -9,17 +9,17 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::AUDITS,
+    tables::STORAGE_CHECKS,
 };
 use horahora_system::clock;
 
 use super::Copies;
 
 /// Latest storage check of each node by this one.
-pub(super) type Audits = BTreeMap<NodeId, Audited>;
+pub(super) type StorageChecks = BTreeMap<NodeId, Audited>;
 
-pub(super) fn read(store: &Store) -> Result<Audits, StoreError> {
-    let rows = store.scan(&AUDITS, b"", None, usize::MAX)?;
+pub(super) fn read(store: &Store) -> Result<StorageChecks, StoreError> {
+    let rows = store.scan(&STORAGE_CHECKS, b"", None, usize::MAX)?;
     Ok(rows.into_iter().map(|(_, word): (_, Audited)| (word.node, word)).collect())
 }
 
@@ -32,7 +32,7 @@ impl Copies {
         let word = Audited { node, at: now, failing: (!proven).then(|| before.unwrap_or(now)) };
         audits.insert(node, word);
         drop(audits);
-        self.store.put(&AUDITS, node.public_key(), &word)?;
+        self.store.put(&STORAGE_CHECKS, node.public_key(), &word)?;
         self.own.send_modify(|count| *count += 1);
         Ok(word)
     }

@@ -9,19 +9,19 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 
 /// Shelf as sent to another node: its number and its marks.
-pub type ToldShelf = (u8, ByteBuf);
+pub type SentShelf = (u8, ByteBuf);
 
 /// Sorted marks of each shelf.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HeldCaptures(Vec<Vec<u64>>);
+pub(super) struct StoredCaptures(Vec<Vec<u64>>);
 
-impl Default for HeldCaptures {
+impl Default for StoredCaptures {
     fn default() -> Self {
         Self(vec![Vec::new(); SHELVES])
     }
 }
 
-impl HeldCaptures {
+impl StoredCaptures {
     /// Reads the form stored in the database. An unreadable shelf becomes empty; the node's next report restores it.
     pub(super) fn from_stored(shelves: &[ByteBuf]) -> Self {
         let read = |(number, marks): (usize, &ByteBuf)| read(number, marks).unwrap_or_default();
@@ -63,7 +63,7 @@ impl HeldCaptures {
     }
 
     /// Shelves whose prints differ from these, as many as fit into one answer.
-    pub(super) fn shelves_unlike(&self, prints: &[u8]) -> Vec<ToldShelf> {
+    pub(super) fn shelves_unlike(&self, prints: &[u8]) -> Vec<SentShelf> {
         let (mut bytes, mut told) = (0, Vec::new());
         for (number, shelf) in (0..=u8::MAX).zip(&self.0) {
             let known = prints.get(place_of(number)).unwrap_or(&[0; PRINT]);
@@ -77,7 +77,7 @@ impl HeldCaptures {
     }
 
     /// Returns a copy with these shelves replaced, or `None` if the print of one does not match.
-    pub(super) fn with_shelves(&self, shelves: &[ToldShelf], prints: &[u8]) -> Option<Self> {
+    pub(super) fn with_shelves(&self, shelves: &[SentShelf], prints: &[u8]) -> Option<Self> {
         let mut next = self.clone();
         for (number, marks) in shelves {
             let at = usize::from(*number);

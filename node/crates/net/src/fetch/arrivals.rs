@@ -7,7 +7,7 @@ use parking_lot::{Mutex, MutexGuard};
 use super::Source;
 
 /// Time after which a received blob is no longer recent.
-const LATELY_MS: u64 = 5_000;
+const RECENT_MS: u64 = 5_000;
 
 /// Blobs of one manifest that one node sent recently.
 #[derive(Debug, Clone, Copy)]
@@ -32,12 +32,12 @@ impl Arrivals {
     /// Blobs received in the last few seconds, by node and manifest.
     #[must_use]
     pub fn recent(&self) -> Vec<Arrival> {
-        self.lately().clone()
+        self.recent_arrivals().clone()
     }
 
     pub(super) fn add(&self, node: NodeId, source: &Source, bytes: u64) {
         let Some(manifest) = source.manifest else { return };
-        let (at, mut arrivals) = (clock::now(), self.lately());
+        let (at, mut arrivals) = (clock::now(), self.recent_arrivals());
         match arrivals.iter_mut().find(|known| known.node == node && known.manifest == manifest) {
             Some(known) => {
                 known.blobs += 1;
@@ -48,10 +48,10 @@ impl Arrivals {
         }
     }
 
-    fn lately(&self) -> MutexGuard<'_, Vec<Arrival>> {
+    fn recent_arrivals(&self) -> MutexGuard<'_, Vec<Arrival>> {
         let now = clock::now();
         let mut arrivals = self.0.lock();
-        arrivals.retain(|arrival| now.ms_since(arrival.at) < LATELY_MS);
+        arrivals.retain(|arrival| now.ms_since(arrival.at) < RECENT_MS);
         arrivals
     }
 }

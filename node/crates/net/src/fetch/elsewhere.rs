@@ -13,7 +13,7 @@ use super::Fetch;
 /// Time limit for the DHT query. A download can wait this long, and the answer usually comes sooner.
 const LOOK_UP: Duration = Duration::from_secs(5);
 /// Time limit for a node's answer.
-const ANSWER: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Nodes that claim to have a complete capture of a video, with its manifest. Asks connected nodes and those listed
 /// in the DHT. Only DHT names of public groups are used.
@@ -22,7 +22,7 @@ pub async fn find_captures(fetch: &Fetch, video: &VideoId) -> Vec<(NodeId, Cid)>
     fetch.0.net.named(vec![names.video(video), names.shard(video)], LOOK_UP).await;
     let request = Request::Captures { video: video.clone() };
     let mut found = Vec::new();
-    for (node, answer) in fetch.0.net.ask_everyone(&request, ANSWER).await {
+    for (node, answer) in fetch.0.net.ask_everyone(&request, RESPONSE_TIMEOUT).await {
         if let Response::Captures(manifests) = answer {
             found.extend(manifests.into_iter().map(|manifest| (node, manifest)));
         }

@@ -89,7 +89,7 @@ impl SwarmTask {
         for (node, row) in known.into_iter().take(limits::FEEDS) {
             let peer = peer_id(&node);
             let (next, times) = self.redial.get(&node).copied().unwrap_or_default();
-            let lonely = self.tell_peers.borrow().len() < ENOUGH;
+            let lonely = self.announce_peers.borrow().len() < ENOUGH;
             let fellow = self.fellows.contains(&node) && fellows < ENOUGH;
             let soon = row.followed || fellow || self.called.contains(&node);
             let due = random_fellow == Some(node) || ((soon || lonely) && next <= now);

@@ -27,9 +27,9 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
             read.ok().and_then(Result::ok).map_or(unknown, Response::Entries)
         }
         Request::Growing { capture, run, have } => {
-            let groups = deps.growing.groups(&capture).unwrap_or_default();
+            let groups = deps.in_progress.groups(&capture).unwrap_or_default();
             let readable = groups.iter().find(|group| deps.groups.may_read(group, &node));
-            let records = readable.map(|group| deps.growing.records(&capture, *group, run, &have));
+            let records = readable.map(|group| deps.in_progress.records(&capture, *group, run, &have));
             let records = records.unwrap_or_default();
             Response::Growing(records.into_iter().map(ByteBuf::from).collect())
         }

@@ -20,7 +20,7 @@ use crate::{Offence, misbehaviour::of_message, swarm::Command};
 const CALL: Duration = Duration::from_millis(limits::ASK_FIRST_MS);
 /// Time limit for the answer of a witness. It is longer than the time after which the job starts without it, so that
 /// response times can be measured.
-const ANSWER: Duration = Duration::from_millis(2 * limits::ASK_LAST_MS);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(2 * limits::ASK_LAST_MS);
 /// Maximum size of the claims in one request: the size limit of a request, minus some space for the other fields.
 const COMPARED_BYTES: usize = limits::REQUEST_BYTES - (64 << 10);
 
@@ -40,7 +40,7 @@ impl FeedSync {
             return Some(Vote::Abstain);
         }
         let request = Request::Claim { claim: ByteBuf::from(claim) };
-        match timeout(ANSWER, self.deps().net.ask(node, request)).await {
+        match timeout(RESPONSE_TIMEOUT, self.deps().net.ask(node, request)).await {
             Ok(Ok(Response::Vote(vote))) => Some(vote),
             Ok(Ok(Response::Refused(_)) | Err(_)) | Err(_) => None,
             Ok(Ok(_)) => {

@@ -21,7 +21,7 @@ use crate::{Offence, misbehaviour::of_message};
 /// Maximum number of passes over a group's feeds. The entries of one member may admit the next one.
 const ROUNDS: usize = 1_000;
 /// Number of groups in a request, if a node knows more than fit into a message.
-const MAX_ASKED: usize = limits::GROUPS - 1;
+const MAX_REQUESTED_GROUPS: usize = limits::GROUPS - 1;
 /// Time for which a node repeats the same presence.
 const PRESENCE_MS: u64 = 10_000;
 /// Maximum number of own addresses in a presence.
@@ -73,7 +73,7 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
     let asked: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
     let mut ours = heads_for(sync, &node, &asked).await?;
     // If the other node knows too many groups for one message, it requests the others later.
-    let has_all = asked.len() < MAX_ASKED;
+    let has_all = asked.len() < MAX_REQUESTED_GROUPS;
     let mut differ = false;
     for group in &mut ours.groups {
         let id = genesis_id(group);
@@ -101,7 +101,7 @@ async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<
     let mut groups = Vec::new();
     let turn = usize::from(u16::from_le_bytes(clock::random()));
     // An answer has room for one more group: the own one of the answering node.
-    let most = if asked.is_empty() { MAX_ASKED } else { limits::GROUPS };
+    let most = if asked.is_empty() { MAX_REQUESTED_GROUPS } else { limits::GROUPS };
     let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !asked.contains(id));
     for (id, mut heads) in select_groups(known, place, turn, most) {
         heads.presences = presences_of(sync, &id);
@@ -319,11 +319,11 @@ mod tests {
     #[test]
     fn groups_take_turns_if_there_are_too_many() {
         let few: Vec<usize> = (0..limits::GROUPS).collect();
-        assert_eq!(select_groups(few.clone(), |group| *group != 5, 9, MAX_ASKED), few);
+        assert_eq!(select_groups(few.clone(), |group| *group != 5, 9, MAX_REQUESTED_GROUPS), few);
         let mut told = BTreeSet::new();
         for turn in 0..300 {
-            let groups = select_groups((0..300).collect(), |group| *group != 5, turn, MAX_ASKED);
-            assert_eq!((groups.len(), groups[0]), (MAX_ASKED, 5));
+            let groups = select_groups((0..300).collect(), |group| *group != 5, turn, MAX_REQUESTED_GROUPS);
+            assert_eq!((groups.len(), groups[0]), (MAX_REQUESTED_GROUPS, 5));
             told.extend(groups);
         }
         assert_eq!(told.len(), 300);

@@ -107,11 +107,11 @@ pub(super) fn answer_holdings(
 fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
     let deps = sync.deps();
     let held = deps.catalogue.holdings.totals().bytes;
-    let room = if deps.rest.is_spent() { 0 } else { deps.share.room(held) };
+    let room = if deps.quiet_hours.is_spent() { 0 } else { deps.share.room(held) };
     let places = deps.groups.counts(group, asker);
     let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
     let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
     audits.retain(|word| deps.groups.counts(group, &word.node));
-    audits.truncate(limits::AUDITS);
+    audits.truncate(limits::STORAGE_CHECKS);
     OwnStatus { capacity: deps.share.capacity(held), room, domain: deps.share.domain.clone(), never, audits }
 }

@@ -131,7 +131,7 @@ async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
             news.entry(feed.group).or_default().heads.push((feed, head));
         }
     }
-    for (group, record) in deps.growing.news() {
+    for (group, record) in deps.in_progress.news() {
         news.entry(group).or_default().records.push((record, BTreeSet::new()));
     }
     for record in std::mem::take(&mut *sync.0.relayed.lock()) {

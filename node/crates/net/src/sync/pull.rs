@@ -11,7 +11,7 @@ use horahora_protocol::{
     Cid, NodeId, Verified,
     feed::{FeedError, FeedId, Head},
     group::{Fork, GroupId},
-    growing::Growing as Record,
+    growing::CaptureProgress,
     limits,
     message::{EntryBlocks, Request, Response},
 };
@@ -202,12 +202,12 @@ impl FeedSync {
     }
 
     /// Processes a record of an unfinished capture, and fetches earlier records if some are missing.
-    async fn receive_record(&self, from: NodeId, block: ByteBuf, record: Verified<Record>) {
+    async fn receive_record(&self, from: NodeId, block: ByteBuf, record: Verified<CaptureProgress>) {
         let (inner, group) = (self.deps(), record.group);
         if !inner.groups.counts(&group, &record.node) {
             return;
         }
-        let mut heard = inner.growing.apply(&record);
+        let mut heard = inner.in_progress.apply(&record);
         if matches!(heard, AppliedRecord::Gap { .. }) {
             let Some(_pulling) = self.begin_pull(record.capture.to_bytes()) else { return };
             for _ in 0..ROUNDS {
@@ -218,8 +218,8 @@ impl FeedSync {
                 let answer = self.ask(&asked, Request::Growing { capture, run, have }).await;
                 let Some(Response::Growing(blocks)) = answer else { break };
                 for block in &blocks {
-                    match Record::decode(block) {
-                        Ok(earlier) if earlier.capture == capture => _ = inner.growing.apply(&earlier),
+                    match CaptureProgress::decode(block) {
+                        Ok(earlier) if earlier.capture == capture => _ = inner.in_progress.apply(&earlier),
                         Ok(_) => return inner.net.refuse(&asked, Offence::Forged).await,
                         Err(error) => return inner.net.refuse(&asked, of_growing(&error)).await,
                     }
@@ -227,7 +227,7 @@ impl FeedSync {
                 if blocks.is_empty() {
                     break;
                 }
-                heard = inner.growing.apply(&record);
+                heard = inner.in_progress.apply(&record);
             }
         }
         if matches!(heard, AppliedRecord::Old) {

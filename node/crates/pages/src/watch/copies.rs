@@ -6,7 +6,7 @@ use horahora_http::{
     format::{date, duration},
     state::AppState,
 };
-use horahora_storage::tables::{TOLD, VideoRow, told_key};
+use horahora_storage::tables::{SUMMARIES, VideoRow, summary_key};
 use horahora_web::{Fact, tr};
 
 use crate::watch_path;
@@ -25,7 +25,7 @@ pub(super) fn chosen_copy(
     else {
         return Ok(None);
     };
-    let told = state.store.get(&TOLD, &told_key(&capture, &manifest))?;
+    let told = state.store.get(&SUMMARIES, &summary_key(&capture, &manifest))?;
     let duration_ms = told.map_or(video.duration_ms, |told| told.summary.duration_ms);
     Ok(Some(VideoRow { capture: Some(capture), manifest: Some(manifest), duration_ms, ..video.clone() }))
 }
@@ -39,7 +39,8 @@ pub(super) fn other_copies(
     let mut facts = Vec::new();
     for (capture, row) in state.visibility.further_captures(viewer, video)? {
         let Some(manifest) = row.revisions.last() else { continue };
-        let summary = state.store.get(&TOLD, &told_key(&capture, manifest))?.unwrap_or_default().summary;
+        let summary =
+            state.store.get(&SUMMARIES, &summary_key(&capture, manifest))?.unwrap_or_default().summary;
         let by = state.names.node(&row.by.unwrap_or(state.key.node_id()));
         let parts = [
             summary.height.map(|height| format!("{height}p")),

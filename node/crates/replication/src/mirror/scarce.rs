@@ -43,7 +43,7 @@ struct Spare {
 }
 
 /// Deletes videos that are not needed here, if disk space is low.
-pub(super) async fn make_room(mirror: &Mirror) -> Result<Search, DeleteError> {
+pub(super) async fn free_disk_space(mirror: &Mirror) -> Result<Search, DeleteError> {
     let lacking = mirror.deps.share.lacking(mirror.deps.catalogue.holdings.totals().bytes);
     if lacking == 0 {
         return Ok(Search::default());

@@ -20,13 +20,13 @@ use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{clock, disk::entries, tasks::Tasks};
 use tokio::time::{sleep, timeout};
 
-use super::{ANSWER_LIMIT, unseal};
+use super::{RESPONSE_TIMEOUT, unseal};
 
 /// Maximum time to search for a node with a backup.
 const SEARCH_MS: u64 = 60_000;
 /// Additional time after the first backup was found, because other nodes may have a later one.
 const OTHERS_MS: u64 = 5_000;
-const LOOK: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Name prefix of the temporary folder.
 const SCRATCH: &str = "restore-";
 
@@ -84,7 +84,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
                 Err(error) => tracing::info!(%node, "a node has no backup of this node: {error:#}"),
             }
         }
-        sleep(LOOK).await;
+        sleep(CHECK_INTERVAL).await;
     }
     ensure!(
         !asked.is_empty(),
@@ -96,7 +96,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
 async fn withdraw(net: &Net, node: &NodeId) -> Result<(Timestamp, Vec<u8>)> {
     let (mut sealed, mut part, mut first) = (Vec::new(), 0, None);
     loop {
-        let answer = timeout(ANSWER_LIMIT, net.ask(node, Request::Withdraw { part })).await??;
+        let answer = timeout(RESPONSE_TIMEOUT, net.ask(node, Request::Withdraw { part })).await??;
         let Response::Deposit { at, of, bytes } = answer else { anyhow::bail!("no backup stored") };
         ensure!(*first.get_or_insert((at, of)) == (at, of), "the backup was replaced during the download");
         sealed.extend_from_slice(&bytes);

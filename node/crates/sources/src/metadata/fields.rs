@@ -6,9 +6,9 @@ use horahora_system::clock;
 use serde_json::Value;
 
 /// Upper limit for the length of a video, in seconds.
-const LONGEST_S: f64 = 366.0 * 86_400.0;
+const MAX_DURATION_S: f64 = 366.0 * 86_400.0;
 /// Larger numbers are not seconds since 1970, but milliseconds or smaller units.
-const MOST_S: f64 = 1e11;
+const MAX_SECONDS: f64 = 1e11;
 
 /// Returns a text. Also accepts a number or a list of texts.
 pub fn text(value: &Value) -> Option<String> {
@@ -33,7 +33,7 @@ pub(super) fn seconds(value: &Value) -> Option<f64> {
         let words = value.as_str()?.trim();
         clock_time(words).or_else(|| Some(words.parse::<jiff::SignedDuration>().ok()?.as_secs_f64()))
     });
-    found.filter(|seconds| (0.0..LONGEST_S).contains(seconds))
+    found.filter(|seconds| (0.0..MAX_DURATION_S).contains(seconds))
 }
 
 fn clock_time(words: &str) -> Option<f64> {
@@ -50,7 +50,7 @@ pub fn moment(value: &Value, now: Timestamp) -> Option<Timestamp> {
         // Eight digits are a date. As seconds, they would be in the first years after 1970.
         Some(_) if words.len() == 8 => clock::midnight("%Y%m%d", &words),
         Some(mut seconds) => {
-            while (MOST_S..MOST_S * 1e9).contains(&seconds) {
+            while (MAX_SECONDS..MAX_SECONDS * 1e9).contains(&seconds) {
                 seconds /= 1000.0;
             }
             (seconds > 0.0).then_some(Timestamp((seconds * 1000.0) as u64))

@@ -223,7 +223,7 @@ impl Bucket {
             }
         }
         let stays = cid.codec() == Codec::DagCbor;
-        delta::store_whole(blobs, &cid)?;
+        delta::store_complete(blobs, &cid)?;
         match (path.exists(), stub.exists()) {
             (true, true) if stays => Ok(0),
             (true, _) => {
@@ -412,9 +412,9 @@ mod tests {
     #[tokio::test]
     async fn uploaded_blobs_are_evicted_when_space_is_needed() {
         let dir = tempfile::tempdir().unwrap();
-        let tuned = LiveSettings::default();
-        tuned.set(SettingValues { keep_free: 0, ..SettingValues::default() });
-        let blobs = Blobs::open(dir.path()).unwrap().within(Disk::new(dir.path().to_owned(), tuned));
+        let settings = LiveSettings::default();
+        settings.set(SettingValues { keep_free: 0, ..SettingValues::default() });
+        let blobs = Blobs::open(dir.path()).unwrap().within(Disk::new(dir.path().to_owned(), settings));
         let cid = blobs.put(Codec::Raw, Bytes::from_static(b"also in the bucket"), None).await.unwrap();
         let path = blobs.path(&cid);
         fs::write(stub(&path), "").unwrap();

@@ -78,7 +78,7 @@ fn delta_compress_one(blobs: &Blobs, cid: &Cid, bases: &[Cid]) -> Result<Option<
     }
     // Start from the complete blob if there are more bases now than when it was compressed.
     if !path.exists() && !folder(&path).join((bases.len() - 1).to_string()).exists() {
-        store_whole(blobs, cid)?;
+        store_complete(blobs, cid)?;
     }
     let blob = match fs::read(&path) {
         Ok(blob) if cid.matches(&blob) => blob,
@@ -134,7 +134,7 @@ pub(super) fn remove_folder(blobs: &Blobs, folder: &Path) -> io::Result<()> {
 }
 
 /// Replaces the patch of a blob by a complete file, as a bucket needs it.
-pub(super) fn store_whole(blobs: &Blobs, cid: &Cid) -> io::Result<()> {
+pub(super) fn store_complete(blobs: &Blobs, cid: &Cid) -> io::Result<()> {
     let path = blobs.path(cid);
     let folder = folder(&path);
     if !path.exists() && folder.exists() {

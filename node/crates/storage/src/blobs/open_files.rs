@@ -7,7 +7,7 @@ use lru::LruCache;
 use parking_lot::Mutex;
 
 /// Maximum number of open files.
-const MOST: usize = 256;
+const MAX_OPEN_FILES: usize = 256;
 
 /// The open files. A deleted file occupies the disk until it is closed, so deleted blobs must be forgotten.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ impl OpenFiles {
         let mut kept = self.0.lock();
         if kept.changes == changes {
             kept.files.put(*cid, Arc::clone(&file));
-            if kept.files.len() > MOST {
+            if kept.files.len() > MAX_OPEN_FILES {
                 kept.files.pop_lru();
             }
         }

@@ -34,7 +34,7 @@ fn take_from(blobs: &Blobs, shared: &Path, cid: &Cid) -> Result<Option<u64>, Blo
     let there = layout::path(shared, cid);
     let found = fs::read(&there).or_else(|_| delta::restore(&delta::folder(&there)));
     let Some(blob) = found.ok().filter(|blob| cid.matches(blob)) else { return Ok(None) };
-    blobs.check_room(cid.codec(), blob.len())?;
+    blobs.check_disk_space(cid.codec(), blob.len())?;
     blobs.unmark(cid);
     blobs.place(cid, |temporary| {
         // A block is copied, because a hard link would keep the old time at which it was stored.

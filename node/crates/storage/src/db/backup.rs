@@ -13,7 +13,7 @@ use super::{Origin, Store, StoreError, TREES, engine, trees::is_carried};
 /// Number of records written in one batch.
 const BATCH: usize = 2_000;
 /// Maximum length of a part of a record. A longer one means that the backup is damaged.
-const LONGEST: usize = 64 << 20;
+const MAX_PART_BYTES: usize = 64 << 20;
 
 impl Store {
     /// Writes a consistent snapshot of all records. Other writes wait until it is done.
@@ -117,7 +117,7 @@ fn part(from: &mut impl Read) -> Result<Option<Vec<u8>>, StoreError> {
         _ => from.read_exact(&mut length[1..])?,
     }
     let length = u32::from_be_bytes(length) as usize;
-    if length > LONGEST {
+    if length > MAX_PART_BYTES {
         return Err(damaged_backup().into());
     }
     let mut bytes = vec![0; length];

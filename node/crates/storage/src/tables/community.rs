@@ -2,14 +2,14 @@
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
-    community::{Vote, What},
+    community::{PostContent, Vote},
     group::GroupId,
 };
 use serde::{Deserialize, Serialize};
 
-/// A row of [`super::SAID`].
+/// A row of [`super::POSTS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SaidRow {
+pub struct PostRow {
     /// Address of the signed act.
     pub id: Cid,
     /// Public key of the author.
@@ -23,7 +23,7 @@ pub struct SaidRow {
     /// Video that the act is about.
     pub video: VideoId,
     /// Content: a comment or danmaku.
-    pub what: What,
+    pub what: PostContent,
     /// Groups in which it was published.
     pub groups: Vec<GroupId>,
     /// Reason why it is hidden, if it is.

@@ -93,7 +93,7 @@ impl JobKey {
     /// [`JobKey::lane`] of jobs that keep a video.
     pub const KEEP_LANE: u8 = 3;
     /// [`JobKey::lane`] of jobs that check a video for changes.
-    pub const LOOK_LANE: u8 = 4;
+    pub const RECHECK_LANE: u8 = 4;
 
     /// Number of the job's queue, which is the first byte of its key in [`OPEN_JOBS`].
     #[must_use]
@@ -103,7 +103,7 @@ impl JobKey {
             Self::Capture { .. } => 1,
             Self::Rendition { .. } => 2,
             Self::Keep { .. } => Self::KEEP_LANE,
-            Self::Look { .. } => Self::LOOK_LANE,
+            Self::Look { .. } => Self::RECHECK_LANE,
         }
     }
 

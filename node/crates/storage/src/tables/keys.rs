@@ -57,13 +57,13 @@ pub fn subject_key(group: &GroupId, step: Step, subject: &Subject) -> Vec<u8> {
     [group.to_bytes().as_slice(), &[kind], &text].concat()
 }
 
-/// Key in [`LOOKS`], ordered by due time.
+/// Key in [`RECHECKS`], ordered by due time.
 #[must_use]
 pub fn due_key(at: Timestamp, capture: &Cid) -> Vec<u8> {
     [at.0.to_be_bytes().as_slice(), &capture.to_bytes()].concat()
 }
 
-/// Due time and capture of a key in [`LOOKS`].
+/// Due time and capture of a key in [`RECHECKS`].
 #[must_use]
 pub fn due_of(key: &[u8]) -> Option<(Timestamp, Cid)> {
     let (at, capture) = key.split_first_chunk()?;
@@ -123,9 +123,9 @@ pub fn rung_prefix(capture: &Cid, rung: &str) -> Vec<u8> {
     [capture.to_bytes().as_slice(), rung.as_bytes(), &[0]].concat()
 }
 
-/// Key in [`super::TOLD`].
+/// Key in [`super::SUMMARIES`].
 #[must_use]
-pub fn told_key(capture: &Cid, manifest: &Cid) -> Vec<u8> {
+pub fn summary_key(capture: &Cid, manifest: &Cid) -> Vec<u8> {
     [capture.to_bytes(), manifest.to_bytes()].concat()
 }
 
@@ -150,16 +150,16 @@ pub fn claim_key(group: &horahora_protocol::group::GroupId, job: &str) -> Vec<u8
     [group.to_bytes().as_slice(), job.as_bytes()].concat()
 }
 
-/// Common prefix in [`super::SAID`] of a video's comments (kind 0) or danmaku (kind 1).
+/// Common prefix in [`super::POSTS`] of a video's comments (kind 0) or danmaku (kind 1).
 #[must_use]
-pub fn said_prefix(video: &VideoId, kind: u8) -> Vec<u8> {
+pub fn post_prefix(video: &VideoId, kind: u8) -> Vec<u8> {
     [video.as_str().as_bytes(), &[0, kind]].concat()
 }
 
-/// Key in [`super::SAID`]. `place` determines the order within a kind.
+/// Key in [`super::POSTS`]. `place` determines the order within a kind.
 #[must_use]
-pub fn said_key(video: &VideoId, kind: u8, place: u64, act: &Cid) -> Vec<u8> {
-    [said_prefix(video, kind).as_slice(), &place.to_be_bytes(), &act.to_bytes()].concat()
+pub fn post_key(video: &VideoId, kind: u8, place: u64, act: &Cid) -> Vec<u8> {
+    [post_prefix(video, kind).as_slice(), &place.to_be_bytes(), &act.to_bytes()].concat()
 }
 
 /// Key in [`super::MEASURES`].

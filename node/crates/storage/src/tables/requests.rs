@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
     group::GroupId,
-    request::{Options, Stand},
+    request::{Options, RequestStatus},
 };
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ pub struct RequestRow {
     pub options: Option<Options>,
     /// Whether the request is active, paused or removed.
     #[serde(default)]
-    pub stand: Stand,
+    pub stand: RequestStatus,
     /// Time of the last change of the options or the status, and the node that made it.
     #[serde(default)]
     pub changed: Option<(Timestamp, NodeId)>,
@@ -82,7 +82,7 @@ impl RequestRow {
             subscribers: BTreeSet::new(),
             count: 0,
             options: Some(options),
-            stand: Stand::Active,
+            stand: RequestStatus::Active,
             changed: None,
             list: false,
             news: false,

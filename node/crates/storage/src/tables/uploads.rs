@@ -22,14 +22,14 @@ pub struct UploadRow {
     /// Time of the last change.
     pub at: Timestamp,
     /// Title and other details, once the user has entered them.
-    pub words: Option<Words>,
+    pub words: Option<UploadMetadata>,
     /// State of the upload.
-    pub stand: UploadStand,
+    pub stand: UploadStatus,
 }
 
 /// Details that a user entered for an upload.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Words {
+pub struct UploadMetadata {
     /// Title of the video.
     pub title: String,
     /// Description of the video.
@@ -42,7 +42,7 @@ pub struct Words {
 
 /// State of an upload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum UploadStand {
+pub enum UploadStatus {
     /// Data, details or approval by a moderator are missing.
     Open,
     /// Approved by a moderator.

@@ -160,7 +160,7 @@ impl VideoRow {
 pub const MIRRORED: Table<Timestamp> = Table::named("mirrored");
 /// Manifests that were imported from a CAR file and are in no feed, under their video ids. They stay here until this
 /// node publishes captures of them. Further copies of a video wait under `video ‖ 0 ‖ manifest`.
-pub const BROUGHT: Table<Cid> = Table::named("brought");
+pub const SHARED_VIDEOS: Table<Cid> = Table::named("brought");
 /// Videos that were deleted on this node, under their ids.
 pub const DROPPED: Table<DroppedRow> = Table::named("dropped");
 
@@ -176,9 +176,9 @@ pub struct DroppedRow {
 }
 
 /// Results of this node's last storage check of each other node, under the other node's key.
-pub const AUDITS: Table<Audited> = Table::named("audits");
+pub const STORAGE_CHECKS: Table<Audited> = Table::named("audits");
 
-/// A row of [`super::TOLD`].
+/// A row of [`super::SUMMARIES`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ManifestSummary {
     /// First blob of each original file.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::{Comment, MOST, bilibili, niconico, twitch, youtube};
+use super::{Comment, MAX_DANMAKU, bilibili, niconico, twitch, youtube};
 use crate::{
     json,
     markup::{self, Piece, Tag},
@@ -25,7 +25,7 @@ pub(super) struct Found {
 
 impl Found {
     fn add(&mut self, comment: Option<Comment>) {
-        if self.comments.len() < MOST {
+        if self.comments.len() < MAX_DANMAKU {
             self.comments.extend(comment);
         }
     }

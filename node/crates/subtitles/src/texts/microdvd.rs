@@ -4,13 +4,13 @@
 use super::cue::{Cue, Markup};
 
 /// Frames per second and their divisor, for files and videos that do not say it: the rate of films on NTSC DVDs.
-const USUAL: (u32, u32) = (24_000, 1_001);
+const DEFAULT_FRAME_RATE: (u32, u32) = (24_000, 1_001);
 /// The unit of times in MPL2.
 const TENTHS: (u32, u32) = (10, 1);
 
 /// Reads all lines with times. `rate` is the frame rate of the video, which a rate in the file replaces.
 pub(super) fn read(text: &str, rate: Option<(u32, u32)>) -> Vec<Cue> {
-    let mut rate = rate.filter(|(frames, unit)| *frames > 0 && *unit > 0).unwrap_or(USUAL);
+    let mut rate = rate.filter(|(frames, unit)| *frames > 0 && *unit > 0).unwrap_or(DEFAULT_FRAME_RATE);
     let mut cues = Vec::new();
     for line in text.lines().map(str::trim) {
         let (start, end, words, unit) = match (times(line, ['{', '}']), times(line, ['[', ']'])) {

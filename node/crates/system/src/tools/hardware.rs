@@ -19,7 +19,7 @@ pub const FFMPEG_MEMORY: u64 = 8 << 30;
 /// The test video, the minimum and maximum size of the result, and the time limit.
 const TRY: &str = "testsrc2=s=640x360:r=25:d=1";
 const TRY_BYTES: usize = 1_000;
-const TRY_MOST: usize = 16 << 20;
+const MAX_TRY_BYTES: usize = 16 << 20;
 const TRY_LIMIT: Duration = Duration::from_secs(20);
 /// Device files that show whether there is a graphics card.
 const RENDERER: &str = "/dev/dri/renderD128";
@@ -141,7 +141,7 @@ impl Hardware {
             .args(self.encoder().split(' '))
             .args(["-b:v", "1M", "-maxrate", "2M", "-bufsize", "4M", "-f", "h264", "pipe:1"])
             .confined(Self::confinement(tools, &tools.bin))
-            .output(TRY_LIMIT, TRY_MOST)
+            .output(TRY_LIMIT, MAX_TRY_BYTES)
             .await;
         match tried {
             Ok(bytes) => bytes.len() >= TRY_BYTES,

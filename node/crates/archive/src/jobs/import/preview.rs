@@ -17,7 +17,7 @@ use horahora_sources::Fetched;
 use horahora_storage::{
     blobs::Blobs,
     db::Store,
-    tables::{Code, Failure, TOLD, VideoRow, told_key},
+    tables::{Code, Failure, SUMMARIES, VideoRow, summary_key},
 };
 use horahora_system::tools::{Tools, Toolset};
 use tokio::task::spawn_blocking;
@@ -217,8 +217,8 @@ impl Previewer {
     /// Whether these files would be shown instead of the archived capture.
     async fn is_better(&self, video: &VideoRow, media: &[PathBuf]) -> Result<bool, Failure> {
         let shown =
-            video.capture.zip(video.manifest).map(|(capture, manifest)| told_key(&capture, &manifest));
-        let announced = shown.map(|key| self.store.get(&TOLD, &key)).transpose()?.flatten();
+            video.capture.zip(video.manifest).map(|(capture, manifest)| summary_key(&capture, &manifest));
+        let announced = shown.map(|key| self.store.get(&SUMMARIES, &key)).transpose()?.flatten();
         let summary = announced.map(|announced| announced.summary).unwrap_or_default();
         let (archived, archived_ms) = (summary.height.unwrap_or(0), summary.duration_ms);
         let (tools, mut height, mut duration_ms) = (self.tools.ready().await, 0, 0);

@@ -10,7 +10,7 @@ use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::Store,
-    tables::{Failure, TOLD, told_key},
+    tables::{Failure, SUMMARIES, summary_key},
 };
 use horahora_system::tools::{Tools, Toolset};
 use serde_json::json;
@@ -120,7 +120,7 @@ pub(super) async fn separate_from(
     let mut longest = 0;
     for (capture, row) in catalogue.captures.of(&row)? {
         let Some(latest) = row.revisions.last() else { continue };
-        let stated = store.get(&TOLD, &told_key(&capture, latest))?;
+        let stated = store.get(&SUMMARIES, &summary_key(&capture, latest))?;
         longest = longest.max(stated.map_or(0, |stated| stated.summary.duration_ms));
     }
     let tools = tools.ready().await;

@@ -23,7 +23,7 @@ use crate::jobs::{
 };
 
 /// Maximum number of videos to ask for after one listing. The others follow after the next listings.
-const LOOKS: usize = 50;
+const MAX_LOOKUPS: usize = 50;
 /// Videos of a request per database read.
 const PAGE: usize = 1_000;
 
@@ -91,7 +91,7 @@ impl ApprovalDetails {
                 let row = self.catalogue.video(&id)?;
                 let nameless = |row: &VideoRow| row.creator_id.is_none() && row.tags.is_empty();
                 unknown.extend(row.filter(|row| row.code == Some(Code::Approval) && nameless(row)));
-                if unknown.len() >= LOOKS {
+                if unknown.len() >= MAX_LOOKUPS {
                     return Ok(unknown);
                 }
             }
@@ -113,4 +113,4 @@ impl ApprovalDetails {
     }
 }
 
-const _: () = assert!(LOOKS <= limits::LISTED, "all details fit into one listing entry");
+const _: () = assert!(MAX_LOOKUPS <= limits::LISTED, "all details fit into one listing entry");

@@ -13,7 +13,7 @@ use horahora_ledger::{
     events::{Event, Events, Step},
     feeds::Feeds,
 };
-use horahora_protocol::{VideoId, limits, request::Stand};
+use horahora_protocol::{VideoId, limits, request::RequestStatus};
 use horahora_sources::{Ingest, Item, ListRange, is_arranged};
 use horahora_storage::{
     db::{Store, StoreError},
@@ -63,7 +63,7 @@ impl QuickCheck {
 
     /// Adds the new videos at the start of a followed source.
     pub(super) async fn run(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
-        if row.stand != Stand::Active || !options_of(row).follow {
+        if row.stand != RequestStatus::Active || !options_of(row).follow {
             return Ok(());
         }
         self.events.progress(&job.key.text(), 0.0, Step::CheckSite);

@@ -5,7 +5,7 @@ use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{BROUGHT, JOBS, JobKey, JobRow, VIDEOS, VideoRow},
+    tables::{JOBS, JobKey, JobRow, SHARED_VIDEOS, VIDEOS, VideoRow},
 };
 
 use crate::jobs::rows::end_before;
@@ -16,13 +16,13 @@ pub(in crate::jobs) fn has_other_car_copy(
     video: &VideoId,
     manifest: Cid,
 ) -> Result<bool, StoreError> {
-    Ok(store.get(&BROUGHT, video.as_str().as_bytes())?.is_some_and(|other| other != manifest))
+    Ok(store.get(&SHARED_VIDEOS, video.as_str().as_bytes())?.is_some_and(|other| other != manifest))
 }
 
 /// Adds a copy of a video to the batch. If it `waits`, it becomes a capture after the video's current job.
 pub(in crate::jobs) fn add_car_copy(video: &VideoId, manifest: Cid, waits: bool, batch: &mut Batch) {
     let key = if waits { waiting_key(video, &manifest) } else { video.as_str().as_bytes().to_vec() };
-    batch.put(&BROUGHT, &key, &manifest);
+    batch.put(&SHARED_VIDEOS, &key, &manifest);
 }
 
 /// Adds to the batch that the next waiting copy of a video becomes a capture, after the video's job ended. Returns
@@ -34,7 +34,7 @@ pub(in crate::jobs) fn start_next_car_copy(
     ended: &JobRow,
     batch: &mut Batch,
 ) -> Result<bool, StoreError> {
-    let next = store.scan(&BROUGHT, &prefix(&video.id), None, 1)?;
+    let next = store.scan(&SHARED_VIDEOS, &prefix(&video.id), None, 1)?;
     let Some((key, manifest)) = next.into_iter().next() else { return Ok(false) };
     let created = end_before(store, me, video, ended, batch)?;
     let source = format!("file:///{manifest}");
@@ -42,8 +42,8 @@ pub(in crate::jobs) fn start_next_car_copy(
     let job = JobRow::queued(job_key, Some(video.id.clone()), source, video.title.clone(), created);
     (video.state, video.code, video.reason) = (job.state, None, None);
     job.put(batch);
-    batch.remove(&BROUGHT, &key);
-    batch.put(&BROUGHT, video.id.as_str().as_bytes(), &manifest);
+    batch.remove(&SHARED_VIDEOS, &key);
+    batch.put(&SHARED_VIDEOS, video.id.as_str().as_bytes(), &manifest);
     Ok(true)
 }
 
@@ -53,13 +53,13 @@ pub(in crate::jobs) fn end_car_copy(store: &Store, video: &VideoId, manifest: Ci
     if has_other_car_copy(store, video, manifest)? {
         return Ok(());
     }
-    store.remove(&BROUGHT, video.as_str().as_bytes())
+    store.remove(&SHARED_VIDEOS, video.as_str().as_bytes())
 }
 
 /// Starts waiting copies whose videos have no open job, for example because their last one failed.
 pub(in crate::jobs) fn resume_car_copies(store: &Store, me: NodeId) -> Result<(), StoreError> {
     let mut tx = Transaction::begin(store);
-    for (key, _) in store.readable(&BROUGHT)? {
+    for (key, _) in store.readable(&SHARED_VIDEOS)? {
         let Some(at) = key.iter().position(|byte| *byte == 0) else { continue };
         let Some(mut video) = store.get(&VIDEOS, &key[..at])? else { continue };
         let job_key = JobKey::Capture { video: video.id.clone() }.text();
@@ -81,11 +81,11 @@ pub(in crate::jobs) fn forget_car_copies(
     undo: &mut Batch,
 ) -> Result<(), StoreError> {
     let key = video.id.as_str().as_bytes().to_vec();
-    let current = store.get(&BROUGHT, &key)?.map(|manifest| (key, manifest));
-    let waiting = store.scan(&BROUGHT, &prefix(&video.id), None, usize::MAX)?;
+    let current = store.get(&SHARED_VIDEOS, &key)?.map(|manifest| (key, manifest));
+    let waiting = store.scan(&SHARED_VIDEOS, &prefix(&video.id), None, usize::MAX)?;
     for (key, manifest) in current.into_iter().chain(waiting) {
-        undo.put(&BROUGHT, &key, &manifest);
-        batch.remove(&BROUGHT, &key);
+        undo.put(&SHARED_VIDEOS, &key, &manifest);
+        batch.remove(&SHARED_VIDEOS, &key);
     }
     Ok(())
 }

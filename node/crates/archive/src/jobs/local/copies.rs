@@ -11,12 +11,12 @@ use horahora_ledger::{
     },
     catalogue::Transaction,
 };
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::Stand};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::RequestStatus};
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{
-        BROUGHT, DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, State, VIDEOS, VideoRow,
+        DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, SHARED_VIDEOS, State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -172,7 +172,7 @@ impl WaitingCopies {
         let source = Url::from_file_path(&first).map_or_else(|()| "file:".to_owned(), String::from);
         let key = JobKey::Capture { video: video.id.clone() };
         let mut job = JobRow::queued(key, Some(video.id.clone()), source, copy.title.clone(), created);
-        if self.request_status(copy)? == Some(Stand::Paused) {
+        if self.request_status(copy)? == Some(RequestStatus::Paused) {
             pause(&mut job);
         }
         (video.state, video.code, video.reason) = (job.state, job.code, job.reason.clone());
@@ -183,7 +183,7 @@ impl WaitingCopies {
         Ok(())
     }
 
-    fn request_status(&self, copy: &WaitingCopy) -> Result<Option<Stand>, StoreError> {
+    fn request_status(&self, copy: &WaitingCopy) -> Result<Option<RequestStatus>, StoreError> {
         let Some(request) = &copy.request else { return Ok(None) };
         Ok(find(&self.store, request)?.map(|(_, row)| row.stand))
     }
@@ -204,12 +204,12 @@ impl WaitingCopies {
         if copies.is_empty() {
             return Ok(false);
         }
-        let from_files = is_local(&ended.url) && store.get(&BROUGHT, &id)?.is_none();
+        let from_files = is_local(&ended.url) && store.get(&SHARED_VIDEOS, &id)?.is_none();
         let files: Option<Fetched> = if from_files { store.get(&IMPORTS, &id)? } else { None };
         let ended_place = files.map(|files| place(&video.id, &files.media));
         let mut next = None;
         for (key, copy) in copies {
-            let unwanted = copy.failed || self.request_status(&copy)? == Some(Stand::Removed);
+            let unwanted = copy.failed || self.request_status(&copy)? == Some(RequestStatus::Removed);
             if unwanted || Some(&key) == ended_place.as_ref() {
                 batch.remove(&COPIES, &key);
             } else if next.is_none() {
@@ -228,7 +228,9 @@ impl WaitingCopies {
             let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
             match self.store.get(&VIDEOS, id)? {
                 None => tx.remove(&COPIES, &key),
-                Some(_) if self.request_status(&copy)? == Some(Stand::Removed) => tx.remove(&COPIES, &key),
+                Some(_) if self.request_status(&copy)? == Some(RequestStatus::Removed) => {
+                    tx.remove(&COPIES, &key)
+                }
                 Some(_) if copy.failed => continue,
                 Some(mut video) => {
                     let name = JobKey::Capture { video: video.id.clone() }.text();

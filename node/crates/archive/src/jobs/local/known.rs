@@ -21,7 +21,7 @@ use horahora_protocol::{
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::{Batch, Store, Table},
-    tables::{CaptureRow, Code, Failure, TOLD, VideoRow, told_key},
+    tables::{CaptureRow, Code, Failure, SUMMARIES, VideoRow, summary_key},
 };
 use serde::{Deserialize, Serialize};
 use tokio::{task::spawn_blocking, time::timeout};
@@ -166,7 +166,7 @@ impl KnownFiles {
         firsts: &[Cid],
     ) -> Result<bool, Failure> {
         let Some(last) = row.revisions.last().copied() else { return Ok(false) };
-        let announced = self.store.get(&TOLD, &told_key(capture, &last))?;
+        let announced = self.store.get(&SUMMARIES, &summary_key(capture, &last))?;
         // Most different files already differ in their first chunk. In that case the manifest is not needed.
         let differs = announced.is_some_and(|announced| {
             !announced.original.is_empty() && !firsts.iter().all(|first| announced.original.contains(first))

@@ -13,7 +13,7 @@ use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Item, of_link};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{CAPTURES, CaptureRow, Failure, TOLD, VIDEOS},
+    tables::{CAPTURES, CaptureRow, Failure, SUMMARIES, VIDEOS},
 };
 use tokio::task::spawn_blocking;
 
@@ -162,7 +162,7 @@ impl Matcher {
 
     fn originals(&self) -> Result<HashMap<Cid, BTreeSet<Cid>>, Failure> {
         let mut all = HashMap::<Cid, BTreeSet<Cid>>::new();
-        for (key, announced) in self.store.readable(&TOLD)? {
+        for (key, announced) in self.store.readable(&SUMMARIES)? {
             let capture = key.get(..key.len() / 2).and_then(|capture| Cid::from_bytes(capture).ok());
             for first in announced.original {
                 all.entry(first).or_default().extend(capture);

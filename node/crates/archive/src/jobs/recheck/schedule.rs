@@ -7,7 +7,7 @@ use horahora_protocol::Timestamp;
 use horahora_sources::Ingest;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{CAPTURES, CaptureRow, DROPPED, JOBS, JobKey, JobRow, LOOKS, VIDEOS, VideoRow, due_of},
+    tables::{CAPTURES, CaptureRow, DROPPED, JOBS, JobKey, JobRow, RECHECKS, VIDEOS, VideoRow, due_of},
 };
 use horahora_system::{clock, tasks::Tasks};
 
@@ -49,12 +49,12 @@ impl RecheckSchedule {
     }
 
     fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
-        let due: Vec<_> = self.store.scan(&LOOKS, b"", None, AT_ONCE)?;
+        let due: Vec<_> = self.store.scan(&RECHECKS, b"", None, AT_ONCE)?;
         for (key, _) in due {
             let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
             let _changing = self.store.changing();
             let mut batch = Batch::default();
-            batch.remove(&LOOKS, &key);
+            batch.remove(&RECHECKS, &key);
             let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
             if let Some(row) = row.filter(|row| row.by.is_none())
                 && let Some(video) = self.store.get(&VIDEOS, row.video.as_str().as_bytes())?
