@@ -226,8 +226,8 @@ enum Command {
         file: Option<PathBuf>,
     },
     /// Print the 24-word recovery phrase (write it down on paper)
-    #[command(visible_alias = "recovery-phrase")]
-    Words,
+    #[command(name = "words", visible_alias = "recovery-phrase")]
+    RecoveryPhrase,
     /// Restore a node from a backup into an empty data folder
     ///
     /// Its videos are copied back from other members of its groups.
@@ -347,7 +347,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Doctor { sites: false }) => maintenance::doctor(global).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
-        Some(Command::Words) => maintenance::words(global),
+        Some(Command::RecoveryPhrase) => maintenance::words(global),
         Some(Command::Restore { file: Some(file), .. }) => maintenance::restore(global, &file),
         Some(Command::Restore { file: None, from }) => maintenance::restore_from_members(global, from).await,
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,

@@ -139,7 +139,7 @@ pub async fn run(
     let uploads = open_uploads(&config, &store, &jobs, &accounts, &events, &tasks)?;
     let auth =
         Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
-    start_work(&jobs, &requests, config.looks, &tasks);
+    start_work(&jobs, &requests, config.rechecks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
     let (mirror, audits, history, peer_backups) = start_replication(&sync_deps, &store, &jobs, &fetch);
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;

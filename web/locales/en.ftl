@@ -1871,7 +1871,7 @@ health-backup-left = { $n ->
     [one] 1 member stores an encrypted backup of accounts, lists and settings from { $date }.
    *[other] { $n } members store an encrypted backup of accounts, lists and settings from { $date }.
 }
-health-backup-words = Write down the recovery phrase. The command “horahora words” prints it. Its 24 words restore this node from any of these members.
+health-backup-words = Write down the recovery phrase. The command “horahora recovery-phrase” prints it. Its 24 words restore this node from any of these members.
 did-backup-left = stored a backup on other members
 health-backup-never = No backup yet.
 health-backup-do = Make a backup, and keep it on another computer or disk.

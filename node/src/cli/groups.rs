@@ -92,7 +92,8 @@ pub(super) enum GroupCommand {
     /// Move this node's own videos, follows and open requests to a group
     ///
     /// If the group is private, the videos are no longer public afterwards. A public group gets no personal videos.
-    Bring {
+    #[command(name = "bring", visible_alias = "add-videos")]
+    AddVideos {
         /// Group name or ID [default: the only group]
         group: Option<String>,
         /// Leave the public videos public
@@ -229,7 +230,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             depart(&client, &find(&client, group.as_deref()).await?, Some(node), handover, global.json)
                 .await?
         }
-        GroupCommand::Bring { group, keep_public } => {
+        GroupCommand::AddVideos { group, keep_public } => {
             let group = find(&client, group.as_deref()).await?;
             client
                 .post(&format!("/api/v1/groups/{group}/bring?keep_public={keep_public}"), &json!({}))
@@ -294,7 +295,7 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
             let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
             print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
             print("`horahora group invite` creates a ticket for another node.");
-            print("`horahora group bring` adds the videos that this node already has.");
+            print("`horahora group add-videos` adds the videos that this node already has.");
         }
         GroupCommand::Invite { .. } => print(text(&answer["ticket"])),
         GroupCommand::Join { dry_run: true, .. } => print_preview(answer),
@@ -318,7 +319,7 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
         GroupCommand::Remove { .. } => {
             print("Node removed. Its earlier entries stay valid. Later ones are ignored.")
         }
-        GroupCommand::Bring { .. } => print_brought(answer),
+        GroupCommand::AddVideos { .. } => print_added(answer),
         GroupCommand::Leave { .. } => print(
             "You left the group. Its videos on this node stay. `horahora group forget` removes the group from the list.",
         ),
@@ -362,7 +363,7 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
     }
 }
 
-fn print_brought(brought: &Value) {
+fn print_added(brought: &Value) {
     if brought["videos"] != 0 {
         print(format_args!("Added {} to the group.", number_of_videos(&brought["videos"])));
     } else if brought["left_out"] == 0 {

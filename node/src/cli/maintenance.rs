@@ -82,7 +82,7 @@ pub(super) async fn store_with_members(global: &Global) -> Result<ExitCode> {
         let members = left["with"].as_array().map_or(0, Vec::len);
         print(format_args!(
             "An encrypted backup of accounts, lists and settings is stored by {members} other member{}. To restore \
-             this node from any of them, run `horahora restore` with the phrase that `horahora words` prints.",
+             this node from any of them, run `horahora restore` with the phrase that `horahora recovery-phrase` prints.",
             if members == 1 { "" } else { "s" }
         ));
     }

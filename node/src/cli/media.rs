@@ -16,14 +16,15 @@ use super::{
 #[derive(Debug, Subcommand)]
 pub(super) enum MediaCommand {
     /// Re-encode videos made with outdated settings, and create missing files
-    Redo {
+    #[command(name = "redo", visible_alias = "reencode")]
+    Reencode {
         /// Only these videos, for example niconico:sm9 [default: all videos that this node downloaded]
         videos: Vec<String>,
     },
 }
 
 pub(super) async fn media(global: &Global, command: MediaCommand) -> Result<ExitCode> {
-    let MediaCommand::Redo { videos } = command;
+    let MediaCommand::Reencode { videos } = command;
     let client = Client::new(global)?;
     let all = videos.is_empty();
     let ids = if all {

@@ -76,7 +76,7 @@ pub(super) struct RequestOptions {
     /// Archive the video itself, not only its details and comments (true or false)
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     media: Option<bool>,
-    /// Download priority compared to other requests: low, usual or high
+    /// Download priority compared to other requests: low, normal or high
     #[arg(long, value_name = "PRIORITY")]
     priority: Option<String>,
 }
@@ -99,7 +99,11 @@ impl RequestOptions {
         set("max_bytes", self.max_size.map(|megabytes| json!(megabytes.saturating_mul(1_000_000))));
         set("comments", self.comments.map(Value::from));
         set("media", self.media.map(Value::from));
-        set("priority", self.priority.clone().map(Value::from));
+        // The API knows the normal priority as `usual`.
+        set(
+            "priority",
+            self.priority.as_deref().map(|name| Value::from(if name == "normal" { "usual" } else { name })),
+        );
         if said.is_empty() { Value::Null } else { Value::Object(said) }
     }
 

@@ -45,9 +45,15 @@ const MAX_DEFAULT_ENCODERS: usize = 8;
 /// Proxy protocols that yt-dlp supports.
 const PROXIES: [&str; 6] = ["http", "https", "socks4", "socks4a", "socks5", "socks5h"];
 
+const EARLIER_NAMES: &str = "Earlier names that still work:
+  --domain <NAME>       Same as --failure-domain [env: HORAHORA_DOMAIN]
+  --rest-hours <HOURS>  Same as --quiet-hours [env: HORAHORA_REST_HOURS]
+  --no-looks            Same as --no-rechecks [env: HORAHORA_NO_LOOKS]";
+
 /// Options of `horahora run`. Each one is also a key of `config.toml`, with `_` instead of `-`.
 #[derive(Debug, Clone, Default, Args, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[command(after_help = EARLIER_NAMES)]
 pub struct RunOptions {
     /// Address of the web interface. Port 0 chooses a free port [default: 127.0.0.1:8080]
     #[arg(long, env = "HORAHORA_HTTP", value_name = "IP:PORT", value_parser = written::read::<SocketAddr>)]
@@ -100,9 +106,9 @@ pub struct RunOptions {
     pub shared_blobs: Vec<PathBuf>,
     /// Failure domain: nodes that can fail together, such as all nodes in one house, get the same name. Copies are spread over
     /// different names
-    #[arg(long, env = "HORAHORA_DOMAIN", value_name = "NAME")]
-    #[serde(deserialize_with = "written::one")]
-    pub domain: Option<String>,
+    #[arg(long, alias = "domain", env = variable("HORAHORA_FAILURE_DOMAIN", "HORAHORA_DOMAIN"), value_name = "NAME")]
+    #[serde(rename = "domain", deserialize_with = "written::one")]
+    pub failure_domain: Option<String>,
     /// Minutes until the copies of an offline node are replaced [default: 60]
     #[arg(long, env = "HORAHORA_REPAIR_AFTER_MIN", value_name = "MIN", value_parser = written::minutes)]
     #[serde(deserialize_with = "written::one_in_minutes")]
@@ -125,17 +131,17 @@ pub struct RunOptions {
     #[serde(deserialize_with = "written::several")]
     pub notify: Vec<String>,
     /// Quiet hours without new downloads and encoding, for example 18:00-23:00
-    #[arg(long, env = "HORAHORA_REST_HOURS", value_name = "HOURS", value_parser = written::read::<Hours>)]
-    #[serde(deserialize_with = "written::one")]
-    pub rest_hours: Option<Hours>,
+    #[arg(long, alias = "rest-hours", env = variable("HORAHORA_QUIET_HOURS", "HORAHORA_REST_HOURS"), value_name = "HOURS", value_parser = written::read::<Hours>)]
+    #[serde(rename = "rest_hours", deserialize_with = "written::one")]
+    pub quiet_hours: Option<Hours>,
     /// Do not update yt-dlp automatically
     #[arg(long, env = "HORAHORA_NO_UPDATES", value_parser = FalseyValueParser::new())]
     #[serde(deserialize_with = "written::switch")]
     pub no_updates: bool,
     /// Do not check archived videos for changes on the original site
-    #[arg(long, env = "HORAHORA_NO_LOOKS", value_parser = FalseyValueParser::new())]
-    #[serde(deserialize_with = "written::switch")]
-    pub no_looks: bool,
+    #[arg(long, alias = "no-looks", env = variable("HORAHORA_NO_RECHECKS", "HORAHORA_NO_LOOKS"), value_parser = FalseyValueParser::new())]
+    #[serde(rename = "no_looks", deserialize_with = "written::switch")]
+    pub no_rechecks: bool,
     /// Also encode AV1: smaller files for viewers, but more work for this computer
     #[arg(long, env = "HORAHORA_AV1", value_parser = FalseyValueParser::new())]
     #[serde(deserialize_with = "written::switch")]
@@ -219,7 +225,7 @@ pub struct Config {
     /// Whether to update yt-dlp automatically.
     pub updates: bool,
     /// Whether to check archived videos for changes on the original site.
-    pub looks: bool,
+    pub rechecks: bool,
     /// Whether to encode AV1 as well.
     pub av1: bool,
     /// Number of parallel encoding jobs.
@@ -272,15 +278,15 @@ impl RunOptions {
             bucket: self.bucket.or(other.bucket),
             cache_gb: self.cache_gb.or(other.cache_gb),
             shared_blobs: if self.shared_blobs.is_empty() { other.shared_blobs } else { self.shared_blobs },
-            domain: self.domain.or(other.domain),
+            failure_domain: self.failure_domain.or(other.failure_domain),
             repair_after_min: self.repair_after_min.or(other.repair_after_min),
             up_kb_s: self.up_kb_s.or(other.up_kb_s),
             down_kb_s: self.down_kb_s.or(other.down_kb_s),
             month_gb: self.month_gb.or(other.month_gb),
             notify: if self.notify.is_empty() { other.notify } else { self.notify },
-            rest_hours: self.rest_hours.or(other.rest_hours),
+            quiet_hours: self.quiet_hours.or(other.quiet_hours),
             no_updates: self.no_updates || other.no_updates,
-            no_looks: self.no_looks || other.no_looks,
+            no_rechecks: self.no_rechecks || other.no_rechecks,
             av1: self.av1 || other.av1,
             encoders: self.encoders.or(other.encoders),
             hardware: self.hardware.or(other.hardware),
@@ -346,20 +352,21 @@ impl Config {
         };
         let settings = LiveSettings::new(SettingValues {
             keep_free: given.keep_free_mb.unwrap_or(KEEP_FREE_MB).saturating_mul(1_000_000),
-            most: given.mirror_gb.map(bytes),
+            max_mirror_bytes: given.mirror_gb.map(bytes),
             up: rate(given.up_kb_s),
             down,
             month: given.month_gb.filter(|gb| *gb > 0.0).map(bytes),
-            rest_hours: given.rest_hours,
+            quiet_hours: given.quiet_hours,
             notify: given.notify,
             publish: given.publish.unwrap_or_default(),
             source: Arc::new(source),
         });
         let space = Disk::new(absolute(data_dir), settings.clone());
         space.set_limit(given.total_gb.filter(|gb| *gb > 0.0).map(bytes));
-        let patience =
+        let repair_after_ms =
             given.repair_after_min.map_or(limits::REPAIR_AFTER_MS, |min| min.saturating_mul(60_000));
-        let share = StorageQuota::new(space.clone(), given.domain.unwrap_or_default(), patience);
+        let share =
+            StorageQuota::new(space.clone(), given.failure_domain.unwrap_or_default(), repair_after_ms);
         let share = if bucket.is_some() { share.boundless() } else { share };
         Ok(Self {
             data_dir: absolute(data_dir),
@@ -374,7 +381,7 @@ impl Config {
             shared_blobs: given.shared_blobs.iter().map(|dir| absolute(dir)).collect(),
             settings,
             updates: !given.no_updates,
-            looks: !given.no_looks,
+            rechecks: !given.no_rechecks,
             av1: given.av1,
             encoders: given.encoders.unwrap_or_else(default_encoders),
             hardware: given.hardware.unwrap_or_default(),
@@ -412,6 +419,11 @@ impl Config {
         let waits = |key: &&str| !at_once(key) && new.text_of(key) != self.set.text_of(key);
         Ok(keys().filter(waits).collect())
     }
+}
+
+/// The environment variable to read for a renamed option. clap takes only one name.
+fn variable(name: &'static str, earlier: &'static str) -> &'static str {
+    if std::env::var_os(name).is_none() && std::env::var_os(earlier).is_some() { earlier } else { name }
 }
 
 fn is_url(text: &str, schemes: &[&str]) -> bool {

@@ -128,7 +128,7 @@ impl QuietHours {
             let (used, ends) = self.meter.used(now);
             (used >= most).then_some(QuietPeriod { until: Some(ends), why: Why::Month })
         });
-        let ends = tuning.rest_hours.and_then(|hours| hours.ends_in_ms(clock::local(now).ms));
+        let ends = tuning.quiet_hours.and_then(|hours| hours.ends_in_ms(clock::local(now).ms));
         [month, ends.map(|ms| QuietPeriod { until: Some(now.plus_ms(ms)), why: Why::Hours })]
     }
 
@@ -233,7 +233,7 @@ mod tests {
         let open = || QuietHours::open(store.clone(), settings.clone(), meter.clone()).unwrap();
         let quiet_hours = open();
         assert_eq!(quiet_hours.now(), None);
-        settings.set(SettingValues { rest_hours: Some(hours), ..SettingValues::default() });
+        settings.set(SettingValues { quiet_hours: Some(hours), ..SettingValues::default() });
         let resting = quiet_hours.now().unwrap();
         assert!(resting.why == Why::Hours && resting.until.unwrap().ms_since(now) <= 3_600_000, "{resting}");
         quiet_hours.end().unwrap();

@@ -85,7 +85,7 @@ impl StorageQuota {
 
     /// Maximum bytes of all stored data. None if only the disk limits it.
     fn most(&self) -> Option<u64> {
-        self.space.settings.now().most.or(self.boundless.then_some(0))
+        self.space.settings.now().max_mirror_bytes.or(self.boundless.then_some(0))
     }
 
     /// Bytes that this node can store in total, including the `held` ones. Small changes keep the old value: all members use it
@@ -422,7 +422,11 @@ mod tests {
         assert!(room.free > 0 && room.free <= room.total);
         let settings = LiveSettings::default();
         let space = |keep_free| {
-            settings.set(SettingValues { keep_free, most: Some(1_000), ..SettingValues::default() });
+            settings.set(SettingValues {
+                keep_free,
+                max_mirror_bytes: Some(1_000),
+                ..SettingValues::default()
+            });
             Disk::new(dir.path().to_owned(), settings.clone())
         };
         assert!(space(0).check(1).is_ok());

@@ -120,7 +120,7 @@ pub struct SettingValues {
     /// Bytes that stay free on the disk.
     pub keep_free: u64,
     /// Maximum bytes of all stored data. Above it, no more copies are kept for other nodes.
-    pub most: Option<u64>,
+    pub max_mirror_bytes: Option<u64>,
     /// Upload limit to other nodes, in bytes per second.
     pub up: Option<u64>,
     /// Download limit from other nodes, in bytes per second.
@@ -128,7 +128,7 @@ pub struct SettingValues {
     /// Monthly data limit in bytes.
     pub month: Option<u64>,
     /// Quiet hours.
-    pub rest_hours: Option<Hours>,
+    pub quiet_hours: Option<Hours>,
     /// Addresses for notifications: Apprise URLs.
     pub notify: Vec<String>,
     /// The new videos that go to the node's own public group.

@@ -173,7 +173,7 @@ async fn reencoding_replaces_only_renditions_with_another_recipe() {
     node.set_options(&["--av1"]);
     node.restart().await.unwrap();
     let id = before["id"].as_str().unwrap();
-    node.cli(&["media", "redo", id]).await.unwrap();
+    node.cli(&["media", "reencode", id]).await.unwrap();
     quiet(&node).await;
     let after = video(&node).await;
     let of = |video: &serde_json::Value| {

@@ -108,6 +108,17 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     fs::write(&config, "rest_hours = 6pm-11pm\ntotal_gb = 1.5 TB # all\nkeep_free_mb = \"500 GB\"\n")
         .unwrap();
     assert_eq!(show(&[], &[]).await, all);
+    fs::write(&config, "").unwrap();
+    let renamed = "domain = attic\nrest_hours = 18:00-23:00\nno_looks = true\n";
+    for [domain, hours, rechecks] in
+        [["failure-domain", "quiet-hours", "no-rechecks"], ["domain", "rest-hours", "no-looks"]]
+    {
+        let options = [format!("--{domain}=attic"), format!("--{hours}=18-23"), format!("--{rechecks}")];
+        assert_eq!(show(&options.each_ref().map(String::as_str), &[]).await, renamed);
+        let [domain, hours, rechecks] = [domain, hours, rechecks]
+            .map(|name| format!("HORAHORA_{}", name.to_uppercase().replace('-', "_")));
+        assert_eq!(show(&[], &[(&domain, "attic"), (&hours, "18-23"), (&rechecks, "1")]).await, renamed);
+    }
     let wrong = show(&["--rest-hours", "evening"], &[]).await;
     assert!(wrong.contains("18:00-23:00 or 6pm-11pm"), "{wrong}");
 

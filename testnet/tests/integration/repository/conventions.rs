@@ -250,8 +250,8 @@ fn every_setting_is_documented() {
     let lines = source.lines().zip(1..).skip_while(|(line, _)| !line.starts_with("pub struct RunOptions"));
     let (mut broken, mut settings, mut env, mut skipped) = (vec![], 0, None, false);
     for (line, number) in lines.take_while(|(line, _)| *line != "}") {
-        if let Some((_, rest)) = line.split_once("env = \"") {
-            env = rest.split('"').next();
+        if let Some((_, rest)) = line.split_once("env = ") {
+            env = rest.split('"').nth(1);
         }
         let Some((key, _)) = line.trim().strip_prefix("pub ").and_then(|field| field.split_once(": ")) else {
             // Tables, such as `sites`, exist only in the file.

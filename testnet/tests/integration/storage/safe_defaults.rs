@@ -238,7 +238,7 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
     // It is archived before joining, so that no other member gets the job.
     let on_site = archive(&bob, &fixture, "fxt1").await;
     join(&bob, &ada).await;
-    bob.cli_json(&["group", "bring"]).await.unwrap();
+    bob.cli_json(&["group", "add-videos"]).await.unwrap();
     let home = upload_to(&bob, &fixture, "birthday", Some(&group)).await;
     until_safety(&ada, &on_site, "too-few").await;
     until_safety(&ada, &home, "last-copy").await;

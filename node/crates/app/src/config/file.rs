@@ -14,6 +14,9 @@ const MAX_BYTES: u64 = 16 << 20;
 const TYPOGRAPHIC_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
 /// Maximum number of differing characters for a "did you mean" suggestion.
 const TYPOS: usize = 3;
+/// Keys and their earlier names. The node writes the earlier name, so that an older release can still read the file.
+const RENAMED_KEYS: [(&str, &str); 3] =
+    [("failure_domain", "domain"), ("quiet_hours", "rest_hours"), ("no_rechecks", "no_looks")];
 
 /// Reads `config.toml`. The text is empty if there is no file.
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
@@ -90,6 +93,8 @@ fn normalise_line(line: &str) -> Cow<'_, str> {
     }
     let Some((key, value)) = body.split_once('=') else { return Cow::Borrowed(line) };
     let known = key.trim_end().replace('-', "_").to_lowercase();
+    let known =
+        RENAMED_KEYS.iter().find(|(name, _)| *name == known).map_or(known.as_str(), |(_, earlier)| earlier);
     if !template::all_keys().any(|key| key == known) {
         return Cow::Borrowed(line);
     }
@@ -182,6 +187,9 @@ mod tests {
             ("hosts = \"a.local, b.local\"", "hosts", "a.local\nb.local"),
             ("rest_hours = \"18:00-24:00\"", "rest_hours", "18:00-00:00"),
             ("av1 = \"yes\"", "av1", "true"),
+            ("quiet_hours = 6pm-11pm", "rest_hours", "18:00-23:00"),
+            ("failure-domain = \"attic\"", "domain", "attic"),
+            ("no_rechecks = true", "no_looks", "true"),
             ("hardware = \"VAAPI\"", "hardware", "vaapi"),
             ("name = 1984", "name", "1984"),
             ("name = attic # mine", "name", "attic"),

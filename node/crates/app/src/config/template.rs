@@ -34,7 +34,7 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # cache_gb = 100
 ## Blob folders of other nodes, on this computer or a network share, to read from
 # shared_blobs = ["/mnt/nas/horahora/blobs"]
-## Failure domain: nodes that can fail together get the same name. Copies are spread over different names
+## Failure domain: nodes that can fail together get the same name. Copies are spread over different names. Also accepted as failure_domain
 # domain = "the house in the hills"
 ## Replace the copies of an offline node after this time (minutes)
 # repair_after_min = 60
@@ -44,13 +44,13 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # down_kb_s = 10000
 ## Monthly data limit (GB). When it is reached, the node pauses until next month
 # month_gb = 300
-## Quiet hours without new downloads and encoding
+## Quiet hours without new downloads and encoding. Also accepted as quiet_hours
 # rest_hours = "18:00-23:00"
 ## Addresses for notifications (Apprise URLs)
 # notify = ["ntfy://my-node-7f3a", "mailto://me:password@example.org"]
 ## true: do not update yt-dlp automatically
 # no_updates = false
-## true: do not check archived videos for changes on the original site
+## true: do not check archived videos for changes on the original site. Also accepted as no_rechecks
 # no_looks = false
 ## true: also encode AV1
 # av1 = false
