@@ -38,7 +38,6 @@ use horahora_net::{
 };
 use horahora_protocol::NodeKey;
 use horahora_replication::{
-    audit::{self, StorageChecks},
     handover::{self, Handovers},
     mirror::{self, Mirror},
     own_disk,
@@ -48,6 +47,7 @@ use horahora_replication::{
     rules,
     scrub::Scrub,
     statistics::History,
+    storage_check::{self, StorageChecks},
 };
 use horahora_search::Search;
 use horahora_sources::Ingest;
@@ -141,7 +141,8 @@ pub async fn run(
         Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
     start_work(&jobs, &requests, config.rechecks, &tasks);
     start_pages(&search, &community, &measures, &tasks);
-    let (mirror, audits, history, peer_backups) = start_replication(&sync_deps, &store, &jobs, &fetch);
+    let (mirror, storage_checks, history, peer_backups) =
+        start_replication(&sync_deps, &store, &jobs, &fetch);
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
     let recovery = recovery(&sync_deps, &jobs, &config);
     let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
@@ -155,7 +156,7 @@ pub async fn run(
         moderation: Moderation::new(store.clone()),
         measures,
         mirror,
-        audits,
+        storage_checks,
         store,
         blobs,
         feeds,
@@ -185,7 +186,7 @@ pub async fn run(
         replies: Replies::default(),
         logs,
         config: config.clone(),
-        again: CancellationToken::new(),
+        restart: CancellationToken::new(),
     }));
     start_claims(&state, commands, &tasks);
     run_until_exit(listener, state, dir, shutdown, &tasks, announce).await
@@ -360,18 +361,18 @@ async fn run_until_exit(
     restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
-    let (again, meter) = (state.again.clone(), state.quiet_hours.meter().clone());
+    let (restart, meter) = (state.restart.clone(), state.quiet_hours.meter().clone());
     let ends = async {
         tokio::select! {
             () = shutdown => {}
-            () = again.cancelled() => tracing::info!("restarting the node"),
+            () = restart.cancelled() => tracing::info!("restarting the node"),
         }
     };
     serve_web_interface(listener, state, dir, ends, tasks, announce).await?;
     if let Err(error) = meter.keep() {
         tracing::warn!("could not save the data usage: {error}");
     }
-    Ok(if again.is_cancelled() { ExitAction::Restart } else { ExitAction::Stop })
+    Ok(if restart.is_cancelled() { ExitAction::Restart } else { ExitAction::Stop })
 }
 
 /// Serves the web interface until the shutdown, then stops all tasks.
@@ -457,7 +458,7 @@ fn start_replication(
         me: sync_deps.key.node_id(),
     });
     mirror.start(&sync_deps.tasks);
-    let audits = StorageChecks::new(audit::Deps {
+    let storage_checks = StorageChecks::new(storage_check::Deps {
         store: store.clone(),
         catalogue: sync_deps.catalogue.clone(),
         groups: sync_deps.groups.clone(),
@@ -465,7 +466,7 @@ fn start_replication(
         net: sync_deps.net.clone(),
         share: sync_deps.share.clone(),
     });
-    audits.start(&sync_deps.tasks);
+    storage_checks.start(&sync_deps.tasks);
     let space = sync_deps.share.space.clone();
     let history = History::new(
         store.clone(),
@@ -483,7 +484,7 @@ fn start_replication(
         net: sync_deps.net.clone(),
     });
     peer_backups.start(&sync_deps.tasks);
-    (mirror, audits, history, peer_backups)
+    (mirror, storage_checks, history, peer_backups)
 }
 
 /// Retries jobs when the settings change that they were waiting for.

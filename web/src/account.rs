@@ -28,7 +28,7 @@ pub struct SignUpPage {
     pub error: Option<String>,
     pub sign_up: String,
     /// Whether this creates the account of the node's admin.
-    pub operator: bool,
+    pub is_admin: bool,
     /// Whether the form for an exported account is open, because it had an error.
     pub moving: bool,
 }

@@ -13,7 +13,7 @@ pub struct ArchivePage {
     pub frame: Frame,
     pub lede: Lede,
     /// Whether the node is paused.
-    pub resting: bool,
+    pub is_paused: bool,
     /// The link in the form: from another page or app, or from before an error.
     pub url: String,
     /// Path of this page with the link in the form, to return to after the login.
@@ -48,7 +48,7 @@ pub struct Wish {
     pub follow: bool,
     pub comments: bool,
     /// Archive only details and comments, without the videos.
-    pub words: bool,
+    pub metadata_only: bool,
     pub newest: String,
     pub since: String,
     pub title: String,

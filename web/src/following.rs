@@ -16,7 +16,7 @@ pub struct FollowingPage {
 #[derive(Debug, Clone, Default)]
 pub struct FollowedSearch {
     /// Description, such as `tag: 音MAD, without piano`.
-    pub words: String,
+    pub label: String,
     /// The search as a query string.
     pub search: String,
     pub href: String,

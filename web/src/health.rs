@@ -25,7 +25,7 @@ pub struct Finding {
     pub name: &'static str,
     pub severity: Severity,
     pub title: String,
-    pub said: String,
+    pub message: String,
     /// The fix for the problem.
     pub todo: Option<String>,
 }

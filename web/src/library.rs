@@ -14,7 +14,7 @@ pub struct LibraryPage {
     pub total: usize,
     pub rows: Vec<LibraryRow>,
     /// Result of an import.
-    pub said: Option<String>,
+    pub message: Option<String>,
     pub newer: Option<String>,
     pub older: Option<String>,
 }

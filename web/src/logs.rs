@@ -10,7 +10,7 @@ pub struct LogPage {
     /// Minimum level of the lines, such as `info`.
     pub level: String,
     /// Keywords of the search.
-    pub words: String,
+    pub search: String,
     /// Newest first.
     pub lines: Vec<LogRow>,
     pub older: Option<String>,
@@ -21,7 +21,7 @@ pub struct LogPage {
 pub struct LogRow {
     pub level: String,
     /// The module of the code that wrote the line.
-    pub room: String,
+    pub module: String,
     pub text: String,
     pub when: String,
 }

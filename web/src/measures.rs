@@ -30,7 +30,7 @@ pub struct ModerationList {
     /// Trust in the list, from 0 to 100.
     pub weight: u32,
     /// Number of entries.
-    pub words: usize,
+    pub measures: usize,
 }
 
 /// A block or takedown.
@@ -46,7 +46,7 @@ pub struct MeasureView {
     pub action: String,
     pub reason: String,
     /// `by hinoki, 3 min ago`
-    pub said: String,
+    pub summary: String,
     /// Whether it applies on this node.
     pub stands: bool,
 }
@@ -59,7 +59,7 @@ pub struct MeasureForm {
     pub action: String,
     pub reason: String,
     /// Whether it is added to the node's shared blocklist.
-    pub tell: bool,
+    pub announce: bool,
 }
 
 impl MeasureView {

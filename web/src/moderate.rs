@@ -20,7 +20,7 @@ pub struct ModeratePage {
     pub policy: String,
     pub categories: Vec<Choice>,
     /// Keywords of the filter.
-    pub words: String,
+    pub search: String,
     /// The most frequent creators and tags of the waiting videos.
     pub creators: Vec<Choice>,
     pub tags: Vec<Choice>,
@@ -28,7 +28,7 @@ pub struct ModeratePage {
     pub found: u64,
     pub more: bool,
     pub videos: Vec<WaitingRow>,
-    pub standing: Vec<StandingRow>,
+    pub decisions: Vec<StandingRow>,
     pub rules: RulesForm,
     pub error: Option<String>,
 }
@@ -58,7 +58,7 @@ pub struct WaitingRow {
     pub category: String,
     pub tags: Vec<String>,
     /// `found in YTPMV, 3 min ago`
-    pub asked: String,
+    pub requested: String,
     /// `1 of 2 approvals`. None if one approval is enough.
     pub approvals: Option<String>,
 }
@@ -73,7 +73,7 @@ pub struct StandingRow {
     pub what: String,
     pub approved: bool,
     /// `by hinoki, 3 min ago: re-uploads`
-    pub said: String,
+    pub summary: String,
 }
 
 /// A group's rules as a form.
@@ -113,7 +113,7 @@ impl ModeratePage {
     }
 
     fn why_none(&self) -> Text {
-        tr(match (self.words.is_empty(), self.shows()) {
+        tr(match (self.search.is_empty(), self.shows()) {
             (false, _) => "mod-none-words",
             (true, true) => "mod-none-show",
             (true, false) => "mod-none-fetch",

@@ -31,7 +31,7 @@ pub struct ReportView {
     pub href: Option<String>,
     pub title: String,
     /// Text of the reported comment. None for a reported video.
-    pub said: Option<String>,
+    pub comment: Option<String>,
     /// The selected reason.
     pub kind: String,
     /// The details that the user wrote.

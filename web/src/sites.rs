@@ -9,18 +9,18 @@ pub struct SitesPage {
     pub frame: Frame,
     pub sites: Vec<SiteRow>,
     /// The site that was entered with the cookies before an error.
-    pub asked: String,
+    pub link: String,
     pub error: Option<String>,
     /// The link that was tested, and the result: whether it works, and a text.
     pub tried: String,
-    pub said: Option<(bool, String)>,
+    pub outcome: Option<(bool, String)>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct SiteRow {
     pub name: String,
     /// `Requests in the last minute: 7 of 20. Requests today: 312, data today: 1.20 GB`
-    pub asked: String,
+    pub usage: String,
     pub state: StateView,
     /// Why requests to the site are paused.
     pub reason: Option<String>,

@@ -130,7 +130,7 @@ pub struct Player {
     /// Whether viewers can choose between audio tracks.
     pub several_sounds: bool,
     /// Address of the danmaku that users of Horahora wrote.
-    pub said: Option<String>,
+    pub user_danmaku: Option<String>,
     pub board: Option<Board>,
     /// Loudness in LUFS.
     pub lufs: Option<f64>,
@@ -225,7 +225,7 @@ pub struct MissingPartsNote {
 
 impl WatchPage {
     pub(crate) fn has_danmaku(&self) -> bool {
-        self.player.as_ref().is_some_and(|player| player.danmaku.is_some() || player.said.is_some())
+        self.player.as_ref().is_some_and(|player| player.danmaku.is_some() || player.user_danmaku.is_some())
     }
 
     /// Height of the list of danmaku, which is filled later: `few`, `many`, or nothing if only users of this group can add some.

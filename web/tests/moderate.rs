@@ -25,7 +25,7 @@ fn page(logged_in: bool) -> ModeratePage {
         creators: vec![choice.clone()],
         tags: vec![choice],
         videos: vec![waiting],
-        standing: vec![standing],
+        decisions: vec![standing],
         rules: RulesForm {
             may: true,
             approve: "always".into(),

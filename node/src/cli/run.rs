@@ -12,7 +12,7 @@ use horahora_net::ListenError;
 use horahora_storage::db::StoreError;
 use horahora_system::{
     logs::{Logs, names},
-    process::again,
+    process::restart,
     traces::Traces,
 };
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -63,7 +63,7 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     }
     match ended? {
         ExitAction::Stop => Ok(ExitCode::SUCCESS),
-        ExitAction::Restart => Err(again::restart().into()),
+        ExitAction::Restart => Err(restart::restart().into()),
     }
 }
 

@@ -15,7 +15,7 @@ const CRASH_DELAY: Duration = Duration::from_secs(600);
 
 /// Starts the tasks that watch for these faults.
 pub(super) fn start(state: &AppState, tasks: &Tasks) {
-    own_disk::watch(state.config.space.clone(), state.catalogue.clone(), state.again.clone(), tasks);
+    own_disk::watch(state.config.space.clone(), state.catalogue.clone(), state.restart.clone(), tasks);
     restart_after_full_disk(state, tasks);
     restart_after_clock_change(state, tasks);
     restart_after_crash(state, tasks);
@@ -24,7 +24,7 @@ pub(super) fn start(state: &AppState, tasks: &Tasks) {
 /// Restarts the node after the database could not write, for example because the disk was full. Waits until there is free
 /// space.
 fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
-    let (failed, again) = (state.store.failed(), state.again.clone());
+    let (failed, restart) = (state.store.failed(), state.restart.clone());
     let space = state.config.space.clone();
     tasks.spawn("mend-store", async move {
         failed.cancelled().await;
@@ -34,7 +34,7 @@ fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
             if space.room().is_ok_and(|room| room.free >= SPACE_TO_RESTART)
                 && space.can_write(SPACE_TO_RESTART)
             {
-                return again.cancel();
+                return restart.cancel();
             }
         }
     });
@@ -42,17 +42,17 @@ fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
 
 /// Restarts the node after the clock was set back. Otherwise many delays would last until the clock reaches the old time again.
 fn restart_after_clock_change(state: &AppState, tasks: &Tasks) {
-    let again = state.again.clone();
+    let restart = state.restart.clone();
     tasks.spawn("mend-clock", async move {
         clock::set_back().await;
         tracing::warn!("the system clock was set back; restarting the node");
-        again.cancel();
+        restart.cancel();
     });
 }
 
 /// Restarts the node after a crash of a task that it needs. Waits first, because the task may crash again.
 fn restart_after_crash(state: &AppState, tasks: &Tasks) {
-    let (died, again) = (tasks.died(), state.again.clone());
+    let (died, restart) = (tasks.died(), state.restart.clone());
     tasks.spawn("mend-tasks", async move {
         let begun = clock::steady();
         died.cancelled().await;
@@ -61,6 +61,6 @@ fn restart_after_crash(state: &AppState, tasks: &Tasks) {
         let pause = if soon { CRASH_DELAY * 6 } else { CRASH_DELAY };
         tracing::error!("a background task crashed; restarting the node in {} min", pause.as_secs() / 60);
         tokio::time::sleep(pause).await;
-        again.cancel();
+        restart.cancel();
     });
 }

@@ -34,7 +34,7 @@ pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> 
 impl From<Finding> for measures::Finding {
     fn from(finding: Finding) -> Self {
         // Programs find a check by its fixed name.
-        let Finding { name, severity, said, todo, .. } = finding;
+        let Finding { name, severity, message: said, todo, .. } = finding;
         Self { state: severity.name().to_owned(), title: name.to_owned(), said, todo }
     }
 }

@@ -19,7 +19,7 @@ use crate::types::groups::{Audit, HolderState};
 pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Result<Json<Audit>, ApiError> {
     let unknown = || ApiError::not_found("unknown-node", "There is no known node with this ID.");
     let node: NodeId = node.parse().map_err(|_| unknown())?;
-    let outcome = state.audits.audit(&node).await?.ok_or_else(|| {
+    let outcome = state.storage_checks.audit(&node).await?.ok_or_else(|| {
         let message =
             "The node is not connected, or both nodes have no data in common that is old enough to check.";
         ApiError::new(StatusCode::CONFLICT, "nothing-to-prove", message)

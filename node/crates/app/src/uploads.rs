@@ -21,14 +21,14 @@ use tokio::io::AsyncWriteExt;
 mod details;
 mod error;
 mod holds;
+mod metadata;
 mod take;
-mod words;
 
 pub use error::UploadError;
 use holds::{Hold, Holds, SHORT_TIMEOUT};
+pub use metadata::PICTURE_BYTES;
+use metadata::{DESCRIPTION, clean, cut};
 use take::{ABANDONED_MS, SWEEP};
-pub use words::PICTURE_BYTES;
-use words::{DESCRIPTION, clean, cut};
 
 /// Maximum size of a file in bytes.
 pub const LARGEST: u64 = 64 << 30;

@@ -18,8 +18,8 @@ use horahora_ledger::{
 use horahora_net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::NodeKey;
 use horahora_replication::{
-    audit::StorageChecks, handover::Handovers, mirror::Mirror, peer_backup::PeerBackups, scrub::Scrub,
-    statistics::History,
+    handover::Handovers, mirror::Mirror, peer_backup::PeerBackups, scrub::Scrub, statistics::History,
+    storage_check::StorageChecks,
 };
 use horahora_search::Search;
 use horahora_storage::{blobs::Blobs, db::Store};
@@ -209,7 +209,7 @@ pub struct NodeParts {
     /// Adds archived videos to groups, and withdraws them.
     pub sharing: Sharing,
     /// Storage checks of other nodes.
-    pub audits: StorageChecks,
+    pub storage_checks: StorageChecks,
     /// Check and repair of all stored data.
     pub scrub: Scrub,
     /// Files that users upload.
@@ -237,7 +237,7 @@ pub struct NodeParts {
     /// Configuration.
     pub config: Config,
     /// Cancelled to restart the node.
-    pub again: CancellationToken,
+    pub restart: CancellationToken,
 }
 
 /// The state as handlers receive it.

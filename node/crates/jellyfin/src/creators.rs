@@ -22,10 +22,10 @@ use crate::{
     asker::AppUser,
     found::{Creator, Found, found, playlists, tag_id},
     item::{counted_view, creator_item, details, seen_of, tag_item, year_item},
+    item_query::{ItemQuery, Kind},
     listing::{Form, ListRequest},
     selection::Selection,
     types::{Item, NameId, Page as Answer},
-    wish::{ItemQuery, Kind},
 };
 
 /// Number of tags in the filter menus of apps, which show all of them at once.

@@ -18,13 +18,13 @@ use crate::{
     asker::AppUser,
     found::{Creator, Found, ItemPath, View},
     item::{counted_view, creator_item, details, seen_of, server_id, view_item},
+    item_query::{Kind, Marks},
     listing::{Form, ListRequest},
     login::SETTINGS,
     playlists::remove,
     preferences::preferences,
     selection::Selection,
     types::{Item, Page as Answer},
-    wish::{Kind, Marks},
 };
 
 /// Default and maximum number of items in a row of the home screen.

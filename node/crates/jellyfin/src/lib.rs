@@ -16,6 +16,7 @@ pub mod discovery;
 mod found;
 mod images;
 mod item;
+mod item_query;
 mod items;
 mod library_changes;
 mod listing;
@@ -31,7 +32,6 @@ mod socket;
 mod sync_queue;
 mod system;
 mod types;
-mod wish;
 
 /// Paths that apps use before they log in.
 const OPEN: [&str; 10] = [

@@ -26,9 +26,9 @@ use crate::{
     asker::AppUser,
     creators::{Other, other_item},
     item::{add_manifest, video_item},
+    item_query::ItemQuery,
     selection::{Selection, Selector},
     types::Item,
-    wish::ItemQuery,
 };
 
 /// Number of items that are built at once.

@@ -20,8 +20,8 @@ use crate::{
     asker::AppUser,
     body::Body,
     found::{Found, ItemPath, Playlist, found, list_id, playlists},
+    item_query::ItemQuery,
     listing::{Form, ListRequest},
-    wish::ItemQuery,
 };
 
 pub(super) fn routes() -> Routes {

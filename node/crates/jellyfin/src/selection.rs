@@ -13,7 +13,7 @@ use crate::{
     asker::AppUser,
     creators::{Other, others},
     found::{self, Found, View, found},
-    wish::{ItemQuery, Kind, Marks},
+    item_query::{ItemQuery, Kind, Marks},
 };
 
 /// Number of videos to read for the latest ones. If more of them are still being archived, the search is faster.

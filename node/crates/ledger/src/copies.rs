@@ -34,12 +34,12 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 
-mod audits;
-mod held;
+mod storage_checks;
+mod stored;
 
-pub use held::SentShelf;
+pub use stored::SentShelf;
 
-use held::StoredCaptures;
+use stored::StoredCaptures;
 
 /// Reported copies of all nodes, under `group ‖ node`.
 pub const COPIES: Table<CopiesRow> = Table::named("copies");
@@ -122,7 +122,7 @@ pub struct Copies {
     store: Store,
     me: NodeId,
     all: Arc<RwLock<All>>,
-    audits: Arc<Mutex<audits::StorageChecks>>,
+    audits: Arc<Mutex<storage_checks::StorageChecks>>,
     /// Change counters: one for this node's own copies, one for those of other nodes.
     own: watch::Sender<u64>,
     others: watch::Sender<u64>,
@@ -138,7 +138,7 @@ impl Copies {
             all.entry(group).or_default().insert(node, NodeCopies { row, held, ..NodeCopies::default() });
         }
         Ok(Self {
-            audits: Arc::new(Mutex::new(audits::read(&store)?)),
+            audits: Arc::new(Mutex::new(storage_checks::read(&store)?)),
             store,
             me,
             all: Arc::new(RwLock::new(all)),

@@ -42,10 +42,10 @@ use super::{
 
 mod answer;
 mod claims;
-pub(crate) mod deposits;
 mod heads;
 mod holdings;
 mod join;
+pub(crate) mod peer_backups;
 mod publish;
 mod pull;
 

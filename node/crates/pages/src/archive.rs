@@ -154,7 +154,7 @@ async fn archive_page(
         apps: shared_links::help(headers),
         here: if ask.url.is_empty() { "/archive".to_owned() } else { format!("/archive?{query}") },
         frame: page_frame(state, headers),
-        resting: resting.is_some(),
+        is_paused: resting.is_some(),
         lede: resting.unwrap_or(Lede {
             state: StateView { word: tr(word).into(), ..StateView::of(status) },
             lead,

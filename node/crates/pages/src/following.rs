@@ -22,7 +22,7 @@ use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
-use crate::{account::to_sign_up, card, creators, search::words, watch_path};
+use crate::{account::to_sign_up, card, creators, search::summary, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
@@ -47,7 +47,7 @@ pub(crate) async fn page(
         searches.push(FollowedSearch {
             archived: request.as_ref().map(|request| checks_text(request).unwrap_or_default()),
             request: request.map(|request| format!("/archive/{}", request.id)),
-            words: words(&state, &asked)?,
+            label: words(&state, &asked)?,
             href: asked.href(),
             feed: asked.feed_href(),
             since: ago(since.0),

@@ -126,7 +126,7 @@ pub(crate) async fn change(
         let person = state.auth.me(&headers)?;
         let said = Some(import::import(&state, person.id, request).await?);
         let view = ShelfQuery { of: "history".to_owned(), from: 0 };
-        let page = LibraryPage { said, ..library_page(&state, &person, viewer, &view, &headers)? };
+        let page = LibraryPage { message: said, ..library_page(&state, &person, viewer, &view, &headers)? };
         return Ok(Html(horahora_web::library(&page)).into_response());
     }
     match Form::from_request(request, &state).await {
@@ -166,7 +166,7 @@ fn library_page(
         list,
         paused: state.accounts.lists.is_paused(&person.id)?,
         total,
-        said: None,
+        message: None,
         newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
         older: next_page(view.from, total).map(page_at),
         rows: rows.iter().map(row).collect(),

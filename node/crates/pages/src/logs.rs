@@ -38,12 +38,12 @@ fn log_page(state: &AppState, headers: &HeaderMap, asked: &LogQuery, wanted: &Wa
     LogPage {
         frame: page_frame(state, headers),
         level: level.to_owned(),
-        words: asked.q.clone(),
+        search: asked.q.clone(),
         lines: lines
             .into_iter()
             .map(|line| LogRow {
                 level: line.level.to_owned(),
-                room: line.room,
+                module: line.room,
                 text: line.text,
                 when: ago(line.at.0),
             })

@@ -132,7 +132,7 @@ pub(crate) async fn change(
                 id: new.id,
                 action: new.action,
                 reason: new.reason,
-                tell: new.tell,
+                announce: new.tell,
             };
             Ok((error.status, Html(measures(&page))).into_response())
         }
@@ -160,7 +160,7 @@ fn measures_page(
         name: state.names.node(&list.node),
         here: list.node == me,
         weight: list.weight,
-        words: list.words,
+        measures: list.words,
     };
     let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
     let shown = match &of {
@@ -179,7 +179,7 @@ fn measures_page(
             id: asked.id.clone(),
             action: "hide".to_owned(),
             reason: String::new(),
-            tell: true,
+            announce: true,
         },
         operates: viewer.is(Rank::Admin),
         error: None,
@@ -224,7 +224,7 @@ fn measure_view(
         href,
         action: action.name().to_owned(),
         reason: reason.to_owned(),
-        said,
+        summary: said,
         stands: true,
     }
 }

@@ -224,7 +224,7 @@ fn moderate_page(
         lead: lead(&queue),
         policy: policy(&view.group.rules, step, needed, &view.name),
         categories: categories(&queue, &filter),
-        words: asked.q.clone(),
+        search: asked.q.clone(),
         creators: queue.creators.iter().map(creator_choice).collect(),
         tags: queue
             .tags
@@ -243,7 +243,7 @@ fn moderate_page(
             .map(|(video, category)| waiting_row(state, video, category.as_deref()))
             .map(|row| with_approvals(state, row, &view.id, step, needed))
             .collect::<Result<_, _>>()?,
-        standing: standing.iter().map(|row| standing_row(state, row)).collect(),
+        decisions: standing.iter().map(|row| standing_row(state, row)).collect(),
         rules: RulesForm {
             may: viewer.is(Rank::Admin) && view.group.role(&state.key.node_id()) == Some(Role::Admin),
             approve: view.group.rules.approve.name().to_owned(),
@@ -294,7 +294,7 @@ fn waiting_row(state: &AppState, video: &VideoRow, category: Option<&str>) -> Wa
         category: category.map_or_else(|| tr("mod-general").into(), str::to_owned),
         tags: video.tags.clone(),
         approvals: None,
-        asked: asked_by
+        requested: asked_by
             .map(|title| tr("mod-found-in").with("title", title).with("when", ago(video.added.0)).into())
             .unwrap_or_else(|| ago(video.added.0)),
     }
@@ -321,7 +321,7 @@ fn standing_row(state: &AppState, row: &VerdictRow) -> StandingRow {
         value,
         what,
         approved,
-        said: tr("mod-by")
+        summary: tr("mod-by")
             .with("name", state.names.node(&row.by))
             .with("when", ago(row.at.0))
             .with("reason", reason)

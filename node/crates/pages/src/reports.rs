@@ -100,7 +100,7 @@ pub(super) fn report_view(state: &AppState, id: &str, row: &ReportRow) -> Result
         id: id.to_owned(),
         href: video.as_ref().map(|video| format!("{}{place}", watch_path(video))),
         title: video.map_or_else(|| row.video.to_string(), |video| video.title),
-        said: said.and_then(|said| match said.what {
+        comment: said.and_then(|said| match said.what {
             PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => Some(text),
             PostContent::Vote(_) | PostContent::Erase { .. } => None,
         }),

@@ -19,10 +19,10 @@ use url::form_urlencoded;
 
 use crate::{
     following::follow_button,
-    search::words::{group_term, lede, terms},
+    search::summary::{group_term, lede, terms},
 };
 
-mod words;
+mod summary;
 
 /// Number of tags per search result.
 const TAGS: usize = 6;

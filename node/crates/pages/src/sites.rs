@@ -39,7 +39,7 @@ pub(crate) async fn page(
         _ => None,
     };
     let mut page = sites_view(&state, viewer, &headers, String::new(), None);
-    (page.tried, page.said) = (tried.link, said);
+    (page.tried, page.outcome) = (tried.link, said);
     Html(horahora_web::sites(&page)).into_response()
 }
 
@@ -116,7 +116,14 @@ fn sites_view(
 ) -> SitesPage {
     let sites = if viewer.is(Rank::Admin) { state.requests.ingest().sites() } else { Vec::new() };
     let sites = sites.iter().map(row).collect();
-    SitesPage { frame: page_frame(state, headers), sites, asked, error, tried: String::new(), said: None }
+    SitesPage {
+        frame: page_frame(state, headers),
+        sites,
+        link: asked,
+        error,
+        tried: String::new(),
+        outcome: None,
+    }
 }
 
 fn row(site: &SiteView) -> SiteRow {
@@ -144,7 +151,7 @@ fn row(site: &SiteView) -> SiteRow {
     };
     SiteRow {
         name: site.site.clone(),
-        asked: format!("{minute}{today}{}", hours.unwrap_or_default()),
+        usage: format!("{minute}{today}{}", hours.unwrap_or_default()),
         state,
         reason: format::reason_text(site.code, site.reason.as_ref()),
         cookies: site.cookies.as_ref().map(|cookies| {

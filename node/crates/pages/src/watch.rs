@@ -268,7 +268,7 @@ async fn related(state: &AppState, row: &VideoRow, viewer: Viewer) -> Result<Vec
 fn with_said(state: &AppState, player: Player, row: &VideoRow, headers: &HeaderMap) -> Player {
     let some = state.community.tally(&row.id).is_ok_and(|tally| tally.danmaku > 0);
     let said = some || state.auth.who(headers).person.is_some();
-    Player { said: said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path())), ..player }
+    Player { user_danmaku: said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path())), ..player }
 }
 
 /// Adds an address with which a television can play the video. It has no session, so the address contains a pass. It is

@@ -1,6 +1,5 @@
 //! Preserves archived videos: copies in the group, storage checks, repairs and backups.
 
-pub mod audit;
 pub mod backup;
 pub mod handover;
 pub mod mirror;
@@ -11,4 +10,5 @@ pub mod recovery;
 pub mod rules;
 pub mod scrub;
 pub mod statistics;
+pub mod storage_check;
 pub mod verify;

@@ -22,12 +22,12 @@ use tower_http::timeout::{RequestBodyTimeoutLayer, TimeoutBody};
 
 pub mod byte_range;
 mod direct;
-mod file_answer;
+mod file_response;
 mod sendfile;
 
 use direct::Direct;
 pub use direct::{Files, OpenFile, is_in_memory};
-pub use file_answer::FileResponse;
+pub use file_response::FileResponse;
 pub use sendfile::Sendable;
 use sendfile::{Connection, FileQueue};
 

@@ -88,7 +88,7 @@ impl StorageQuota {
         self.space.settings.now().max_mirror_bytes.or(self.boundless.then_some(0))
     }
 
-    /// Bytes that this node can store in total, including the `held` ones. Small changes keep the old value: all members use it
+    /// Bytes that this node can store in total, with those already stored. Small changes keep the old value: all members use it
     /// to choose which node keeps a copy, so they need the same number.
     #[must_use]
     pub fn capacity(&self, held: u64) -> u64 {
@@ -117,7 +117,7 @@ impl StorageQuota {
         }
     }
 
-    /// Bytes that this node can store in addition to the `held` ones.
+    /// Bytes that this node can store in addition to those that are already stored.
     #[must_use]
     pub fn room(&self, held: u64) -> u64 {
         let full = if self.boundless { u64::MAX } else { 0 };

@@ -21,10 +21,10 @@ use tokio::{
     runtime::Handle,
 };
 
-pub mod again;
 pub mod confine;
 pub mod memory;
 mod paths;
+pub mod restart;
 
 pub use confine::{Confinement, Strength};
 pub use paths::Folders;

@@ -8,7 +8,7 @@ use horahora_storage::tables::{UploadMetadata, UploadStatus};
 
 use super::{
     Upload, UploadError, Uploads,
-    words::{PICTURE_BYTES, THUMBNAIL, check, picture, thumbnail, title_of},
+    metadata::{PICTURE_BYTES, THUMBNAIL, check, picture, thumbnail, title_of},
 };
 
 /// File next to an upload whose details come from the file. A title that the user enters removes it.

@@ -13,7 +13,7 @@ use horahora_system::clock::{self, DAY_MS};
 
 use super::{
     Upload, UploadError, Uploads,
-    words::{info_of, thumbnail},
+    metadata::{info_of, thumbnail},
 };
 
 /// Unfinished uploads are deleted after this time.

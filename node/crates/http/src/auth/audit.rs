@@ -74,7 +74,7 @@ pub async fn record(State(state): Shared, request: Request, next: Next) -> Respo
         if let Err(error) = state.store.durable().await {
             tracing::error!("could not save the database before the restart: {error}");
         }
-        state.again.cancel();
+        state.restart.cancel();
     }
     response
 }

@@ -100,7 +100,7 @@ fn sign_up_view(state: &AppState, headers: &HeaderMap) -> Result<SignUpPage, Api
     Ok(SignUpPage {
         frame: page_frame(state, headers),
         sign_up: state.accounts.access_policy()?.sign_up.name().to_owned(),
-        operator: state.auth.who(headers).rank >= Some(Rank::Admin),
+        is_admin: state.auth.who(headers).rank >= Some(Rank::Admin),
         ..SignUpPage::default()
     })
 }

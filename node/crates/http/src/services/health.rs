@@ -346,7 +346,7 @@ fn finding(severity: Severity, title: &'static str, said: Text, todo: Option<Tex
         name: name_of(title),
         severity,
         title: tr(title).into(),
-        said: said.into(),
+        message: said.into(),
         todo: todo.map(Into::into),
     }
 }

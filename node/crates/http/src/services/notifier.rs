@@ -148,7 +148,7 @@ impl Notifier {
             paragraphs.push(tr("notice-hello").with("name", &self.name).to_string());
         }
         for finding in findings.iter().filter(|finding| news.begun.iter().any(|name| name == finding.name)) {
-            let Finding { title, said, todo, .. } = finding;
+            let Finding { title, message: said, todo, .. } = finding;
             paragraphs.push(
                 format!("{title}: {said} {}", todo.as_deref().unwrap_or_default()).trim_end().to_owned(),
             );

@@ -57,7 +57,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
             Response::Refused(Refusal::Busy)
         }
         Request::Deposit { at, part, of, bytes } if deps.groups.is_fellow(&node) => {
-            match deposits::take(&deps.dir, &node, at, part, of, &bytes) {
+            match peer_backups::take(&deps.dir, &node, at, part, of, &bytes) {
                 Ok(()) => Response::Heard,
                 Err(error) => {
                     tracing::error!("could not store the backup of a member: {error}");
@@ -67,7 +67,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         }
         // These requests are only for members.
         Request::Prove { .. } | Request::KeepBack { .. } | Request::Deposit { .. } => unknown,
-        Request::Withdraw { part } => match deposits::give(&deps.dir, &node, part) {
+        Request::Withdraw { part } => match peer_backups::give(&deps.dir, &node, part) {
             Some((at, of, bytes)) => Response::Deposit { at, of, bytes: ByteBuf::from(bytes) },
             None => unknown,
         },

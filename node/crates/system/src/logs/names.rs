@@ -7,7 +7,7 @@ const NAMES: &[(&str, &str)] = &[
     ("net::everyone", "net::ask_many"),
     ("net::provide", "net::announce"),
     ("approval", "ledger::approval"),
-    ("audit", "replication::audit"),
+    ("audit", "replication::storage_check"),
     ("backup", "replication::backup"),
     ("blobs", "storage::blobs"),
     ("catalogue", "ledger::catalogue"),

@@ -22,7 +22,7 @@ pub struct FileResponse {
 }
 
 impl FileResponse {
-    /// Answers a request with the headers `asked` for data that never changes. `tag` identifies exactly this data, and
+    /// Answers a request for data that never changes. `tag` identifies exactly this data, and
     /// `total` is its length.
     #[must_use]
     pub fn new(asked: &HeaderMap, total: u64, tag: &str, media_type: HeaderValue) -> Self {
