@@ -51,12 +51,12 @@ fn entrance(router: Router, outside: outside::ProxyPaths) -> Handler {
                 Err(error) => return Ok(error.into_response()),
             };
             let is_app = apps::paths::enter(&mut request);
-            let mut answer = router.call(request).await?;
+            let mut response = router.call(request).await?;
             if is_app {
-                apps::paths::leave(answer.headers_mut());
+                apps::paths::leave(response.headers_mut());
             }
-            outside.leave(&base, answer.headers_mut());
-            Ok(answer)
+            outside.leave(&base, response.headers_mut());
+            Ok(response)
         }
     }))
 }

@@ -325,7 +325,7 @@ mod tests {
         let subjects: Vec<_> = Subject::of(&video, Some("7"), &tags).collect();
         assert_eq!(subjects[2], Subject::Tag("bad".to_owned()));
         let [approved, refused, open] = [Ruling::Approved, Ruling::Refused, Ruling::Open];
-        for (said, expected) in [
+        for (rulings, expected) in [
             ([open, open, open, open, open], None),
             ([open, open, open, approved, open], Some((approved, 3))),
             ([open, open, refused, approved, open], Some((refused, 2))),
@@ -334,8 +334,8 @@ mod tests {
             ([refused, approved, approved, approved, open], Some((refused, 0))),
             ([approved, refused, refused, refused, refused], Some((approved, 0))),
         ] {
-            let said = subjects.iter().cloned().zip(said).enumerate();
-            assert_eq!(counts(said.map(|(n, (subject, ruling))| (subject, ruling, n))), expected);
+            let rulings = subjects.iter().cloned().zip(rulings).enumerate();
+            assert_eq!(counts(rulings.map(|(n, (subject, ruling))| (subject, ruling, n))), expected);
         }
     }
 }

@@ -49,11 +49,12 @@ impl Reputation {
     #[must_use]
     pub fn of(words: &BTreeMap<NodeId, Audited>, now: Timestamp) -> Self {
         // Clocks differ a little, but a time more than half a day ahead is a false report.
-        let said: Vec<_> = words.values().filter(|word| word.at.ms_since(now) < limits::CLOCKS_MS).collect();
-        let proven = said.iter().filter(|word| word.failing.is_none()).map(|word| word.at).max();
+        let reports: Vec<_> =
+            words.values().filter(|word| word.at.ms_since(now) < limits::CLOCKS_MS).collect();
+        let proven = reports.iter().filter(|word| word.failing.is_none()).map(|word| word.at).max();
         let fresh = |word: &&Audited| now.ms_since(word.at) < limits::AUDITED_MS;
         let (bad, good): (Vec<&Audited>, Vec<_>) =
-            said.into_iter().filter(fresh).partition(|word| word.failing.is_some());
+            reports.into_iter().filter(fresh).partition(|word| word.failing.is_some());
         let failing = bad.iter().filter_map(|word| word.failing).max().filter(|_| bad.len() >= good.len());
         Self { proven, failing }
     }
@@ -94,12 +95,12 @@ mod tests {
             (vec![word(-1, Some(7)), word(-1, None)], None, None),
         ];
         for (words, proven, failing) in cases {
-            let said = words.iter().enumerate().map(|(who, (periods_ago, failing))| {
+            let reports = words.iter().enumerate().map(|(who, (periods_ago, failing))| {
                 let at =
                     Timestamp(now.0.wrapping_add_signed(-periods_ago * limits::AUDITED_MS.cast_signed()));
                 (node(who as u8), Audited { node: node(99), at, failing: *failing })
             });
-            let found = Reputation::of(&said.collect(), now);
+            let found = Reputation::of(&reports.collect(), now);
             assert_eq!(found, Reputation { proven: proven.map(Timestamp), failing: failing.map(Timestamp) });
         }
     }

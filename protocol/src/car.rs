@@ -115,9 +115,9 @@ impl Reader {
             Err(decode::Error::Insufficient) => return Ok(None),
             Err(_) => return Err(CarError::Malformed),
         };
-        let most = if self.begun { limits::BLOB_BYTES + limits::CID_BYTES } else { limits::CAR_HEADER_BYTES };
+        let max = if self.begun { limits::BLOB_BYTES + limits::CID_BYTES } else { limits::CAR_HEADER_BYTES };
         let length = match usize::try_from(length) {
-            Ok(length) if length <= most => length,
+            Ok(length) if length <= max => length,
             _ if self.begun => return Err(CarError::TooLarge(length)),
             // A file of another format can begin with any number, so a large one here does not mean a large block.
             _ => return Err(CarError::Malformed),

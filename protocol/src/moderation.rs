@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn the_strongest_action_with_enough_weight_counts() {
         let [lift, hide, down] = [Action::Lift, Action::Hide, Action::TakeDown];
-        for (words, threshold, expected) in [
+        for (reports, threshold, expected) in [
             (vec![], 1, lift),
             (vec![(hide, 1)], 2, lift),
             (vec![(hide, 1), (lift, 5)], 2, lift),
@@ -156,7 +156,7 @@ mod tests {
             (vec![(hide, u32::MAX), (down, u32::MAX)], u32::MAX, down),
             (vec![(hide, 0)], 0, lift),
         ] {
-            assert_eq!(outcome(words.clone(), threshold), expected, "{words:?} of {threshold}");
+            assert_eq!(outcome(reports.clone(), threshold), expected, "{reports:?} of {threshold}");
         }
     }
 }

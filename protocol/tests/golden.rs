@@ -45,9 +45,9 @@ type Vectors = (&'static str, &'static str, Vec<Case>);
 #[test]
 fn encodings_and_addresses_never_change() {
     let write = std::env::var_os("HORAHORA_WRITE_GOLDEN").is_some_and(|value| value == "1");
-    let mut held = BTreeSet::new();
+    let mut stored = BTreeSet::new();
     for (file, about, cases) in forms() {
-        held.insert(file.to_owned());
+        stored.insert(file.to_owned());
         let mut text = format!("# {about}\n");
         for case in &cases {
             writeln!(text, "{} {} {}", case.name, case.address, hex(&case.bytes)).unwrap();
@@ -72,7 +72,7 @@ fn encodings_and_addresses_never_change() {
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .collect();
-    assert_eq!(found, held, "testdata/ and forms() in golden.rs list different files");
+    assert_eq!(found, stored, "testdata/ and forms() in golden.rs list different files");
 }
 
 /// All formats that are stored or sent. Each case is encoded from its value and decoded again.

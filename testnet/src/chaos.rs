@@ -113,8 +113,8 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// Runs the scenarios one after the other. Calls `told` with each result.
-pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outcome> {
+/// Runs the scenarios one after the other. Calls `report` with each result.
+pub async fn run(options: &Options, mut report: impl FnMut(&Outcome)) -> Vec<Outcome> {
     let all = <Scenario as clap::ValueEnum>::value_variants();
     let names = if options.names.is_empty() { all } else { &options.names };
     let mut outcomes = Vec::new();
@@ -150,7 +150,7 @@ pub async fn run(options: &Options, mut told: impl FnMut(&Outcome)) -> Vec<Outco
                 program.unwrap_or_default()
             ),
         };
-        told(&outcome);
+        report(&outcome);
         outcomes.push(outcome);
     }
     outcomes

@@ -237,9 +237,9 @@ impl Node {
         started.with_context(|| self.log_tail())?;
         self.cpu_time = CpuTime::of(child.id());
         self.child = Some(child);
-        let said: Value = serde_json::from_str(fs::read_to_string(&out)?.trim())?;
-        self.base = said["page"].as_str().context("the node says where its page is")?.to_owned();
-        self.login = said["login"].as_str().context("the node prints a login link")?.to_owned();
+        let response: Value = serde_json::from_str(fs::read_to_string(&out)?.trim())?;
+        self.base = response["page"].as_str().context("the node says where its page is")?.to_owned();
+        self.login = response["login"].as_str().context("the node prints a login link")?.to_owned();
         self.token = fs::read_to_string(self.data().join("api-token"))?;
         Ok(())
     }
@@ -256,8 +256,9 @@ impl Node {
     fn bucket(&self) -> Result<Option<String>> {
         let at = self.options.iter().position(|option| option == "--bucket");
         let given = at.and_then(|at| self.options.get(at + 1)).cloned();
-        let usual = self.defaults()?.into_iter().find_map(|[name, url]| (name == "--bucket").then_some(url));
-        Ok(given.or(usual))
+        let default =
+            self.defaults()?.into_iter().find_map(|[name, url]| (name == "--bucket").then_some(url));
+        Ok(given.or(default))
     }
 
     /// Changes the options for the next start: pairs such as `--name value`, and switches.
@@ -324,8 +325,8 @@ impl Node {
     /// # Errors
     /// When the answer is not a success.
     pub async fn bytes(&self, path: &str) -> Result<bytes::Bytes> {
-        let answer = self.http_request(Method::GET, path).send().await?;
-        let (status, body) = (answer.status(), answer.bytes().await?);
+        let response = self.http_request(Method::GET, path).send().await?;
+        let (status, body) = (response.status(), response.bytes().await?);
         ensure!(status.is_success(), "{path} was answered {status}: {}", String::from_utf8_lossy(&body));
         Ok(body)
     }
@@ -411,8 +412,8 @@ impl Node {
     /// # Errors
     /// When the response is an error or not JSON.
     pub async fn get_as_admin(&self, path: &str) -> Result<Value> {
-        let asked = self.http_request(Method::GET, path).bearer_auth(&self.token);
-        Ok(asked.send().await?.error_for_status()?.json().await?)
+        let request = self.http_request(Method::GET, path).bearer_auth(&self.token);
+        Ok(request.send().await?.error_for_status()?.json().await?)
     }
 
     /// Runs a command with `--json` and returns its output.
@@ -448,8 +449,8 @@ impl Node {
     /// # Errors
     /// When the node rejects it.
     pub async fn request(&self, url: &str) -> Result<String> {
-        let answer = self.post("/api/v1/requests", &json!({ "url": url })).await?;
-        let (status, body): (StatusCode, Value) = (answer.status(), answer.json().await?);
+        let response = self.post("/api/v1/requests", &json!({ "url": url })).await?;
+        let (status, body): (StatusCode, Value) = (response.status(), response.json().await?);
         ensure!(status == StatusCode::ACCEPTED, "{url} was answered {status}: {body}");
         Ok(body["id"].as_str().context("an id")?.to_owned())
     }

@@ -173,11 +173,11 @@ impl Fixture {
     /// # Panics
     /// For an unknown type, because the test is wrong.
     pub fn set_error(&self, video: &str, error: Option<&str>) {
-        let trouble = error.map(|word| match word.parse() {
-            Ok(trouble) => trouble,
+        let problem = error.map(|word| match word.parse() {
+            Ok(problem) => problem,
             Err(trouble::UnknownWord) => panic!("the fixture knows no error {word:?}"),
         });
-        self.sites.switches.set_trouble(video, trouble);
+        self.sites.switches.set_trouble(video, problem);
     }
 
     /// Simulates a new upload of a video under its old ID. On Niconico it has another title, on fixtube 360 lines.

@@ -214,9 +214,9 @@ impl Hostile {
     /// # Errors
     /// When the peer has ended.
     pub async fn topics(&self) -> Result<BTreeSet<String>> {
-        let (reply, heard) = oneshot::channel();
+        let (reply, received) = oneshot::channel();
         self.orders.send(Order::Topics(reply)).await?;
-        Ok(heard.await?)
+        Ok(received.await?)
     }
 
     /// Opens a stream to a connected node.

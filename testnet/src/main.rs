@@ -285,8 +285,8 @@ fn simulate_claims(options: &sim::claims::Options, json: bool, shrink: bool) -> 
             // These lines only show the progress. An error while writing them must not end the search.
             let _ = writeln!(std::io::stderr(), "also fails with: {}", smaller.replay());
         };
-        let least = sim::claims::shrink::shrink(options, &mut fails, &mut told);
-        anyhow::bail!("the simulation broke a rule; smallest run that fails: {}", least.replay());
+        let smallest = sim::claims::shrink::shrink(options, &mut fails, &mut told);
+        anyhow::bail!("the simulation broke a rule; smallest run that fails: {}", smallest.replay());
     }
     anyhow::ensure!(
         report.broken.is_empty(),

@@ -212,9 +212,9 @@ impl Mesh {
     /// # Errors
     /// When the command fails, with its error message.
     pub async fn must(&self, number: usize, args: &[&str]) -> Result<Value> {
-        let said = self.command(number).arg("--json").args(args).output().await?;
-        ensure!(said.status.success(), "n{number} {args:?}: {}", String::from_utf8_lossy(&said.stderr));
-        Ok(serde_json::from_slice(&said.stdout)?)
+        let output = self.command(number).arg("--json").args(args).output().await?;
+        ensure!(output.status.success(), "n{number} {args:?}: {}", String::from_utf8_lossy(&output.stderr));
+        Ok(serde_json::from_slice(&output.stdout)?)
     }
 
     /// Log of a node.

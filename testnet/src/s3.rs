@@ -74,11 +74,11 @@ impl S3 {
         let listener = TcpListener::bind(("127.0.0.1", self.port)).await?;
         self.listener.spawn(async move {
             while let Ok((mut caller, _)) = listener.accept().await {
-                let mut asked = [0; 4096];
-                let said = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
-                if caller.read(&mut asked).await.is_ok() {
+                let mut request = [0; 4096];
+                let response = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+                if caller.read(&mut request).await.is_ok() {
                     // An error means that the client has disconnected. It will try again.
-                    let _ = caller.write_all(said).await;
+                    let _ = caller.write_all(response).await;
                 }
             }
         });
@@ -117,9 +117,9 @@ async fn serve(listener: TcpListener, service: S3Service) {
     while let Ok((stream, _)) = listener.accept().await {
         // Otherwise the end of a response is delayed by 40 ms, until the client confirms the beginning.
         let _ = stream.set_nodelay(true);
-        let answers = http1::Builder::new().serve_connection(TokioIo::new(stream), service.clone());
+        let responses = http1::Builder::new().serve_connection(TokioIo::new(stream), service.clone());
         open.spawn(async move {
-            if let Err(error) = answers.await {
+            if let Err(error) = responses.await {
                 tracing::debug!(%error, "a connection of the bucket ended early");
             }
         });

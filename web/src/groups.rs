@@ -188,9 +188,9 @@ impl GroupView {
     pub(crate) fn map(&self) -> Option<Map> {
         let own = self.members.iter().find(|row| row.here)?;
         let others: Vec<_> = self.members.iter().filter(|row| !row.here).collect();
-        let most = others.iter().filter_map(|row| row.free.as_ref()).map(|free| free.0).max().unwrap_or(0);
+        let max = others.iter().filter_map(|row| row.free.as_ref()).map(|free| free.0).max().unwrap_or(0);
         let names: Vec<_> = others.iter().map(|row| row.title()).collect();
-        let points: Vec<_> = others.iter().zip(&names).map(|(row, name)| row.point(name, most)).collect();
+        let points: Vec<_> = others.iter().zip(&names).map(|(row, name)| row.point(name, max)).collect();
         let spoken = self.spoken(&own.title(), &others);
         (!points.is_empty()).then(|| Map { spoken, ..map::draw(&own.title(), &points) })
     }
@@ -235,14 +235,14 @@ impl MemberRow {
     /// `member, this node`
     pub(crate) fn what(&self) -> String {
         let role = role(&self.role);
-        let words = match self.reach {
+        let text = match self.reach {
             Link::Here => "member-here",
             Link::Direct => "member-direct",
             Link::Relayed => "member-relayed",
             Link::Others => "member-others",
             Link::Lost => return role,
         };
-        tr(words).with("role", role).into()
+        tr(text).with("role", role).into()
     }
 
     /// The roles that it can be changed to.
@@ -250,7 +250,7 @@ impl MemberRow {
         ["admin", "member", "follower"].into_iter().filter(|role| *role != self.role).collect()
     }
 
-    fn point<'a>(&self, name: &'a str, most: u64) -> Point<'a> {
+    fn point<'a>(&self, name: &'a str, max: u64) -> Point<'a> {
         let free = self.free.as_ref().map_or(0, |free| free.0);
         Point {
             name,
@@ -262,7 +262,7 @@ impl MemberRow {
             follower: self.role == "follower",
             moving: false,
             // The area of the symbol shows the free disk space, so its width is the square root.
-            size: if most == 0 { 0.5 } else { (free as f64 / most as f64).sqrt() },
+            size: if max == 0 { 0.5 } else { (free as f64 / max as f64).sqrt() },
         }
     }
 }

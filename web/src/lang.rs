@@ -95,18 +95,18 @@ impl Lang {
 
     fn bundle(self, source: &str) -> FluentBundle<FluentResource> {
         let id: LanguageIdentifier = self.tag().parse().expect("the tags above are language tags");
-        let mut words = FluentBundle::new_concurrent(vec![id]);
+        let mut bundle = FluentBundle::new_concurrent(vec![id]);
         // No isolation marks: text of users has its own element with `dir="auto"`, and the marks would break searches in the page.
-        words.set_use_isolating(false);
-        words.set_formatter(Some(|value, _| match value {
+        bundle.set_use_isolating(false);
+        bundle.set_formatter(Some(|value, _| match value {
             FluentValue::Number(number) if number.value >= 0.0 && number.value.fract() == 0.0 => {
                 Some(text::count(number.value as u64))
             }
             _ => None,
         }));
         let file = FluentResource::try_new(source.to_owned()).expect("a test parses every file");
-        words.add_resource(file).expect("a test checks that no key occurs twice");
-        words
+        bundle.add_resource(file).expect("a test checks that no key occurs twice");
+        bundle
     }
 }
 
@@ -141,10 +141,10 @@ pub fn tr_html(key: &'static str) -> Html {
 /// The text of a key that is made at run time, such as from an error code. `None` if the key does not exist or its text needs
 /// arguments.
 pub fn find(key: &str) -> Option<String> {
-    let words = Lang::now().words();
-    let pattern = words.get_message(key)?.value()?;
+    let bundle = Lang::now().words();
+    let pattern = bundle.get_message(key)?.value()?;
     let mut errors = Vec::new();
-    let text = words.format_pattern(pattern, None, &mut errors).into_owned();
+    let text = bundle.format_pattern(pattern, None, &mut errors).into_owned();
     errors.is_empty().then_some(text)
 }
 
@@ -166,12 +166,12 @@ impl Text {
 
 impl fmt::Display for Text {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let words = Lang::now().words();
+        let bundle = Lang::now().words();
         // Shows the key if it does not exist. A test checks that this never happens.
-        let Some(pattern) = words.get_message(self.key).and_then(|message| message.value()) else {
+        let Some(pattern) = bundle.get_message(self.key).and_then(|message| message.value()) else {
             return f.write_str(self.key);
         };
-        f.write_str(&words.format_pattern(pattern, self.args.as_ref(), &mut Vec::new()))
+        f.write_str(&bundle.format_pattern(pattern, self.args.as_ref(), &mut Vec::new()))
     }
 }
 

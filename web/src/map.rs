@@ -144,8 +144,8 @@ fn without_names(points: &[&Point<'_>]) -> (f64, Vec<Dot>) {
     (middle, dots.collect())
 }
 
-fn radius(point: &Point<'_>, usual: f64) -> f64 {
-    usual * (0.7 + 0.6 * point.size.clamp(0.0, 1.0))
+fn radius(point: &Point<'_>, default: f64) -> f64 {
+    default * (0.7 + 0.6 * point.size.clamp(0.0, 1.0))
 }
 
 fn dot(point: &Point<'_>, arch: f64, (x, y): (f64, f64), middle: f64, label: Label) -> Dot {
@@ -170,9 +170,9 @@ fn dot(point: &Point<'_>, arch: f64, (x, y): (f64, f64), middle: f64, label: Lab
     }
 }
 
-fn label(name: &str, room: f64, x: f64, y: f64, anchor: &'static str) -> Label {
+fn label(name: &str, width: f64, x: f64, y: f64, anchor: &'static str) -> Label {
     Label {
-        text: fit(name, room),
+        text: fit(name, width),
         lang: text::lang_of(name),
         x: format!("{x:.1}"),
         y: format!("{y:.1}"),

@@ -264,8 +264,8 @@ impl WatchPage {
 
     /// Short description for search engines and link previews.
     pub(crate) fn in_short(&self) -> String {
-        let words = if self.description.is_empty() { &self.title } else { &self.description };
-        words.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(160).collect()
+        let text = if self.description.is_empty() { &self.title } else { &self.description };
+        text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(160).collect()
     }
 
     pub(crate) fn vote_icon(&self, which: &str) -> &'static str {
@@ -345,8 +345,8 @@ impl Player {
 
     /// Address of the HLS playlist for playback on another device. The usual one has the same folder as the DASH description.
     pub(crate) fn hls(&self) -> Option<String> {
-        let usual = || self.mpd.strip_suffix("manifest.mpd").map(|folder| format!("{folder}playlist.m3u8"));
-        self.elsewhere.clone().or_else(usual)
+        let default = || self.mpd.strip_suffix("manifest.mpd").map(|folder| format!("{folder}playlist.m3u8"));
+        self.elsewhere.clone().or_else(default)
     }
 
     /// The thumbnail in the size of the player.

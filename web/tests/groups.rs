@@ -162,8 +162,8 @@ fn forms_keep_their_input_after_an_error() {
             && html.contains(">hh1x<")
     );
     assert!(html.contains("<option value=\"bafyg\" selected>Keepers (private)<"));
-    for said in ["Bad name.", "Bad ticket.", "Bad number.", "Videos added.", "Not allowed."] {
-        assert!(html.contains(said), "{said}");
+    for message in ["Bad name.", "Bad ticket.", "Bad number.", "Videos added.", "Not allowed."] {
+        assert!(html.contains(message), "{message}");
     }
 }
 

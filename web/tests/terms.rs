@@ -164,13 +164,13 @@ fn texts(source: &str) -> Vec<(usize, Kind, String)> {
         // A raw literal with an odd number of quotes is misread only to the end of its item.
         in_literal &= line != "}";
         let line: String = line.trim().replace(r"\\", "").replace("\\\"", "”").replace("'\"'", "");
-        let said: Option<&str> = line.strip_prefix("//").filter(|_| !in_literal);
-        if let Some(said) = said.map(|said| said.trim_start_matches(['/', '!']).trim()) {
+        let message: Option<&str> = line.strip_prefix("//").filter(|_| !in_literal);
+        if let Some(message) = message.map(|message| message.trim_start_matches(['/', '!']).trim()) {
             match texts.last_mut().filter(|_| in_comment) {
-                Some((.., text)) => *text = format!("{text} {said}"),
-                None => texts.push((at + 1, Kind::Comment, said.to_owned())),
+                Some((.., text)) => *text = format!("{text} {message}"),
+                None => texts.push((at + 1, Kind::Comment, message.to_owned())),
             }
-            in_comment = !said.is_empty();
+            in_comment = !message.is_empty();
             continue;
         }
         in_comment = false;

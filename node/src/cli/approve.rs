@@ -65,9 +65,9 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
         "reason": args.reason,
         "step": step,
     });
-    let answer = client.post("/api/v1/approvals", &body).await?;
+    let response = client.post("/api/v1/approvals", &body).await?;
     if global.json {
-        print(&answer);
+        print(&response);
     } else {
         print("Done. The other group members are updated within seconds.");
     }

@@ -90,8 +90,8 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     for (url, options) in links.map(|link| (link, args.wish.json())).chain(channels) {
         let body = json!({ "url": url, "group": group, "options": options });
         match client.post("/api/v1/requests", &body).await {
-            Ok(answer) if global.json && !args.wait => print(&answer),
-            Ok(answer) => ids.push(text(&answer["id"]).to_owned()),
+            Ok(response) if global.json && !args.wait => print(&response),
+            Ok(response) => ids.push(text(&response["id"]).to_owned()),
             Err(error) if count == 1 && errors.is_empty() => return Err(error),
             // Continue with the other links.
             Err(error) => errors.push(format!("{url}: {error:#}")),
@@ -169,7 +169,7 @@ fn not_archived(request: &Value, videos: &[Value]) -> Vec<String> {
 fn print_result(requested: usize, file: &LinkFile, args: &Archive) {
     let what = if requested == 1 { "Requested.".to_owned() } else { format!("{requested} requested.") };
     print(format_args!("{what} `horahora status` shows the progress."));
-    if args.wish.for_channels(args.all).is_some_and(|wish| wish.only_new) && !file.channels.is_empty() {
+    if args.wish.for_channels(args.all).is_some_and(|options| options.only_new) && !file.channels.is_empty() {
         print("Only videos published from today on are archived. Add --all to request earlier ones as well.");
     }
     if file.titles > 0 {
@@ -246,8 +246,8 @@ mod tests {
     #[test]
     fn channels_are_requested_only_with_an_explicit_option() {
         let channel = |name: &str| Channel { link: "https://a.example/".to_owned(), name: name.to_owned() };
-        let said = ask_for_options(&["A", "B", "C", "D"].map(channel));
-        assert!(said.contains("4 channels (A, B, C, …)") && said.contains("--follow"), "{said}");
+        let message = ask_for_options(&["A", "B", "C", "D"].map(channel));
+        assert!(message.contains("4 channels (A, B, C, …)") && message.contains("--follow"), "{message}");
         assert!(ask_for_options(&[channel("A")]).contains("1 channel (A)"));
     }
 

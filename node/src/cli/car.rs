@@ -30,7 +30,7 @@ const HEADER: u64 = 32;
 
 /// Exports videos to a file, and checks the data on the way.
 pub(super) async fn export(global: &Global, file: &Path, query: Option<&str>) -> Result<ExitCode> {
-    let query = query.map(|words| format!("?q={}", in_query(words))).unwrap_or_default();
+    let query = query.map(|search| format!("?q={}", in_query(search))).unwrap_or_default();
     let (mut reader, mut copies, mut videos, mut blocks) =
         (Reader::default(), BTreeSet::new(), BTreeSet::new(), 0_u64);
     let look = |piece: &[u8]| {

@@ -82,8 +82,8 @@ impl Client {
 
     /// Whether the node responds.
     pub(super) async fn answers(&self) -> bool {
-        let asked = self.http.get(format!("{}/healthz", self.base)).send().await;
-        self.unavailable.is_none() && asked.is_ok_and(|answer| answer.status().is_success())
+        let request = self.http.get(format!("{}/healthz", self.base)).send().await;
+        self.unavailable.is_none() && request.is_ok_and(|response| response.status().is_success())
     }
 
     pub(super) fn url(&self, path: &str) -> String {
@@ -118,20 +118,20 @@ impl Client {
 
     /// Fetches a response as a stream.
     pub(super) async fn stream(&self, path: &str) -> Result<reqwest::Response> {
-        let answer = self.ask(self.http.get(self.url(path))).await?;
-        answer.error_for_status().context("the node refused the request")
+        let response = self.ask(self.http.get(self.url(path))).await?;
+        response.error_for_status().context("the node refused the request")
     }
 
     /// Fetches the bytes at a path, or only a range of them.
     pub(super) async fn bytes(&self, path: &str, range: Option<Range<u64>>) -> Result<Bytes> {
         let range = range.map(|range| format!("bytes={}-{}", range.start, range.end.saturating_sub(1)));
         let request = self.http.get(self.url(path));
-        let answer =
+        let response =
             self.ask(range.into_iter().fold(request, |asked, range| asked.header("range", range))).await?;
-        if answer.status().is_success() {
-            return Ok(answer.bytes().await?);
+        if response.status().is_success() {
+            return Ok(response.bytes().await?);
         }
-        let body = answer.json().await.unwrap_or_default();
+        let body = response.json().await.unwrap_or_default();
         Err(Refused::of(&body).into())
     }
 
@@ -165,15 +165,15 @@ impl Client {
         match request.bearer_auth(&self.token).send().await {
             // The rest of the error chain repeats the same reason.
             Err(error) if error.is_connect() => bail!("{}", no_response()),
-            answer => answer.with_context(no_response),
+            response => response.with_context(no_response),
         }
     }
 
     async fn send(&self, request: reqwest::RequestBuilder) -> Result<Value> {
-        let answer = self.ask(request).await?;
-        let status = answer.status();
+        let response = self.ask(request).await?;
+        let status = response.status();
         let body: Value =
-            answer.json().await.context("the response is not JSON; check the URL given with --api")?;
+            response.json().await.context("the response is not JSON; check the URL given with --api")?;
         if status.is_success() { Ok(body) } else { Err(Refused::of(&body).into()) }
     }
 }

@@ -44,11 +44,11 @@ pub(super) fn config(global: &Global, given: RunOptions, command: &ConfigCommand
                 }
             }
             let file = dir.join("config.toml");
-            let said = if file.exists() { "is valid" } else { "does not exist, so the defaults apply" };
+            let message = if file.exists() { "is valid" } else { "does not exist, so the defaults apply" };
             print(if global.json {
                 json!({ "ok": true }).to_string()
             } else {
-                format!("{} {said}", file.display())
+                format!("{} {message}", file.display())
             });
         }
         ConfigCommand::Show => {

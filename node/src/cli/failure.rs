@@ -161,8 +161,8 @@ mod tests {
         assert_eq!(without_numbers("a: b (os error 2), c (os error 13)"), "a: b, c");
         assert_eq!(status(&error), TRY_LATER);
         assert_eq!(text(&anyhow!("one\n  two\n").context("the copy failed")), "the copy failed: one two");
-        let said = at_start(Path::new("/srv/attic"), error).to_string();
-        assert!(said.contains("/srv/attic is full; free some space"), "{said}");
+        let message = at_start(Path::new("/srv/attic"), error).to_string();
+        assert!(message.contains("/srv/attic is full; free some space"), "{message}");
     }
 
     #[test]

@@ -150,10 +150,10 @@ pub(super) async fn export(
 
 /// The videos that match a search, or all videos.
 async fn select(client: &Client, query: Option<&str>) -> Result<Vec<Value>> {
-    let Some(words) = query else { return client.all("/api/v1/videos").await };
-    let (mut all, words) = (Vec::new(), in_query(words).to_string());
+    let Some(search) = query else { return client.all("/api/v1/videos").await };
+    let (mut all, search) = (Vec::new(), in_query(search).to_string());
     for page in 1.. {
-        let path = format!("/api/v1/search?q={words}&sort=added&limit={PAGE}&page={page}");
+        let path = format!("/api/v1/search?q={search}&sort=added&limit={PAGE}&page={page}");
         let found = client.get(&path).await?;
         let total = found["total"].as_u64().unwrap_or_default();
         ensure!(

@@ -202,7 +202,7 @@ fn seconds(text: &str) -> Result<u64, String> {
 
 pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let answer = match &command {
+    let response = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
         GroupCommand::Create { name, private, copies } => {
             client
@@ -267,18 +267,18 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         }
     };
     if global.json {
-        print(&answer);
+        print(&response);
     } else {
-        print_answer(&command, &answer);
+        print_answer(&command, &response);
     }
     Ok(DONE)
 }
 
 /// Prints the response as text.
-fn print_answer(command: &GroupCommand, answer: &Value) {
+fn print_answer(command: &GroupCommand, response: &Value) {
     match command {
         GroupCommand::List => {
-            for group in answer.as_array().into_iter().flatten() {
+            for group in response.as_array().into_iter().flatten() {
                 let kind = if group["private"] == true { "private" } else { "public" };
                 print(format_args!(
                     "{:<10} {kind:<8} members: {:<4} {:<28} {}",
@@ -290,19 +290,19 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
             }
         }
         GroupCommand::Create { private, copies, .. } => {
-            print(format_args!("Group {} created.", text(&answer["name"])));
+            print(format_args!("Group {} created.", text(&response["name"])));
             let readers = if *private { "Only members" } else { "Everybody" };
             let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
             print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
             print("`horahora group invite` creates a ticket for another node.");
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
-        GroupCommand::Invite { .. } => print(text(&answer["ticket"])),
-        GroupCommand::Join { dry_run: true, .. } => print_preview(answer),
+        GroupCommand::Invite { .. } => print(text(&response["ticket"])),
+        GroupCommand::Join { dry_run: true, .. } => print_preview(response),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
-        GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&answer["name"]))),
+        GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&response["name"]))),
         GroupCommand::Members { .. } => {
-            for node in answer.as_array().into_iter().flatten() {
+            for node in response.as_array().into_iter().flatten() {
                 let away = if node["connected"] == true { "online" } else { "offline" };
                 let link =
                     node["address_kind"].as_str().unwrap_or(if node["here"] == true { "here" } else { "" });
@@ -319,44 +319,44 @@ fn print_answer(command: &GroupCommand, answer: &Value) {
         GroupCommand::Remove { .. } => {
             print("Node removed. Its earlier entries stay valid. Later ones are ignored.")
         }
-        GroupCommand::AddVideos { .. } => print_added(answer),
+        GroupCommand::AddVideos { .. } => print_added(response),
         GroupCommand::Leave { .. } => print(
             "You left the group. Its videos on this node stay. `horahora group forget` removes the group from the list.",
         ),
         GroupCommand::Forget { .. } => print("Group removed from the list."),
         GroupCommand::Policy { dry_run: true, .. } => {
-            for part in answer["fetched"].as_array().into_iter().flatten() {
+            for part in response["fetched"].as_array().into_iter().flatten() {
                 let (name, videos) = (text(&part["name"]), number_of_videos(&part["videos"]));
                 let bytes = size(part["bytes"].as_u64().unwrap_or_default());
                 print(format_args!("{name} would fetch {videos}, {bytes}"));
             }
             print(format_args!(
                 "{} in total. Videos that would still have too few copies: {}. Copies that would not be needed: {}.",
-                number_of_videos(&answer["videos"]),
-                answer["lacking"],
-                answer["spare"]["copies"]
+                number_of_videos(&response["videos"]),
+                response["lacking"],
+                response["spare"]["copies"]
             ));
         }
         GroupCommand::Policy { .. } => {
-            let who = if answer["members_invite"] == true { "Members and admins" } else { "Only admins" };
+            let who = if response["members_invite"] == true { "Members and admins" } else { "Only admins" };
             print(format_args!("{who} can invite nodes."));
-            print(match text(&answer["approve"]) {
+            print(match text(&response["approve"]) {
                 "always" => "All videos need approval before they are downloaded.",
                 "new-creators" => "Videos of new creators need approval before they are downloaded.",
                 _ => "Requested videos are downloaded without approval.",
             });
-            print(match text(&answer["show"]) {
+            print(match text(&response["show"]) {
                 "always" => "Downloaded videos are visible to moderators only until they are approved.",
                 "new-creators" => {
                     "Downloaded videos of new creators are visible to moderators only until they are approved."
                 }
                 _ => "Downloaded videos are visible at once.",
             });
-            print(match answer["copies"].as_u64() {
+            print(match response["copies"].as_u64() {
                 None | Some(0) => "Members do not have to keep copies of each other's videos.".to_owned(),
                 Some(copies) => format!("Number of other members that keep a copy of each video: {copies}."),
             });
-            for exception in answer["exceptions"].as_array().into_iter().flatten() {
+            for exception in response["exceptions"].as_array().into_iter().flatten() {
                 print(format_args!("Exception: {}", text(exception)));
             }
         }
@@ -390,12 +390,12 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
     }
     let mut told = false;
     for _ in 0..MAX_POLLS {
-        let answer = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
-        if answer["state"] == "joined" {
-            return Ok(answer);
+        let response = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
+        if response["state"] == "joined" {
+            return Ok(response);
         }
         if !quiet && !told {
-            print(text(&answer["reason"]));
+            print(text(&response["reason"]));
             told = true;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

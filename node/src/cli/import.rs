@@ -30,8 +30,8 @@ pub(super) struct Import {
 }
 
 /// Imports a folder and waits until all videos are archived. The import continues if the command is stopped.
-pub(super) async fn import(global: &Global, asked: &Import) -> Result<ExitCode> {
-    let Import { path, destination, dry_run } = asked;
+pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
+    let Import { path, destination, dry_run } = args;
     if car::is_car(path) {
         if *dry_run {
             bail!("--dry-run is for folders and video files, not for .car files");
@@ -53,8 +53,8 @@ pub(super) async fn import(global: &Global, asked: &Import) -> Result<ExitCode> 
         }
         return Ok(ExitCode::SUCCESS);
     }
-    let answer = client.post("/api/v1/imports", &json!({ "dir": dir, "group": group })).await?;
-    let path = format!("/api/v1/requests/{}", text(&answer["id"]));
+    let response = client.post("/api/v1/imports", &json!({ "dir": dir, "group": group })).await?;
+    let path = format!("/api/v1/requests/{}", text(&response["id"]));
     let request = follow(&client, &path, global.json).await?;
     let count = |key: &str| request["counts"][key].as_u64().unwrap_or(0);
     let failed = count("failed");
@@ -227,9 +227,9 @@ mod tests {
             "not imported: 1 more file; --dry-run lists all of them",
         ];
         assert_eq!(missing(&request, &videos), lines);
-        let said =
+        let message =
             "4 videos: 2 in the archive, 1 not imported, 1 waiting for another attempt; 2 files skipped";
-        assert_eq!(summary(&request), said);
+        assert_eq!(summary(&request), message);
     }
 
     #[test]

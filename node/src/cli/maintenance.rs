@@ -42,9 +42,9 @@ pub(super) async fn doctor(global: &Global) -> Result<ExitCode> {
 
 /// Pauses downloads and encoding.
 pub(super) async fn pause(global: &Global, hours: Option<f64>) -> Result<ExitCode> {
-    let answer = Client::new(global)?.post("/api/v1/rest", &json!({ "hours": hours })).await?;
+    let response = Client::new(global)?.post("/api/v1/rest", &json!({ "hours": hours })).await?;
     match hours {
-        _ if global.json => print(answer),
+        _ if global.json => print(response),
         Some(hours) => print(format_args!("Paused for {hours} h. To end the pause, run `horahora resume`.")),
         None => print("Paused until you run `horahora resume`."),
     }
@@ -53,8 +53,8 @@ pub(super) async fn pause(global: &Global, hours: Option<f64>) -> Result<ExitCod
 
 /// Resumes downloads and encoding.
 pub(super) async fn resume(global: &Global) -> Result<ExitCode> {
-    let answer = Client::new(global)?.delete("/api/v1/rest").await?;
-    print(if global.json { answer.to_string() } else { "Resumed.".to_owned() });
+    let response = Client::new(global)?.delete("/api/v1/rest").await?;
+    print(if global.json { response.to_string() } else { "Resumed.".to_owned() });
     Ok(ExitCode::SUCCESS)
 }
 
@@ -92,8 +92,8 @@ pub(super) async fn store_with_members(global: &Global) -> Result<ExitCode> {
 /// Prints the recovery phrase.
 pub(super) fn words(global: &Global) -> Result<ExitCode> {
     let key = node_key(&global.data_dir())?;
-    let words = identity::words(&key)?;
-    print(if global.json { json!({ "words": words }).to_string() } else { words });
+    let phrase = identity::words(&key)?;
+    print(if global.json { json!({ "words": phrase }).to_string() } else { phrase });
     Ok(ExitCode::SUCCESS)
 }
 
@@ -128,9 +128,9 @@ fn read_recovery_phrase() -> Result<String> {
     if std::io::stdin().is_terminal() {
         eprint!("24-word recovery phrase of the node, on one line: ");
     }
-    let mut words = String::new();
-    std::io::stdin().read_line(&mut words)?;
-    Ok(words)
+    let mut phrase = String::new();
+    std::io::stdin().read_line(&mut phrase)?;
+    Ok(phrase)
 }
 
 /// Saves a response to a new file and returns its size. `look` receives each chunk.
@@ -146,10 +146,10 @@ pub(super) async fn save(
     let mut part =
         tempfile::NamedTempFile::new_in(folder).context("could not create a file in this folder")?;
     let mut bytes = 0_u64;
-    let mut answer = Client::new(global)?.stream(path).await?;
+    let mut response = Client::new(global)?.stream(path).await?;
     let broken =
         "the node stopped sending; see its log for the reason. `horahora scrub` repairs damaged data";
-    while let Some(chunk) = answer.chunk().await.context(broken)? {
+    while let Some(chunk) = response.chunk().await.context(broken)? {
         bytes += chunk.len() as u64;
         look(&chunk)?;
         part.write_all(&chunk)?;
@@ -243,9 +243,9 @@ pub(super) fn restore(global: &Global, file: &Path) -> Result<ExitCode> {
     let dir: PathBuf = global.data_dir();
     let videos = backup::restore(&dir, file)?;
     let _ = fs::remove_file(dir.join(crate::node::ADDRESS_FILE));
-    let answer: Value = json!({ "data_dir": dir, "videos": videos });
+    let response: Value = json!({ "data_dir": dir, "videos": videos });
     if global.json {
-        print(answer);
+        print(response);
     } else {
         print(format_args!(
             "Node restored. Start it with `{}`. It copies {} back from other members.",

@@ -55,16 +55,16 @@ pub(super) async fn audit(global: &Global, node: &str) -> Result<ExitCode> {
     let mut known = nodes["items"].as_array().into_iter().flatten();
     let named =
         known.find(|known| text(&known["name"]) == node).map_or(node, |known| text(&known["node_id"]));
-    let said = client.post(&format!("/api/v1/nodes/{named}/audit"), &json!({})).await?;
+    let response = client.post(&format!("/api/v1/nodes/{named}/audit"), &json!({})).await?;
     if global.json {
-        print(&said);
+        print(&response);
     } else {
         print(format_args!(
             "The node proved that it has {} of {} checked blobs.",
-            said["proven"], said["asked"]
+            response["proven"], response["asked"]
         ));
     }
-    Ok(if said["failing_since"].is_null() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if response["failing_since"].is_null() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {

@@ -84,10 +84,10 @@ pub(super) struct RequestOptions {
 impl RequestOptions {
     /// The options that were given, in the format of the API. Null if there are none.
     pub(super) fn json(&self) -> Value {
-        let mut said = Map::new();
+        let mut options = Map::new();
         let mut set = |key: &str, value: Option<Value>| {
             if let Some(value) = value {
-                said.insert(key.to_owned(), value);
+                options.insert(key.to_owned(), value);
             }
         };
         let text = |text: &String| if text.is_empty() { Value::Null } else { json!(text) };
@@ -104,7 +104,7 @@ impl RequestOptions {
             "priority",
             self.priority.as_deref().map(|name| Value::from(if name == "normal" { "usual" } else { name })),
         );
-        if said.is_empty() { Value::Null } else { Value::Object(said) }
+        if options.is_empty() { Value::Null } else { Value::Object(options) }
     }
 
     /// The options for channels of exported subscriptions. None if no option limits the number of videos and `all` is not set:
@@ -199,19 +199,19 @@ mod tests {
 
     #[test]
     fn whole_channels_need_an_explicit_option() {
-        let wish = |follow, newest| RequestOptions { follow, newest, ..RequestOptions::default() };
+        let options = |follow, newest| RequestOptions { follow, newest, ..RequestOptions::default() };
         assert!(
-            wish(None, None).for_channels(false).is_none()
-                && wish(Some(false), None).for_channels(false).is_none()
+            options(None, None).for_channels(false).is_none()
+                && options(Some(false), None).for_channels(false).is_none()
         );
-        let new = wish(Some(true), None).for_channels(false).unwrap();
+        let new = options(Some(true), None).for_channels(false).unwrap();
         assert!(
             new.only_new && new.options["since"].as_u64().is_some_and(|since| since % clock::DAY_MS == 0)
         );
-        for (wish, all) in
-            [(wish(Some(true), None), true), (wish(None, None), true), (wish(None, Some(3)), false)]
+        for (options, all) in
+            [(options(Some(true), None), true), (options(None, None), true), (options(None, Some(3)), false)]
         {
-            let wanted = wish.for_channels(all).unwrap();
+            let wanted = options.for_channels(all).unwrap();
             assert!(!wanted.only_new && wanted.options["since"].is_null(), "{wanted:?}");
         }
     }

@@ -84,10 +84,9 @@ async fn open_web_interface(global: &Global, config: &Config) -> Result<TcpListe
 /// Raises the limit for open files: a shell's default of 1,024 is too low for a few hundred visitors and peers.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
-    let most = limit.maximum.map_or(FILES, |most| most.min(FILES));
-    if limit.current.is_some_and(|now| now < most)
-        && let Err(error) =
-            setrlimit(Resource::Nofile, Rlimit { current: Some(most), maximum: limit.maximum })
+    let max = limit.maximum.map_or(FILES, |max| max.min(FILES));
+    if limit.current.is_some_and(|now| now < max)
+        && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(max), maximum: limit.maximum })
     {
         tracing::warn!("could not raise the limit for open files: {error}");
     }

@@ -124,8 +124,8 @@ fn print_video(video: &Value) {
 }
 
 /// Prints the first videos that match a search.
-pub(super) async fn search(global: &Global, words: &str) -> Result<ExitCode> {
-    let query: String = url::form_urlencoded::byte_serialize(words.as_bytes()).collect();
+pub(super) async fn search(global: &Global, text: &str) -> Result<ExitCode> {
+    let query: String = url::form_urlencoded::byte_serialize(text.as_bytes()).collect();
     let found = Client::new(global)?.get(&format!("/api/v1/search?q={query}&limit=50")).await?;
     if global.json {
         print(found);
@@ -242,8 +242,8 @@ pub(super) async fn id(global: &Global) -> Result<ExitCode> {
 
 pub(super) async fn login(global: &Global) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let answer = client.post("/api/v1/login-links", &json!({})).await?;
-    let link = client.url(text(&answer["path"]));
+    let response = client.post("/api/v1/login-links", &json!({})).await?;
+    let link = client.url(text(&response["path"]));
     if global.json {
         print(json!({ "login": link }));
     } else {
@@ -255,8 +255,8 @@ pub(super) async fn login(global: &Global) -> Result<ExitCode> {
 pub(super) async fn verify(global: &Global, video: Option<&str>, options: RunOptions) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let report = if client.is_named() && client.answers().await {
-        let answer = client.post("/api/v1/verify", &json!({ "video": video })).await?;
-        serde_json::from_value(answer)?
+        let response = client.post("/api/v1/verify", &json!({ "video": video })).await?;
+        serde_json::from_value(response)?
     } else {
         verify_directly(global, video, options).await?
     };

@@ -31,7 +31,7 @@ fn restart_after_full_disk(state: &AppState, tasks: &Tasks) {
         tracing::error!("the database could not write; the node restarts when the disk has free space");
         loop {
             tokio::time::sleep(DISK_CHECK).await;
-            if space.room().is_ok_and(|room| room.free >= SPACE_TO_RESTART)
+            if space.room().is_ok_and(|disk_space| disk_space.free >= SPACE_TO_RESTART)
                 && space.can_write(SPACE_TO_RESTART)
             {
                 return restart.cancel();

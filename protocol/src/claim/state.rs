@@ -203,7 +203,10 @@ impl Claims {
 
     /// This node's published claims in their current state.
     pub fn own(&self) -> impl Iterator<Item = Said> {
-        self.mine.keys().filter_map(|job| self.own_claim(*job)).filter(|said| said.standing > Standing::Asked)
+        self.mine
+            .keys()
+            .filter_map(|job| self.own_claim(*job))
+            .filter(|state| state.standing > Standing::Asked)
     }
 
     /// Jobs that this node is working on or has claimed.

@@ -147,22 +147,23 @@ impl Claims {
 
     /// Asks all members of the panel that have not answered. Each round includes more of them.
     fn ask(&mut self, now: Timestamp, job: JobNo) {
-        let Some(said) = self.own_claim(job) else { return };
+        let Some(state) = self.own_claim(job) else { return };
         let Some(mine) = self.mine.get_mut(&job) else { return };
         let Phase::Asking(round) = mine.phase else { return };
         let more = (limits::PANEL - limits::WITNESSES).div_ceil(limits::ROUNDS - 1);
         let width = limits::WITNESSES + more * usize::from(round);
         let mut own = false;
-        for (node, asked) in mine.panel.iter_mut().take(width).filter(|(_, asked)| *asked != Asked::Answered)
+        for (node, status) in
+            mine.panel.iter_mut().take(width).filter(|(_, status)| *status != Asked::Answered)
         {
             if *node == self.me {
-                *asked = Asked::Answered;
+                *status = Asked::Answered;
                 own = true;
             } else {
-                if *asked == Asked::Not {
-                    *asked = Asked::Since(now);
+                if *status == Asked::Not {
+                    *status = Asked::Since(now);
                 }
-                self.out.push_back(Output::Ask { to: *node, said: said.clone() });
+                self.out.push_back(Output::Ask { to: *node, said: state.clone() });
             }
         }
         mine.next = now.plus_ms(self.patience.ms());
@@ -170,8 +171,8 @@ impl Claims {
         self.set_timer(next, Timer::Mine(job));
         if own {
             // This node is a witness of its own claim. The same rules apply as for other claims.
-            let vote = self.vote(now, &said);
-            let (me, epoch) = (self.me, said.epoch);
+            let vote = self.vote(now, &state);
+            let (me, epoch) = (self.me, state.epoch);
             self.receive_vote(now, &me, job, epoch, vote);
         }
     }
@@ -182,10 +183,10 @@ impl Claims {
         let Some(at) = mine.panel.iter().position(|(node, _)| node == by) else { return };
         let before = std::mem::replace(&mut mine.panel[at].1, Asked::Answered);
         // Nodes that cannot be reached count as abstaining. Their timeouts do not measure answer times.
-        if let Asked::Since(asked) = before
+        if let Asked::Since(status) = before
             && vote != Vote::Abstain
         {
-            self.patience.took(now.ms_since(asked));
+            self.patience.took(now.ms_since(status));
         }
         match vote {
             Vote::Granted => {
@@ -197,8 +198,8 @@ impl Claims {
                     self.start(now, job);
                 }
             }
-            Vote::Held(said) if said.job == job && said.claimant != self.me => {
-                self.resolve_conflict(now, &said)
+            Vote::Held(state) if state.job == job && state.claimant != self.me => {
+                self.resolve_conflict(now, &state)
             }
             // The limits prevent a lying witness from raising epochs without end.
             Vote::Behind(known) => {
@@ -217,7 +218,7 @@ impl Claims {
             }
             // If no answer is outstanding, continue at once.
             Vote::Abstain => {
-                let waits = mine.panel.iter().any(|(_, asked)| matches!(asked, Asked::Since(_)));
+                let waits = mine.panel.iter().any(|(_, status)| matches!(status, Asked::Since(_)));
                 if matches!(mine.phase, Phase::Asking(_)) && !waits {
                     mine.next = now;
                     self.continue_claim(now, job);
@@ -272,8 +273,8 @@ impl Claims {
         mine.again += 1;
         mine.refused = 0;
         mine.granted.clear();
-        for (_, asked) in &mut mine.panel {
-            *asked = Asked::Not;
+        for (_, status) in &mut mine.panel {
+            *status = Asked::Not;
         }
         self.ask(now, job);
     }
@@ -287,7 +288,7 @@ impl Claims {
         }
         match mine.phase {
             Phase::Asking(round) => {
-                let unheard = mine.panel.iter().any(|(_, asked)| *asked != Asked::Answered);
+                let unheard = mine.panel.iter().any(|(_, status)| *status != Asked::Answered);
                 if unheard && usize::from(round) + 1 < limits::ROUNDS {
                     mine.phase = Phase::Asking(round + 1);
                     self.ask(now, job);
@@ -368,8 +369,8 @@ impl Claims {
         if said.standing > Standing::Asked {
             return self.out.push_back(Output::Publish { said });
         }
-        let asked = mine.panel.iter().filter(|(node, asked)| *asked != Asked::Not && *node != self.me);
-        let to: Vec<NodeId> = asked.map(|(node, _)| *node).collect();
+        let status = mine.panel.iter().filter(|(node, status)| *status != Asked::Not && *node != self.me);
+        let to: Vec<NodeId> = status.map(|(node, _)| *node).collect();
         self.out.extend(to.into_iter().map(|to| Output::Ask { to, said: said.clone() }));
     }
 }

@@ -121,6 +121,6 @@ impl Heads {
     }
 }
 
-fn bound<T>(list: &[T], most: usize, what: &'static str) -> Result<(), &'static str> {
-    if list.len() > most { Err(what) } else { Ok(()) }
+fn bound<T>(list: &[T], max: usize, what: &'static str) -> Result<(), &'static str> {
+    if list.len() > max { Err(what) } else { Ok(()) }
 }

@@ -135,8 +135,8 @@ pub(crate) fn origins() -> Vec<Case> {
 
 pub(crate) fn renditions() -> Vec<Case> {
     let [capture, rendition] = ["a capture", "another"].map(|name| Cid::of(Codec::DagCbor, name.as_bytes()));
-    let said = Rendered { v: 1, capture, id: "v480".to_owned(), rendition };
-    vec![body("of-480-lines", &Body::Rendition(said))]
+    let rendered = Rendered { v: 1, capture, id: "v480".to_owned(), rendition };
+    vec![body("of-480-lines", &Body::Rendition(rendered))]
 }
 
 pub(crate) fn verdicts() -> Vec<Case> {

@@ -37,8 +37,8 @@ pub(crate) fn growing() -> Vec<Case> {
 }
 
 pub(crate) fn presences() -> Vec<Case> {
-    let most = u64::MAX;
-    let full = Presence { videos: most, parts: most, bytes: most, free: most, ..said() };
+    let max = u64::MAX;
+    let full = Presence { videos: max, parts: max, bytes: max, free: max, ..said() };
     let (name, software, addresses) = (String::new(), String::new(), vec![]);
     let bare = Presence { name, software, addresses, videos: 0, bytes: 0, free: 0, ..said() };
     [("named", said()), ("largest", full), ("nameless", bare)]
@@ -127,14 +127,14 @@ pub(crate) fn answers() -> Vec<Case> {
     let audited = |failing| Audited { node: key().node_id(), at: AT, failing };
     let audits = vec![audited(None), audited(Some(Timestamp(7)))];
     let votes = claims::votes().into_iter().map(|(name, vote)| message(name, &Response::Vote(vote)));
-    let held = vec![Held { blobs: 108_000, bytes: 5_000_000_000 }, Held::default()];
+    let stored = vec![Held { blobs: 108_000, bytes: 5_000_000_000 }, Held::default()];
     vec![
         message("heads", &Response::Heads(heads())),
         message("heads-that-are-known", &Response::Heads(known)),
         message("entries", &Response::Entries(entries)),
         message("entries-at-the-end", &Response::Entries(vec![])),
         message("growing", &Response::Growing(vec![signed(&key().sign(record()))])),
-        message("holding", &Response::Holding(held)),
+        message("holding", &Response::Holding(stored)),
         message("videos", &Response::Videos(vec![Copies::None, Copies::Part, Copies::Whole])),
         message("deposit", &Response::Deposit { at: AT, of: 2, bytes: block(b"sealed") }),
         message("captures", &Response::Captures(vec![manifest(1), manifest(2)])),

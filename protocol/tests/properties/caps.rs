@@ -122,10 +122,10 @@ fn the_limits_of_a_genesis_are_exact() {
         let genesis = Genesis { v, name, nonce, ..values::genesis_sample() };
         Genesis::decode(&values::key().sign(genesis).block().1)
     };
-    let most = limits::NAME_BYTES;
-    assert!(of(1, most, 32).is_ok());
+    let max = limits::NAME_BYTES;
+    assert!(of(1, max, 32).is_ok());
     assert!(of(1, 0, 0).is_ok());
-    assert!(matches!(of(1, most + 1, 0), Err(GenesisError::Field("name or nonce"))));
+    assert!(matches!(of(1, max + 1, 0), Err(GenesisError::Field("name or nonce"))));
     assert!(matches!(of(1, 0, 33), Err(GenesisError::Field("name or nonce"))));
     assert!(matches!(of(0, 0, 0), Err(GenesisError::Field("version"))));
     assert!(matches!(of(2, 0, 0), Err(GenesisError::Field("version"))));
@@ -133,18 +133,18 @@ fn the_limits_of_a_genesis_are_exact() {
 
 /// Checks that a block of `cap` bytes is accepted and one with a byte more is not.
 fn holds<T: Serialize + DeserializeOwned>(cap: usize, of: impl Fn(String) -> T) {
-    let [full, over] = filled(cap, |room| codec::encode(&of("x".repeat(room))));
+    let [full, over] = filled(cap, |length| codec::encode(&of("x".repeat(length))));
     assert!(codec::decode::<T>(&full, cap).is_ok());
     assert!(matches!(codec::decode::<T>(&over, cap), Err(CodecError::TooLarge { .. })));
 }
 
 /// Calls `of` with the right padding to get one block of exactly `cap` bytes and one with a byte more.
 pub(crate) fn filled(cap: usize, of: impl Fn(usize) -> Vec<u8>) -> [Vec<u8>; 2] {
-    let mut room = cap / 2;
-    room += cap - of(room).len();
+    let mut length = cap / 2;
+    length += cap - of(length).len();
     // So close to the limit, the size of the length field no longer changes.
-    room += cap - of(room).len().min(cap);
-    let [full, over] = [of(room), of(room + 1)];
+    length += cap - of(length).len().min(cap);
+    let [full, over] = [of(length), of(length + 1)];
     assert_eq!((full.len(), over.len()), (cap, cap + 1));
     [full, over]
 }

@@ -141,16 +141,16 @@ fn limits_of_changes_are_exact() {
         last: vec![(node, u64::MAX, u64::MAX); feeds],
     };
     let key = |bytes| Change::Key(GroupKey { number: 1, secret: vec![0; bytes] });
-    let most = limits::INVITE_BYTES;
+    let max = limits::INVITE_BYTES;
     let rules = |categories, words| Change::Rules { number: 1, rules: some_rules(categories, words) };
     let full = rules(limits::CATEGORIES, limits::CATEGORY_WORDS);
-    for change in [admit(most, most), rule(limits::LIVES), policy(limits::FEEDS), full, key(32)] {
+    for change in [admit(max, max), rule(limits::LIVES), policy(limits::FEEDS), full, key(32)] {
         let body = body(change);
         assert_eq!(Body::decode(Body::GROUP, &body.block().1).expect("it is within its bounds"), body);
     }
     let over = [
-        admit(most + 1, 0),
-        admit(0, most + 1),
+        admit(max + 1, 0),
+        admit(0, max + 1),
         rule(limits::LIVES + 1),
         policy(limits::FEEDS + 1),
         rules(limits::CATEGORIES + 1, 0),

@@ -16,9 +16,9 @@ type Change = fn(&mut Growing);
 
 #[test]
 fn the_size_limit_of_records_is_exact() {
-    let of = |room: usize| {
+    let of = |length: usize| {
         let mut record = said::growing_sample();
-        record.rungs[0].head.recipe.args = vec!["x".repeat(room)];
+        record.rungs[0].head.recipe.args = vec!["x".repeat(length)];
         values::key().sign(record).block().1
     };
     let [full, over] = filled(limits::GROWING_BYTES, of);

@@ -112,7 +112,7 @@ fn idle_claimants_cannot_block_a_job_by_taking_turns() {
             let lot = claim_lot(subject, &claimant, epoch);
             let (remaining_ms, standing) = (limits::LEASE_MS, Standing::Witnessed);
             let estimate_ms = 60_000;
-            let said = Said {
+            let state = Said {
                 job,
                 claimant,
                 epoch,
@@ -124,14 +124,14 @@ fn idle_claimants_cannot_block_a_job_by_taking_turns() {
                 released: false,
                 lot,
             };
-            machine.handle(now, Input::Heard(said));
+            machine.handle(now, Input::Heard(state));
         }
-        if let Some((Place::Leased, Some(said))) = machine.job(job) {
-            held[said.epoch as usize - 1] = beat;
+        if let Some((Place::Leased, Some(state))) = machine.job(job) {
+            held[state.epoch as usize - 1] = beat;
         }
     }
-    let most = 2 * limits::LEASE_ESTIMATES * 60_000 / limits::BEAT_MS + 10;
-    assert!(held.iter().all(|beat| u64::from(*beat) <= most), "{held:?} of 200 beats, {most} allowed");
+    let max = 2 * limits::LEASE_ESTIMATES * 60_000 / limits::BEAT_MS + 10;
+    assert!(held.iter().all(|beat| u64::from(*beat) <= max), "{held:?} of 200 beats, {max} allowed");
 }
 
 /// The time in milliseconds until a node starts a job for which one witness always answers "finished" and the other

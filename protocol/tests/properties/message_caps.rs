@@ -17,15 +17,15 @@ use crate::{caps::filled, said, values};
 
 #[test]
 fn size_limits_of_messages_are_exact() {
-    let block = |room: usize| ByteBuf::from(vec![7; room]);
-    let heads = |room| Heads { presence: block(room), ..said::heads_sample() };
-    holds::<Request>(|room| Request::Heads(Ask { presence: block(room), ..said::ask_sample() }));
-    holds::<Response>(|room| Response::Heads(heads(room)));
-    holds::<Response>(|room| Response::Growing(vec![block(room)]));
-    holds::<Response>(|room| {
-        Response::Entries(vec![EntryBlocks { entry: block(40), body: Some(block(room)) }])
+    let block = |length: usize| ByteBuf::from(vec![7; length]);
+    let heads = |length| Heads { presence: block(length), ..said::heads_sample() };
+    holds::<Request>(|length| Request::Heads(Ask { presence: block(length), ..said::ask_sample() }));
+    holds::<Response>(|length| Response::Heads(heads(length)));
+    holds::<Response>(|length| Response::Growing(vec![block(length)]));
+    holds::<Response>(|length| {
+        Response::Entries(vec![EntryBlocks { entry: block(40), body: Some(block(length)) }])
     });
-    holds::<Gossip>(|room| Gossip { growing: vec![block(room)], ..said::gossip_sample() });
+    holds::<Gossip>(|length| Gossip { growing: vec![block(length)], ..said::gossip_sample() });
 }
 
 #[test]
@@ -48,12 +48,12 @@ fn limits_of_heads_are_exact() {
     };
     let unsaid = GroupHeads { feeds: None, ..group(0, 0, 0) };
     let of = |groups| Heads { groups, ..said::heads_sample() };
-    let (most, one) = (limits::GROUPS, group(limits::FEEDS, limits::FORKS, limits::PRESENCES));
-    for heads in [of(vec![group(1, 1, 1); most]), of(vec![unsaid; most]), of(vec![one]), of(vec![])] {
+    let (max, one) = (limits::GROUPS, group(limits::FEEDS, limits::FORKS, limits::PRESENCES));
+    for heads in [of(vec![group(1, 1, 1); max]), of(vec![unsaid; max]), of(vec![one]), of(vec![])] {
         accept(&Response::Heads(heads));
     }
     let over = [
-        ("list of groups", of(vec![group(0, 0, 0); most + 1])),
+        ("list of groups", of(vec![group(0, 0, 0); max + 1])),
         ("list of feeds", of(vec![group(limits::FEEDS + 1, 0, 0)])),
         ("list of feeds", of(vec![group(1, 1, 1), group(limits::FEEDS + 1, 0, 0)])),
         ("list of forks", of(vec![group(1, limits::FORKS + 1, 0)])),
@@ -174,15 +174,15 @@ fn limits_of_presences_are_exact() {
         let presence = Presence { v, name, software, videos, parts, bytes, free, addresses, ..sample };
         Presence::decode(&values::key().sign(presence).block().1)
     };
-    let (most, long) = (limits::NAME_BYTES, limits::ADDRESS_BYTES);
-    let read = of(2, most, most, &[long; limits::ADDRESSES]);
+    let (max, long) = (limits::NAME_BYTES, limits::ADDRESS_BYTES);
+    let read = of(2, max, max, &[long; limits::ADDRESSES]);
     assert!(read.is_ok(), "a presence with all fields at their limits exceeds the size limit: {read:?}");
     let refused = |result: Result<Verified<Presence>, MessageError>, what: &str| match result {
         Err(MessageError::Field(field)) => assert_eq!(field, what),
         other => panic!("{what}: {other:?}"),
     };
-    refused(of(2, most + 1, 0, &[]), "name");
-    refused(of(2, 0, most + 1, &[]), "name");
+    refused(of(2, max + 1, 0, &[]), "name");
+    refused(of(2, 0, max + 1, &[]), "name");
     refused(of(2, 0, 0, &[0; limits::ADDRESSES + 1]), "list of addresses");
     refused(of(2, 0, 0, &[1, long + 1]), "list of addresses");
     refused(of(1, 0, 0, &[]), "version");
@@ -201,7 +201,7 @@ fn refuse<T: Message + Debug>(what: &str, message: &T) {
 }
 
 fn holds<T: Message + PartialEq + Debug>(of: impl Fn(usize) -> T) {
-    let [full, over] = filled(T::CAP, |room| of(room).encode());
+    let [full, over] = filled(T::CAP, |length| of(length).encode());
     assert_eq!(T::decode(&full).expect("it has its cap").encode(), full);
     assert!(matches!(T::decode(&over), Err(MessageError::Codec(CodecError::TooLarge { .. }))));
 }

@@ -32,9 +32,9 @@ proptest! {
     }
 
     #[test]
-    fn frames_decode_to_the_same_value(want in said::want(), answer in said::answer()) {
+    fn frames_decode_to_the_same_value(want in said::want(), response in said::answer()) {
         prop_assert_eq!(Want::decode(&want.encode()).unwrap(), want);
-        prop_assert_eq!(Answer::decode(&answer.encode()).unwrap(), answer);
+        prop_assert_eq!(Answer::decode(&response.encode()).unwrap(), response);
     }
 
     #[test]

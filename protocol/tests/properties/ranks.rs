@@ -71,8 +71,8 @@ fn double_weight_ranks_first_twice_as_often() {
     // A node of double weight has 2 of 11 shares of 2,000. Four standard deviations are 180 for one share and 240 for
     // two.
     for (known, count) in times {
-        let (share, most) = if known == node(0) { (4_000, 240) } else { (2_000, 180) };
-        assert!(i32::abs_diff(count, share) < most, "{known:?}: {count}, not about {share}");
+        let (share, max) = if known == node(0) { (4_000, 240) } else { (2_000, 180) };
+        assert!(i32::abs_diff(count, share) < max, "{known:?}: {count}, not about {share}");
     }
 }
 

@@ -183,8 +183,8 @@ pub(crate) fn summary() -> impl Strategy<Value = Summary> {
 }
 
 pub(crate) fn presence(by: NodeId) -> impl Strategy<Value = Presence> {
-    let held = (number(), number(), number(), number());
-    (time(), cid(), (name(), name()), held, vec("[ -~]{0,60}", 0..4)).prop_map(
+    let stored = (number(), number(), number(), number());
+    (time(), cid(), (name(), name()), stored, vec("[ -~]{0,60}", 0..4)).prop_map(
         move |(at, group, (name, software), (videos, parts, bytes, free), addresses)| Presence {
             v: 2,
             node: by,
@@ -269,14 +269,14 @@ pub(crate) fn request() -> impl Strategy<Value = Request> {
 
 pub(crate) fn response() -> impl Strategy<Value = Response> {
     let blocks = (inside(), option::of(inside())).prop_map(|(entry, body)| EntryBlocks { entry, body });
-    let held = (number(), number()).prop_map(|(blobs, bytes)| Held { blobs, bytes });
+    let stored = (number(), number()).prop_map(|(blobs, bytes)| Held { blobs, bytes });
     let copies = select(vec![Copies::None, Copies::Part, Copies::Whole]);
     let refusals = [Refusal::Unknown, Refusal::Busy, Refusal::Expired, Refusal::UsedUp, Refusal::NotAllowed];
     prop_oneof![
         heads().prop_map(Response::Heads),
         vec(blocks, 0..5).prop_map(Response::Entries),
         vec(inside(), 0..5).prop_map(Response::Growing),
-        vec(held, 0..9).prop_map(Response::Holding),
+        vec(stored, 0..9).prop_map(Response::Holding),
         vec(copies, 0..9).prop_map(Response::Videos),
         inside().prop_map(|genesis| Response::Joined { genesis }),
         Just(Response::Heard),

@@ -70,14 +70,14 @@ fn a_text_is_cut_between_characters() {
         manifest.meta.title = title;
         Summary::of(&manifest).title
     };
-    let most = limits::NAME_BYTES;
-    let fits = "t".repeat(most);
+    let max = limits::NAME_BYTES;
+    let fits = "t".repeat(max);
     assert_eq!(of(fits.clone()), fits);
     assert_eq!(of(fits.clone() + "t"), fits);
     for (character, bytes) in [("é", 2), ("映", 3), ("🎬", 4)] {
-        for before in most - bytes..=most {
+        for before in max - bytes..=max {
             let text = "t".repeat(before);
-            let kept = if before + bytes == most { text.clone() + character } else { text.clone() };
+            let kept = if before + bytes == max { text.clone() + character } else { text.clone() };
             assert_eq!(of(text + character + "t"), kept);
         }
     }

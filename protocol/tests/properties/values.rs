@@ -401,12 +401,12 @@ pub(crate) fn rendition() -> impl Strategy<Value = Rendition> {
     let made = (words(), vec(words(), 0..4), "[a-z0-9]{4}(\\.[0-9A-Za-z]{1,6}){0,4}");
     let clock = (number(), 1..=u32::MAX, 0..u64::from(u32::MAX));
     let kind = prop_oneof![Just(MediaKind::Video), Just(MediaKind::Audio)];
-    let sound = (proptest::option::of("[a-z]{2,3}(-[A-Z]{2})?"), proptest::option::of(words()), number());
+    let audio = (proptest::option::of("[a-z]{2,3}(-[A-Z]{2})?"), proptest::option::of(words()), number());
     let loudness = (any::<i32>(), any::<i32>()).prop_map(|(integrated, peak)| Loudness { integrated, peak });
-    let sound = (sound, option::of(loudness));
-    (kind, shape, made, clock, sound, blob(), vec(segment(), 0..12)).prop_map(
-        |(kind, shape, (tool, args, codecs), (bandwidth, timescale, start), sound, init, segments)| {
-            let (lang, name, missing_ms) = sound.0;
+    let audio = (audio, option::of(loudness));
+    (kind, shape, made, clock, audio, blob(), vec(segment(), 0..12)).prop_map(
+        |(kind, shape, (tool, args, codecs), (bandwidth, timescale, start), audio, init, segments)| {
+            let (lang, name, missing_ms) = audio.0;
             let (width, height, frame_rate, sample_rate, channels) = shape;
             let bytes = init.bytes + segments.iter().map(|segment| segment.bytes).sum::<u64>();
             let (id, recipe) = (String::new(), Recipe { tool, args });
@@ -422,7 +422,7 @@ pub(crate) fn rendition() -> impl Strategy<Value = Rendition> {
                 channels,
                 lang,
                 name,
-                loudness: sound.1,
+                loudness: audio.1,
                 bandwidth,
                 bytes,
                 timescale,

@@ -21,8 +21,8 @@ const UNDER_WAY: usize = 16;
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let words: Vec<String> = std::env::args().skip(2).collect();
-    let (side, options) = words.split_first().context("bench-side NAME")?;
+    let args: Vec<String> = std::env::args().skip(2).collect();
+    let (side, options) = args.split_first().context("bench-side NAME")?;
     let given: BTreeMap<_, _> =
         options.chunks_exact(2).rev().map(|pair| (pair[0].as_str(), pair[1].as_str())).collect();
     let of = |name: &str| given.get(name).copied().with_context(|| format!("{name} is missing"));

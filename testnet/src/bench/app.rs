@@ -44,9 +44,9 @@ impl App {
     pub async fn log_in(node: &Node, name: &str, password: &str) -> Result<Self> {
         let asked =
             node.http_request(Method::POST, "/Users/AuthenticateByName").header(AUTHORIZATION, CLIENT);
-        let answer = asked.json(&json!({ "Username": name, "Pw": password })).send().await?;
-        ensure!(answer.status().is_success(), "{}", answer.text().await?);
-        let session: Value = answer.json().await?;
+        let response = asked.json(&json!({ "Username": name, "Pw": password })).send().await?;
+        ensure!(response.status().is_success(), "{}", response.text().await?);
+        let session: Value = response.json().await?;
         let token = session["AccessToken"].as_str().context("a token")?;
         let authorization = format!("{CLIENT}, Token=\"{token}\"");
         let user = session["User"]["Id"].as_str().context("an ID of the user")?.to_owned();
@@ -82,9 +82,9 @@ impl App {
         let kept = kept.send().await?;
         ensure!(kept.status().is_success(), "{}", kept.text().await?);
         for (name, paths) in self.home_screen(&[0], limit) {
-            let answer = self.get(node, &paths[0]).await?;
-            let items = answer.as_array().or_else(|| answer["Items"].as_array()).map_or(0, Vec::len);
-            ensure!(items > 0 || ["app: system info", "app: next up"].contains(&name), "{name}: {answer}");
+            let response = self.get(node, &paths[0]).await?;
+            let items = response.as_array().or_else(|| response["Items"].as_array()).map_or(0, Vec::len);
+            ensure!(items > 0 || ["app: system info", "app: next up"].contains(&name), "{name}: {response}");
         }
         Ok(())
     }

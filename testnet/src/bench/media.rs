@@ -144,9 +144,9 @@ pub async fn media(options: &MediaOptions) -> Result<MediaFigures> {
 
 async fn ffmpeg(tools: &Toolset, args: &[&str]) -> Result<String> {
     let done = Command::new(&tools.ffmpeg).arg("-nostdin").args(args).stdin(Stdio::null()).output().await?;
-    let said = String::from_utf8_lossy(&done.stderr).into_owned();
-    ensure!(done.status.success(), "ffmpeg {args:?}: {said}");
-    Ok(said)
+    let output = String::from_utf8_lossy(&done.stderr).into_owned();
+    ensure!(done.status.success(), "ffmpeg {args:?}: {output}");
+    Ok(output)
 }
 
 /// Creates a video that can be copied without re-encoding, in its own folder: 1280x720 with 25 frames per second and stereo.

@@ -181,11 +181,11 @@ async fn kind(
 
 /// Creates an account and returns its cookie.
 async fn sign_up(node: &Node, name: &str) -> Result<String> {
-    let person = json!({ "name": name, "password": PASSWORD });
+    let user = json!({ "name": name, "password": PASSWORD });
     let asked = node
         .http_request(Method::POST, "/api/v1/people")
         .header("origin", node.url("").trim_end_matches('/'));
-    let made = asked.json(&person).send().await?;
+    let made = asked.json(&user).send().await?;
     ensure!(made.status().is_success(), "{}", made.text().await?);
     let cookie = made.headers().get("set-cookie").and_then(|cookie| cookie.to_str().ok());
     Ok(cookie.and_then(|cookie| cookie.split(';').next()).context("a session")?.to_owned())
@@ -199,13 +199,13 @@ async fn comes_and_says(node: &Node, options: &PageOptions) -> Result<f64> {
         for number in 0..PEOPLE {
             let begun = clock::now();
             let cookie = sign_up(node, &format!("person {number}")).await?;
-            let said = node
+            let response = node
                 .http_request(Method::POST, &format!("/api/v1/videos/niconico%3Asm{number}/comments"))
                 .header("origin", &origin)
                 .header("cookie", cookie)
                 .json(&json!({ "text": "ここ伝説" }));
-            let said = said.send().await?;
-            ensure!(said.status().is_success(), "{}", said.text().await?);
+            let response = response.send().await?;
+            ensure!(response.status().is_success(), "{}", response.text().await?);
             took.push(clock::now().ms_since(begun) as f64);
         }
         Ok(took)
@@ -268,10 +268,10 @@ pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
     Ok(batch.commit()?)
 }
 
-/// A random number below `most`. Small numbers are much more frequent (Zipf's law with exponent 1, by inversion).
-fn zipf(rng: &mut Rng, most: usize) -> usize {
-    let scale = (most as f64).ln();
-    ((rng.f64() * scale).exp() as usize).min(most) - 1
+/// A random number below `max`. Small numbers are much more frequent (Zipf's law with exponent 1, by inversion).
+fn zipf(rng: &mut Rng, max: usize) -> usize {
+    let scale = (max as f64).ln();
+    ((rng.f64() * scale).exp() as usize).min(max) - 1
 }
 
 fn tag(number: usize) -> String {
@@ -313,12 +313,16 @@ async fn load(
         let due = begun + gap * u32::try_from(number).unwrap_or(u32::MAX);
         async move {
             tokio::time::sleep_until(due).await;
-            let asked = client.get(&url);
-            let asked =
-                authorization.into_iter().fold(asked, |asked, text| asked.header(AUTHORIZATION, text));
-            let answer = asked.send().await?;
-            ensure!(answer.status().is_success() || answer.status() == 404, "{url}: {}", answer.status());
-            answer.bytes().await?;
+            let request = client.get(&url);
+            let request =
+                authorization.into_iter().fold(request, |request, text| request.header(AUTHORIZATION, text));
+            let response = request.send().await?;
+            ensure!(
+                response.status().is_success() || response.status() == 404,
+                "{url}: {}",
+                response.status()
+            );
+            response.bytes().await?;
             // Measured from the planned start, so that a delayed request also counts its waiting time.
             Ok(due.elapsed().as_secs_f64() * 1000.0)
         }

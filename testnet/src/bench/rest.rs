@@ -139,8 +139,8 @@ async fn rests(node: &mut Node, videos: usize, options: &RestOptions) -> Result<
 /// Speed of a complete scrub and of hashing the files alone, in MB per second.
 async fn scrub(node: &Node, options: &RestOptions) -> Result<(f64, f64)> {
     let dir = TempDir::with_prefix("horahora-bench-")?;
-    let film = media::film(&cluster::tools().await?, dir.path(), options.film).await?;
-    media::import(node, &film).await?;
+    let video = media::film(&cluster::tools().await?, dir.path(), options.film).await?;
+    media::import(node, &video).await?;
     media::published(node).await?;
     // The first scrub compresses the files and loads them into memory, so it is not measured.
     node.cli_json(&["scrub"]).await?;

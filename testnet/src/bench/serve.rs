@@ -234,8 +234,8 @@ async fn film(node: &Node, blobs: &Blobs, segments: &[Cid]) -> Result<String> {
     // The file contains only the manifest, because the node already has the blobs.
     let file = [car::header(&[cid]), car::section(&cid, block.len()), block].concat();
     let sent = node.http_request(Method::POST, "/api/v1/archive.car").bearer_auth(node.token());
-    let answer = sent.header("content-type", car::MEDIA_TYPE).body(file).send().await?;
-    let taken: Value = answer.json().await?;
+    let response = sent.header("content-type", car::MEDIA_TYPE).body(file).send().await?;
+    let taken: Value = response.json().await?;
     ensure!(taken["videos"] == 1, "the film was not taken: {taken}");
     let there = async || Ok(node.get_as_admin("/api/v1/videos").await?["items"][0]["state"] == "done");
     node.until("the film is there", there).await?;

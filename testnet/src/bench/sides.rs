@@ -164,10 +164,10 @@ async fn fetch_raw(address: &str, dir: &Path, list: &[(Cid, u64)]) -> Result<Tak
     fs::create_dir_all(dir.join("tmp"))?;
     let begun = clock::now();
     let (mut reader, mut writer) = TcpStream::connect(address).await?.into_split();
-    let room = Arc::new(Semaphore::new(UNDER_WAY));
+    let permits = Arc::new(Semaphore::new(UNDER_WAY));
     let asking = async {
         for index in 0..list.len() {
-            room.acquire().await?.forget();
+            permits.acquire().await?.forget();
             writer.write_u32(u32::try_from(index)?).await?;
         }
         anyhow::Ok(())
@@ -184,7 +184,7 @@ async fn fetch_raw(address: &str, dir: &Path, list: &[(Cid, u64)]) -> Result<Tak
                 fs::write(&temporary, &blob)?;
                 Ok(fs::rename(&temporary, &path)?)
             });
-            room.add_permits(1);
+            permits.add_permits(1);
         }
         while let Some(written) = writing.join_next().await {
             written??;
@@ -292,9 +292,9 @@ async fn fetch_node(
     let watching = async {
         let mut waits = Vec::new();
         for (_, (cid, bytes)) in watched {
-            let asked = clock::steady();
+            let started = clock::steady();
             rooms.fetch.blob(*cid, Some(*bytes), source, true).await?;
-            waits.push(clock::steady().ms_since(asked) as f64);
+            waits.push(clock::steady().ms_since(started) as f64);
         }
         anyhow::Ok(super::exchange::median(waits))
     };

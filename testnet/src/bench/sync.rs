@@ -110,12 +110,12 @@ pub async fn sync(options: &SyncOptions) -> Result<SyncFigures> {
     let taker = Node::start(&["--name", "taker", "--peer", &maker.address().await?]).await?;
     let path = format!("/api/v1/groups/{group}/members");
     let head = async || -> Result<Option<u64>> {
-        let answer =
+        let response =
             taker.http_request(reqwest::Method::GET, &path).bearer_auth(taker.token()).send().await?;
-        if !answer.status().is_success() {
+        if !response.status().is_success() {
             return Ok(None);
         }
-        Ok(answer.json::<serde_json::Value>().await?[0]["head"].as_u64())
+        Ok(response.json::<serde_json::Value>().await?[0]["head"].as_u64())
     };
     let mut begun = None;
     let taken = taker.until_within(DEADLINE, "the feed is taken over", async || {

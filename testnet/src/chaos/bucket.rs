@@ -39,7 +39,7 @@ pub(super) async fn run(
         let health = node.get_as_admin("/api/v1/health").await?;
         let findings = health["findings"].as_array().context("findings")?;
         let bucket = findings.iter().find(|finding| finding["title"] == "Bucket").context("a bucket")?;
-        Ok(bucket["said"].as_str().is_some_and(|said| said.starts_with("All data is stored in")))
+        Ok(bucket["said"].as_str().is_some_and(|response| response.starts_with("All data is stored in")))
     };
     node.until("everything is in the bucket", there).await?;
     figures.extend([("videos", requests.len() as u64), ("objects", s3.objects("chaos").len() as u64)]);

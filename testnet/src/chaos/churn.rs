@@ -28,13 +28,13 @@ const MORE_FILES: u64 = 64;
 
 /// The highest memory use in bytes, and the highest number of open files and sockets, of all nodes.
 fn most(mesh: &Mesh) -> Result<(u64, u64)> {
-    let mut most = (0, 0);
+    let mut max = (0, 0);
     for number in 0..mesh.size() {
         let pid = mesh.pid(number).context("every node runs")?;
         let files = fs::read_dir(format!("/proc/{pid}/fd"))?.count() as u64;
-        most = (most.0.max(process::memory(Some(pid), "VmRSS:")?), most.1.max(files));
+        max = (max.0.max(process::memory(Some(pid), "VmRSS:")?), max.1.max(files));
     }
-    Ok(most)
+    Ok(max)
 }
 
 /// Number of videos that a node lists as archived.

@@ -87,8 +87,8 @@ struct Visitor(String);
 impl Visitor {
     async fn new(node: &Node) -> Result<Self> {
         let link = node.login.strip_prefix(&node.url("")).context("a link of the node")?;
-        let answer = node.http_request(Method::GET, link).send().await?;
-        let cookie = answer.headers().get(header::SET_COOKIE).context("a cookie")?.to_str()?;
+        let response = node.http_request(Method::GET, link).send().await?;
+        let cookie = response.headers().get(header::SET_COOKIE).context("a cookie")?.to_str()?;
         Ok(Self(cookie.split(';').next().unwrap_or_default().to_owned()))
     }
 
@@ -122,11 +122,11 @@ pub(super) async fn run(
     let videos = VIDEOS.min(times + 2);
     let url = format!("{}/fixtube/user/m_{videos}", fixture.site());
     set(nodes[0].data(), DAY_S)?;
-    let asked = nodes[0].post("/api/v1/requests", &json!({ "url": url, "group": group })).await?;
-    let said: Value = asked.error_for_status()?.json().await?;
-    let id = said["id"].as_str().context("the request's id")?;
-    let said = nodes[0].get_as_admin(&format!("/api/v1/requests/{id}")).await?;
-    let ahead_ms = said["at"].as_u64().context("when it was asked for")?.saturating_sub(clock::now().0);
+    let response = nodes[0].post("/api/v1/requests", &json!({ "url": url, "group": group })).await?;
+    let body: Value = response.error_for_status()?.json().await?;
+    let id = body["id"].as_str().context("the request's id")?;
+    let body = nodes[0].get_as_admin(&format!("/api/v1/requests/{id}")).await?;
+    let ahead_ms = body["at"].as_u64().context("when it was asked for")?.saturating_sub(clock::now().0);
     ensure!(ahead_ms > clock::DAY_MS / 2, "its clock is not wrong: {ahead_ms} ms ahead");
     for time in 1..=times {
         if time % AWAKE == 0 {

@@ -51,12 +51,12 @@ pub(super) async fn run(
         node.until("a video is accepted", accepted).await?;
         tokio::time::sleep(Duration::from_millis(chance.u64(..BEFORE_MS))).await;
         fill(&disk)?;
-        let told = async || {
+        let is_announced = async || {
             let health = node.get_as_admin("/api/v1/health").await?;
             let findings = health["findings"].as_array().context("findings")?;
             Ok(findings.iter().any(|finding| finding["title"] == "Disk" && finding["state"] == "bad"))
         };
-        node.until("the Health page says that the disk is full", told).await?;
+        node.until("the Health page says that the disk is full", is_announced).await?;
         node.bytes("/").await.context("the page is served while the disk is full")?;
         tokio::time::sleep(Duration::from_millis(chance.u64(..FULL_MS))).await;
         fs::remove_file(disk.path().join(FILLER))?;

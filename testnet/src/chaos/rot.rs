@@ -32,8 +32,8 @@ pub(super) async fn run(
     let count = times.map_or(VIDEOS, |times| VIDEOS.min(times + 1));
     for number in 1..=count {
         let url = format!("{}/fixtube/watch/fx{number}", fixture.site());
-        let asked = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await?;
-        ensure!(asked.status().is_success(), "{url} was not accepted");
+        let response = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await?;
+        ensure!(response.status().is_success(), "{url} was not accepted");
     }
     let whole = async |node: &Node| {
         let videos = node.get_as_admin("/api/v1/videos?limit=200").await?;

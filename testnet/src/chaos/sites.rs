@@ -45,8 +45,8 @@ pub(super) async fn run(figures: &mut Figures) -> Result<()> {
     let node = Node::start_in(&data, &["--proxy", &proxy, &args, "--keep-free-mb", "50"]).await?;
 
     for link in INSIDE {
-        let answer = node.post("/api/v1/requests", &json!({ "url": link })).await?;
-        ensure!(answer.status() == 400, "{link} was taken: {}", answer.status());
+        let response = node.post("/api/v1/requests", &json!({ "url": link })).await?;
+        ensure!(response.status() == 400, "{link} was taken: {}", response.status());
     }
     let led = node.settled(&node.request(INWARD).await?, &["waiting"]).await?;
     ensure!(led["code"] == "refused", "a site led the node into its own network: {led}");

@@ -260,9 +260,9 @@ impl Answerer {
 
     /// As many records as fit into an answer.
     fn padded(&self, like: &Rendition, from: u32) -> Vec<ByteBuf> {
-        let most = limits::RESPONSE_BYTES / limits::GROWING_BYTES;
+        let max = limits::RESPONSE_BYTES / limits::GROWING_BYTES;
         let record = |number| ByteBuf::from(signed(&self.key, padded_growing(&self.key, like, number)));
-        (from..from + most as u32).map(record).collect()
+        (from..from + max as u32).map(record).collect()
     }
 }
 
@@ -339,8 +339,8 @@ async fn lie(stream: &mut Stream, id: u32, cid: Cid, wants: Wants, story: &Story
         }
         Wants::Garbage => stream.write_all(&wire::frame(&[0xFF; 200])).await?,
         Wants::OtherName => {
-            let answer = Answer { id: id.wrapping_add(1000), bytes: Some(size) };
-            stream.write_all(&[wire::frame(&answer.encode()).as_slice(), &blob].concat()).await?;
+            let response = Answer { id: id.wrapping_add(1000), bytes: Some(size) };
+            stream.write_all(&[wire::frame(&response.encode()).as_slice(), &blob].concat()).await?;
         }
         Wants::AlmostAll => {
             stream.write_all(&head(size)).await?;

@@ -66,9 +66,9 @@ impl Hostile {
         let talking = async {
             stream.write_all(bytes).await?;
             stream.flush().await?;
-            let mut answer = Vec::new();
-            stream.read_to_end(&mut answer).await?;
-            Ok(answer)
+            let mut response = Vec::new();
+            stream.read_to_end(&mut response).await?;
+            Ok(response)
         };
         within("the question is answered", talking).await?
     }
@@ -85,8 +85,8 @@ impl Hostile {
     /// Sends this number of expensive questions at once. Returns the number of answers.
     pub async fn flood_questions(&self, node: &NodeId, count: usize) -> usize {
         let question = wire::frame(&holding(limits::HOLDINGS).encode());
-        let answers = join_all((0..count).map(|_| self.say(node, &question))).await;
-        answers.iter().filter(|answer| answer.as_ref().is_ok_and(|bytes| !bytes.is_empty())).count()
+        let responses = join_all((0..count).map(|_| self.say(node, &question))).await;
+        responses.iter().filter(|response| response.as_ref().is_ok_and(|bytes| !bytes.is_empty())).count()
     }
 
     /// Opens streams for blobs, and requests an unknown blob on each. Accepted streams stay open until the returned value is
@@ -121,8 +121,8 @@ impl Hostile {
                 message::Want::Blob { id: number + 1, cid: nobodys(number), of: nobodys(0), urgent: true };
             stream.write_all(&wire::frame(&want.encode())).await?;
             stream.flush().await?;
-            let answer = message::Answer::decode(&wire::read_frame(&mut stream).await?)?;
-            if answer.bytes.is_some() {
+            let response = message::Answer::decode(&wire::read_frame(&mut stream).await?)?;
+            if response.bytes.is_some() {
                 bail!("the node has what nobody has");
             }
         }

@@ -36,7 +36,7 @@ impl Liar {
         }
         shelves.iter_mut().for_each(|shelf| shelf.sort_unstable());
         let prints: Vec<u8> = shelves.iter().flat_map(|shelf| holdings::print(shelf)).collect();
-        let said = Holdings {
+        let holdings = Holdings {
             v: 1,
             node: key.node_id(),
             group: self.group,
@@ -51,7 +51,7 @@ impl Liar {
         let numbered = (0..=u8::MAX).zip(&shelves).filter(|(_, shelf)| !shelf.is_empty());
         let shelves =
             numbered.map(|(number, shelf)| (number, ByteBuf::from(holdings::write(shelf)))).collect();
-        Response::Kept { record: ByteBuf::from(key.sign(said).block().1), shelves }
+        Response::Kept { record: ByteBuf::from(key.sign(holdings).block().1), shelves }
     }
 
     /// Answers a storage check by downloading the blobs first.
@@ -90,8 +90,8 @@ async fn fetch(control: &mut Control, from: &NodeId, cid: Cid, of: Cid) -> Resul
 
 /// Reads the response to a blob request.
 pub(super) async fn read(stream: &mut Stream, cid: Cid) -> Result<Bytes> {
-    let answer = Answer::decode(&wire::read_frame(stream).await?)?;
-    let size = answer.bytes.context("the node does not have it")?;
+    let response = Answer::decode(&wire::read_frame(stream).await?)?;
+    let size = response.bytes.context("the node does not have it")?;
     let mut blob = vec![0; usize::try_from(size)?];
     stream.read_exact(&mut blob).await?;
     ensure!(cid.matches(&blob), "the node gave something else");

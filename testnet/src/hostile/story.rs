@@ -191,8 +191,8 @@ impl Hostile {
     /// # Errors
     /// When the node does not answer.
     pub async fn question(&self, node: &NodeId, request: &Request) -> Result<Response> {
-        let answer = self.say(node, &wire::frame(&request.encode())).await?;
-        let message = answer.get(4..).context("an answer")?;
+        let response = self.say(node, &wire::frame(&request.encode())).await?;
+        let message = response.get(4..).context("an answer")?;
         Ok(Response::decode(message)?)
     }
 

@@ -77,9 +77,9 @@ impl Pattern {
             };
             args.set(*name, translated.unwrap_or_else(|| (*value).to_owned()));
         }
-        let words = Lang::now().words();
-        let text = words.get_message(self.key)?.value()?;
-        Some(words.format_pattern(text, Some(&args), &mut Vec::new()).into_owned())
+        let bundle = Lang::now().words();
+        let text = bundle.get_message(self.key)?.value()?;
+        Some(bundle.format_pattern(text, Some(&args), &mut Vec::new()).into_owned())
     }
 }
 

@@ -140,8 +140,8 @@ fn all_languages_have_the_same_keys_variables_and_elements() {
                 args.set(name.clone(), 2);
             }
             args.set("n", 2);
-            let said = lang.words().format_pattern(pattern, Some(&args), &mut errors);
-            assert!(errors.is_empty() && !said.is_empty(), "{lang:?}: {key}: {errors:?}");
+            let text = lang.words().format_pattern(pattern, Some(&args), &mut errors);
+            assert!(errors.is_empty() && !text.is_empty(), "{lang:?}: {key}: {errors:?}");
         }
     }
 }
@@ -199,8 +199,8 @@ fn the_best_language_is_found() {
 fn text_of_users_is_not_parsed() {
     let hostile = "<script>alert(1)</script> { $name } {\"x\"} & \"'";
     scope(Lang::Ja, || {
-        let said = tr("frame-me").with("name", hostile).to_string();
-        assert!(said.ends_with(hostile), "{said}");
+        let message = tr("frame-me").with("name", hostile).to_string();
+        assert!(message.ends_with(hostile), "{message}");
         for html in [
             tr_html("watch-hidden-by").with("by", hostile).with("reason", hostile).to_string(),
             tr_html("watch-hidden-by").said("by", hostile).with("reason", "").to_string(),

@@ -177,8 +177,8 @@ impl Cleanup {
 
     fn consider(&self, video: VideoRow, facts: &Facts, plan: &mut Plan) -> Result<(), StoreError> {
         let Some(manifest) = video.manifest.filter(|_| video.state == State::Done) else { return Ok(()) };
-        let held = self.catalogue.holdings.get(&manifest)?;
-        if !held.is_whole() || facts.busy.contains(&video.id) {
+        let stored = self.catalogue.holdings.get(&manifest)?;
+        if !stored.is_whole() || facts.busy.contains(&video.id) {
             return Ok(());
         }
         let Some(why) = self.why(&video, &manifest, facts) else { return Ok(()) };
@@ -205,7 +205,7 @@ impl Cleanup {
         } else if last == LastCopies::Keep && !only_here.is_empty() {
             protected.last += 1;
         } else {
-            plan.removals.push(Removal { video, bytes: held.bytes, why, last });
+            plan.removals.push(Removal { video, bytes: stored.bytes, why, last });
         }
         Ok(())
     }

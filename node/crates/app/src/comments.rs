@@ -119,17 +119,17 @@ impl Community {
     /// If the text is invalid or the post could not be published.
     pub async fn say(
         &self,
-        person: &UserRow,
+        user: &UserRow,
         video: &VideoRow,
         what: PostContent,
     ) -> Result<Cid, CommunityError> {
         check(&what)?;
-        if let Some(standing) = self.catalogue.measures().of_person(&person.id)
+        if let Some(measure) = self.catalogue.measures().of_person(&user.id)
             && !matches!(what, PostContent::Erase { .. })
         {
-            return Err(CommunityError::Silenced(standing.reason));
+            return Err(CommunityError::Silenced(measure.reason));
         }
-        if !self.tries.allow(&format!("said {}", person.id), POSTS_PER_MINUTE, MINUTE_MS) {
+        if !self.tries.allow(&format!("said {}", user.id), POSTS_PER_MINUTE, MINUTE_MS) {
             return Err(CommunityError::TooMuch);
         }
         if let PostContent::Comment { reply_to: Some(to), .. } = &what
@@ -138,23 +138,23 @@ impl Community {
             return Err(CommunityError::Unknown);
         }
         if let PostContent::Erase { target } = &what
-            && self.said(target)?.is_none_or(|row| row.who != person.id)
+            && self.said(target)?.is_none_or(|row| row.who != user.id)
         {
             return Err(CommunityError::Unknown);
         }
         let places = self.places(video, what.talk()).await?;
-        let key = person.key().ok_or(CommunityError::Key)?;
+        let key = user.key().ok_or(CommunityError::Key)?;
         let act = key.sign(Act {
             v: 1,
-            who: person.id,
+            who: user.id,
             home: self.feeds.me(),
             at: clock::now(),
             video: video.id.clone(),
             what,
         });
         let id = act.block().0;
-        let said = UserPost { v: 1, name: person.name.clone(), act: act.into_signed() };
-        self.publish(&places, Body::Said(said)).await?;
+        let post = UserPost { v: 1, name: user.name.clone(), act: act.into_signed() };
+        self.publish(&places, Body::Said(post)).await?;
         Ok(id)
     }
 
@@ -213,8 +213,8 @@ impl Community {
     }
 
     /// The vote of a user on a video.
-    pub fn vote(&self, video: &VideoId, person: &NodeId) -> Result<Vote, StoreError> {
-        let row: Option<VoteRow> = self.store.get(&VOTES, &vote_key(video, person))?;
+    pub fn vote(&self, video: &VideoId, user: &NodeId) -> Result<Vote, StoreError> {
+        let row: Option<VoteRow> = self.store.get(&VOTES, &vote_key(video, user))?;
         Ok(row.map_or(Vote::None, |row| row.vote))
     }
 
@@ -225,19 +225,23 @@ impl Community {
     }
 
     /// Whether the groups of a video allow this type of post.
-    pub fn lets(&self, video: &VideoRow, talk: Feature) -> Result<bool, StoreError> {
-        Ok(self.groups.let_talk(&self.catalogue.groups_of_video(video)?, talk))
+    pub fn lets(&self, video: &VideoRow, feature: Feature) -> Result<bool, StoreError> {
+        Ok(self.groups.let_talk(&self.catalogue.groups_of_video(video)?, feature))
     }
 
     /// The groups to which posts on a video are published: the video's groups that this node has joined, or else the node's own
     /// group if the video is public. Groups that do not allow this type of post are left out.
-    async fn places(&self, video: &VideoRow, talk: Option<Feature>) -> Result<Vec<GroupId>, CommunityError> {
+    async fn places(
+        &self,
+        video: &VideoRow,
+        feature: Option<Feature>,
+    ) -> Result<Vec<GroupId>, CommunityError> {
         let (mut groups, public) = (self.catalogue.groups_of_video(video)?, self.catalogue.is_public(video)?);
-        if let Some(talk) = talk {
-            if !self.groups.let_talk(&groups, talk) {
-                return Err(CommunityError::Off(talk));
+        if let Some(feature) = feature {
+            if !self.groups.let_talk(&groups, feature) {
+                return Err(CommunityError::Off(feature));
             }
-            groups.retain(|group| self.groups.lets_talk(group, talk));
+            groups.retain(|group| self.groups.lets_talk(group, feature));
         }
         let groups = self.feeds.places(groups, public).await;
         if groups.is_empty() { Err(CommunityError::NotAMember) } else { Ok(groups) }
@@ -282,7 +286,7 @@ impl Community {
 }
 
 fn check(what: &PostContent) -> Result<(), CommunityError> {
-    let (text, most, said) = match what {
+    let (text, max, said) = match what {
         PostContent::Comment { text, .. } => {
             (text, limits::COMMENT_BYTES, "A comment must have 1 to 4,096 bytes.")
         }
@@ -293,5 +297,5 @@ fn check(what: &PostContent) -> Result<(), CommunityError> {
     };
     let line = matches!(what, PostContent::Danmaku { .. });
     let odd = text.chars().any(|letter| letter.is_control() && (line || letter != '\n'));
-    if text.trim().is_empty() || text.len() > most || odd { Err(CommunityError::Text(said)) } else { Ok(()) }
+    if text.trim().is_empty() || text.len() > max || odd { Err(CommunityError::Text(said)) } else { Ok(()) }
 }

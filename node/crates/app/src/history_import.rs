@@ -95,10 +95,11 @@ impl HistoryImport {
         };
         self.accounts.positions.play(&self.person, &played.map(playback).collect::<Vec<_>>())?;
         let (deleted, new): (Vec<_>, Vec<_>) = self.new.take_best().partition(is_deleted);
-        let room = PersonalList::History
+        let remaining = PersonalList::History
             .limit()
             .saturating_sub(self.accounts.lists.videos(&self.person, PersonalList::History)?.len());
-        let added: Vec<_> = new.into_iter().take(room).map(|watched| (watched.video, watched.at)).collect();
+        let added: Vec<_> =
+            new.into_iter().take(remaining).map(|watched| (watched.video, watched.at)).collect();
         self.accounts.lists.fill(&self.person, PersonalList::History, &added)?;
         Ok(ImportedHistory { missing: self.missing.len().saturating_sub(deleted.len()), added: added.len() })
     }

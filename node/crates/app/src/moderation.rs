@@ -62,8 +62,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let book = Moderation::new(Store::open(dir.path()).unwrap());
         for what in ["one", "two", "three"] {
-            let said = [("en", what), ("ja", "何か")].map(|(lang, what)| (lang.to_owned(), what.to_owned()));
-            book.note("ada", said.into()).unwrap();
+            let message =
+                [("en", what), ("ja", "何か")].map(|(lang, what)| (lang.to_owned(), what.to_owned()));
+            book.note("ada", message.into()).unwrap();
         }
         let log = book.log(None, 2).unwrap();
         assert_eq!(log.len(), 2);

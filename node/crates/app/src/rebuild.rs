@@ -264,9 +264,9 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<us
         if let Ok(block) = blobs.read_verified(*last).await
             && let Ok(manifest) = Manifest::decode(&block)
         {
-            let held = catalogue.holdings.count(*last, &manifest)?;
+            let stored = catalogue.holdings.count(*last, &manifest)?;
             let id = row.video.as_str().as_bytes();
-            if held.blobs == 0 && held.of_blobs > 0 && store.get(&DROPPED, id)?.is_none() {
+            if stored.blobs == 0 && stored.of_blobs > 0 && store.get(&DROPPED, id)?.is_none() {
                 // The video was deleted on this node and must not be fetched again automatically.
                 let reason =
                     "No data of this video was on this node when the database was rebuilt.".to_owned();

@@ -387,10 +387,10 @@ impl Jobs {
     pub async fn describe(
         &self,
         video: &VideoId,
-        words: &UploadMetadata,
+        metadata: &UploadMetadata,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
-        self.0.details.describe(video, words, thumbnail).await
+        self.0.details.describe(video, metadata, thumbnail).await
     }
 
     /// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not

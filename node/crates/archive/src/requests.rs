@@ -331,7 +331,7 @@ impl Requests {
     pub async fn change(
         &self,
         id: &Cid,
-        stand: Option<RequestStatus>,
+        status: Option<RequestStatus>,
         options: Option<Options>,
     ) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
@@ -339,7 +339,7 @@ impl Requests {
         let change = RequestChange {
             v: 1,
             request: row.id,
-            stand: stand.unwrap_or(row.stand),
+            stand: status.unwrap_or(row.stand),
             options: options.unwrap_or_else(|| options_of(&row)),
         };
         if !change.options.is_bounded() {

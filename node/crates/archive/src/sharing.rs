@@ -249,7 +249,7 @@ impl Sharing {
                 .last()
                 .map(|last| self.catalogue.holdings.get(last))
                 .transpose()?
-                .is_some_and(|held| held.is_whole());
+                .is_some_and(|stored| stored.is_whole());
         }
         Ok(is_here && !self.catalogue.measures().is_taken_down(&video.id)?)
     }

@@ -352,10 +352,10 @@ pub async fn in_one_form(request: Request, next: Next) -> Response {
         return response;
     }
     let status = response.status();
-    let said = to_bytes(response.into_body(), TEXT_BYTES).await.unwrap_or_default();
-    let said = String::from_utf8_lossy(&said);
+    let body = to_bytes(response.into_body(), TEXT_BYTES).await.unwrap_or_default();
+    let body = String::from_utf8_lossy(&body);
     let code = match status {
-        StatusCode::BAD_REQUEST if said.starts_with("Failed to parse the request body as JSON") => {
+        StatusCode::BAD_REQUEST if body.starts_with("Failed to parse the request body as JSON") => {
             "invalid-json"
         }
         StatusCode::PAYLOAD_TOO_LARGE => "too-large",
@@ -363,7 +363,7 @@ pub async fn in_one_form(request: Request, next: Next) -> Response {
         StatusCode::UNPROCESSABLE_ENTITY => "bad-body",
         _ => "bad-request",
     };
-    ApiError::new(status, code, capital(&format!("{}.", said.trim_end_matches('.')))).into_response()
+    ApiError::new(status, code, capital(&format!("{}.", body.trim_end_matches('.')))).into_response()
 }
 
 #[expect(clippy::unused_async, reason = "axum needs a future from a handler")]

@@ -67,9 +67,9 @@ pub async fn oembed(
     let width = wanted.maxwidth.unwrap_or(SIZE.0).min(SIZE.0);
     let height = (width * SIZE.1 / SIZE.0).min(wanted.maxheight.unwrap_or(SIZE.1));
     let base = base(&headers);
-    let most = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
+    let max = (wanted.maxwidth.unwrap_or(u32::MAX), wanted.maxheight.unwrap_or(u32::MAX));
     // oEmbed requires all three thumbnail fields or none.
-    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= most.0 && size.1 <= most.1);
+    let thumbnail = poster_size(&state, &row).await.filter(|size| size.0 <= max.0 && size.1 <= max.1);
     Ok(Json(Embedded {
         version: "1.0".to_owned(),
         r#type: "video".to_owned(),

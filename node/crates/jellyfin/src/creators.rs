@@ -154,34 +154,34 @@ async fn creator_named(
 pub(super) async fn others(
     state: &AppState,
     asker: &AppUser,
-    wish: &ItemQuery,
+    query: &ItemQuery,
 ) -> Result<Vec<Other>, ApiError> {
     let mut others = Vec::new();
     // Only videos have tags, creators and watched marks.
-    let marked = wish.marks.watched == Some(true) || wish.marks.unfinished;
-    if wish.kinds.is_none() || !wish.with.is_empty() || marked {
+    let marked = query.marks.watched == Some(true) || query.marks.unfinished;
+    if query.kinds.is_none() || !query.with.is_empty() || marked {
         return Ok(others);
     }
-    if wish.wants(Kind::Playlist) && wish.marks.favourite != Some(true) {
+    if query.wants(Kind::Playlist) && query.marks.favourite != Some(true) {
         let lists = playlists(state, asker)?.into_iter();
         others.extend(
             lists
-                .filter(|list| wish.fits(&sort_name(&list.name), &list.name))
+                .filter(|list| query.fits(&sort_name(&list.name), &list.name))
                 .map(|list| Found::Playlist(list).into()),
         );
     }
     let kinds = [(Kind::Creator, "BoxSet"), (Kind::Person, "Person"), (Kind::Artist, "MusicArtist")];
-    let creators = kinds.into_iter().find(|(kind, _)| wish.wants(*kind)).map(|(_, name)| name);
-    if creators.is_none() && !wish.wants(Kind::Tag) {
+    let creators = kinds.into_iter().find(|(kind, _)| query.wants(*kind)).map(|(_, name)| name);
+    if creators.is_none() && !query.wants(Kind::Tag) {
         return Ok(others);
     }
     let directory = state.search.directory().await?;
     if let Some(kind) = creators {
-        let found = in_order(state, asker, wish, &directory.creators)?;
+        let found = in_order(state, asker, query, &directory.creators)?;
         others.extend(found.into_iter().map(|at| Other::Creator(Arc::clone(&directory), at, kind)));
     }
-    if wish.wants(Kind::Tag) && wish.marks.favourite != Some(true) {
-        let found = in_order(state, asker, wish, &directory.tags)?;
+    if query.wants(Kind::Tag) && query.marks.favourite != Some(true) {
+        let found = in_order(state, asker, query, &directory.tags)?;
         others.extend(found.into_iter().map(|at| Other::Tag(Arc::clone(&directory), at)));
     }
     Ok(others)
@@ -210,12 +210,12 @@ pub(super) async fn other_item(state: &AppState, asker: &AppUser, other: Other) 
 fn in_order(
     state: &AppState,
     asker: &AppUser,
-    wish: &ItemQuery,
+    query: &ItemQuery,
     entries: &[Entry],
 ) -> Result<Vec<usize>, ApiError> {
     let seen = entries.iter().enumerate().filter(|(_, entry)| seen_of(asker, entry) > 0);
-    let mut found: Vec<_> = seen.filter(|(_, entry)| wish.fits(&entry.sort, &entry.name)).collect();
-    if wish.marks.favourite == Some(true) {
+    let mut found: Vec<_> = seen.filter(|(_, entry)| query.fits(&entry.sort, &entry.name)).collect();
+    if query.marks.favourite == Some(true) {
         let followed = state.accounts.lists.followed(asker.me())?;
         found.retain(|(_, entry)| {
             let creator = Creator::with(&entry.term, "");
@@ -225,7 +225,7 @@ fn in_order(
         });
     }
     // Without another order, the largest come first.
-    match wish.sort {
+    match query.sort {
         Some(Sort::Name) => found.sort_by(|(_, a), (_, b)| a.sort.cmp(&b.sort)),
         Some(Sort::NameBackwards) => found.sort_by(|(_, a), (_, b)| b.sort.cmp(&a.sort)),
         _ => {}

@@ -40,8 +40,8 @@ pub fn answer_apps(state: &AppState, listener: &TcpListener) {
                 let asks = String::from_utf8_lossy(&question[..length]).to_lowercase().contains(QUESTION);
                 if let Some(address) = reached_at(page, from).await.filter(|_| asks && is_near(from.ip())) {
                     let address = format!("http://{address}");
-                    let answer = json!({ "Address": address, "Id": id, "Name": name, "EndpointAddress": null });
-                    socket.send_to(answer.to_string().as_bytes(), from).await?;
+                    let response = json!({ "Address": address, "Id": id, "Name": name, "EndpointAddress": null });
+                    socket.send_to(response.to_string().as_bytes(), from).await?;
                 }
                 Ok::<_, std::io::Error>(())
             };

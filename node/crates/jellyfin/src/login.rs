@@ -74,8 +74,8 @@ async fn log_in(
 ) -> Result<Json<Value>, ApiError> {
     let (name, password) = (body.text("Username").unwrap_or_default(), body.text("Pw").unwrap_or_default());
     let from = client(from.ip(), &headers).to_string();
-    let person = state.accounts.log_in(name, password, &from).await?;
-    logged_in(&state, &sessions, &person, &Device::of(&headers, &params)).await
+    let user = state.accounts.log_in(name, password, &from).await?;
+    logged_in(&state, &sessions, &user, &Device::of(&headers, &params)).await
 }
 
 /// `POST /Users/ForgotPassword`: an admin sets a new one in the web interface.
@@ -148,7 +148,7 @@ pub(super) async fn logged_in(
 }
 
 /// The user (`UserDto`).
-fn user(state: &AppState, person: &UserRow) -> Result<Value, ApiError> {
+fn user(state: &AppState, user: &UserRow) -> Result<Value, ApiError> {
     let mut settings = json!({
         "PlayDefaultAudioTrack": true, "SubtitleLanguagePreference": "", "DisplayMissingEpisodes": false,
         "GroupedFolders": [], "SubtitleMode": "Default", "DisplayCollectionsView": false, "EnableLocalPassword": false,
@@ -156,7 +156,7 @@ fn user(state: &AppState, person: &UserRow) -> Result<Value, ApiError> {
         "RememberAudioSelections": true, "RememberSubtitleSelections": true, "EnableNextEpisodeAutoPlay": true,
     });
     if let (Some(settings), Some(Value::Object(own))) =
-        (settings.as_object_mut(), preferences(state, &person.id, SETTINGS)?)
+        (settings.as_object_mut(), preferences(state, &user.id, SETTINGS)?)
     {
         for (name, value) in settings.iter_mut() {
             if let Some(own) = own.get(&name.to_ascii_lowercase()) {
@@ -166,9 +166,9 @@ fn user(state: &AppState, person: &UserRow) -> Result<Value, ApiError> {
     }
     let policy: Value = serde_json::from_str(POLICY).expect("the text is valid JSON");
     Ok(json!({
-        "Name": person.name, "ServerId": server_id(state), "ServerName": state.name,
-        "Id": ItemId::of_key(&person.id), "HasPassword": true, "HasConfiguredPassword": true,
-        "HasConfiguredEasyPassword": false, "EnableAutoLogin": false, "LastLoginDate": date(person.since),
+        "Name": user.name, "ServerId": server_id(state), "ServerName": state.name,
+        "Id": ItemId::of_key(&user.id), "HasPassword": true, "HasConfiguredPassword": true,
+        "HasConfiguredEasyPassword": false, "EnableAutoLogin": false, "LastLoginDate": date(user.since),
         "Configuration": settings,
         "Policy": policy,
     }))

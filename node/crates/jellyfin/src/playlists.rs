@@ -221,9 +221,9 @@ async fn videos_among(state: &AppState, asker: &AppUser, ids: Vec<ItemId>) -> Re
             Found::Video(video) => videos.push(video.id),
             Found::Playlist(list) => videos.extend(list.videos),
             Found::Creator(..) | Found::Tag(..) => {
-                let wish = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
-                let search = wish.search(asker.viewer.sees());
-                videos.extend(state.search.find(search, wish.page).await?.ids);
+                let query = ItemQuery { with: vec![vec![id]], ..ItemQuery::read(&Params::default()) };
+                let search = query.search(asker.viewer.sees());
+                videos.extend(state.search.find(search, query.page).await?.ids);
             }
             Found::View(_) => {}
         }

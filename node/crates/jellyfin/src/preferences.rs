@@ -57,23 +57,23 @@ async fn keep(
 }
 
 /// Settings that an app saved for the user.
-pub(super) fn preferences(state: &AppState, person: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
-    let text = state.accounts.app_settings.get(person, name)?;
+pub(super) fn preferences(state: &AppState, user: &NodeId, name: &str) -> Result<Option<Value>, ApiError> {
+    let text = state.accounts.app_settings.get(user, name)?;
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
 }
 
 pub(super) fn set_preferences(
     state: &AppState,
-    person: &NodeId,
+    user: &NodeId,
     name: &str,
     value: &Value,
 ) -> Result<StatusCode, ApiError> {
-    if state.accounts.app_settings.set(person, name, &value.to_string())? {
+    if state.accounts.app_settings.set(user, name, &value.to_string())? {
         return Ok(StatusCode::NO_CONTENT);
     }
-    let (longest, most) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);
+    let (longest, max) = (LONGEST_SETTINGS >> 10, SETTINGS_EACH);
     let message = format!(
-        "These settings were not saved. An account can have {most} settings of apps, each with up to {longest} KiB."
+        "These settings were not saved. An account can have {max} settings of apps, each with up to {longest} KiB."
     );
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message))
 }

@@ -74,8 +74,8 @@ async fn log_in(
     Extension(sessions): Extension<Sessions>,
     body: Body,
 ) -> Result<Json<Value>, ApiError> {
-    let (person, device) =
+    let (user, device) =
         body.text("Secret").and_then(|secret| quick.take(secret)).ok_or_else(quick_connect::expired)?;
-    let person = state.accounts.get(&person)?.ok_or(AccountError::Unknown)?;
-    logged_in(&state, &sessions, &person, &device).await
+    let user = state.accounts.get(&user)?.ok_or(AccountError::Unknown)?;
+    logged_in(&state, &sessions, &user, &device).await
 }

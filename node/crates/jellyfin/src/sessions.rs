@@ -117,14 +117,14 @@ impl Session {
 
 impl Sessions {
     /// Notes that an app is in use, and returns its session. `token` is the app's token.
-    pub(super) fn seen(&self, person: &UserRow, token: &str, device: &Device) -> Session {
+    pub(super) fn seen(&self, user: &UserRow, token: &str, device: &Device) -> Session {
         let id = id(token);
         let seen = (clock::now(), clock::steady());
         let mut all = self.0.lock();
         let new = || Session {
             id,
-            person: person.id,
-            name: person.name.clone(),
+            person: user.id,
+            name: user.name.clone(),
             device: device.clone(),
             seen,
             abilities: Value::Null,
@@ -166,10 +166,10 @@ impl Sessions {
     }
 
     /// Ends the earlier sessions of a device that logs in again.
-    pub(super) fn replace(&self, person: &NodeId, device: &Device) {
+    pub(super) fn replace(&self, user: &NodeId, device: &Device) {
         let mut all = self.0.lock();
         let same = |one: &Session| {
-            one.person == *person && (&one.device.app, &one.device.id) == (&device.app, &device.id)
+            one.person == *user && (&one.device.app, &one.device.id) == (&device.app, &device.id)
         };
         let old: Vec<_> = all.iter().filter(|(_, one)| same(one)).map(|(id, _)| *id).collect();
         for id in old {
@@ -193,11 +193,11 @@ impl Sessions {
     }
 
     /// The apps of a user, last used first.
-    fn of(&self, person: &NodeId) -> Vec<Session> {
+    fn of(&self, user: &NodeId) -> Vec<Session> {
         let all = self.0.lock();
         all.iter()
             .map(|(_, session)| session)
-            .filter(|one| one.person == *person && one.is_listed())
+            .filter(|one| one.person == *user && one.is_listed())
             .cloned()
             .collect()
     }
@@ -215,9 +215,9 @@ impl Sessions {
     }
 
     /// Sends the new marks or position of an item to all apps of a user.
-    pub(super) fn marks_changed(&self, person: &NodeId, marks: &UserData) {
-        let message = marks_message(person, marks);
-        for one in self.of(person).iter().flat_map(|session| &session.connections) {
+    pub(super) fn marks_changed(&self, user: &NodeId, marks: &UserData) {
+        let message = marks_message(user, marks);
+        for one in self.of(user).iter().flat_map(|session| &session.connections) {
             // An app that does not read its messages sees the marks when it loads the item again.
             let _ = one.try_send(message.clone());
         }
@@ -253,8 +253,8 @@ pub(super) fn token(headers: &HeaderMap) -> &str {
     sent.and_then(|value| value.strip_prefix("Bearer ")).unwrap_or_default()
 }
 
-pub(super) fn marks_message(person: &NodeId, marks: &UserData) -> String {
-    message_of("UserDataChanged", &json!({ "UserId": ItemId::of_key(person), "UserDataList": [marks] }))
+pub(super) fn marks_message(user: &NodeId, marks: &UserData) -> String {
+    message_of("UserDataChanged", &json!({ "UserId": ItemId::of_key(user), "UserDataList": [marks] }))
 }
 
 pub(super) fn message_of(kind: &str, data: &Value) -> String {

@@ -97,11 +97,11 @@ impl Connection {
                     None => return Ok(()),
                 },
                 Ok(()) = changed.changed() => self.send_changes().await?,
-                Ok((person, video)) = marked.recv() => {
-                    let row = self.state.catalogue.video(&video).ok().flatten().filter(|_| person == *self.user.me());
+                Ok((user, video)) = marked.recv() => {
+                    let row = self.state.catalogue.video(&video).ok().flatten().filter(|_| user == *self.user.me());
                     let row = row.filter(|row| self.state.visibility.shows(self.user.viewer, row).unwrap_or(false));
                     if let Some(marks) = row.and_then(|row| user_data(&self.state, &self.user, &row).ok()) {
-                        self.send(marks_message(&person, &marks)).await?;
+                        self.send(marks_message(&user, &marks)).await?;
                     }
                 }
                 _ = silence.tick() => {

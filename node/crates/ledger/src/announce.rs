@@ -49,9 +49,9 @@ impl DhtAnnouncer {
         (keys.all().filter(|(_, at)| at.is_some()).count(), keys.len())
     }
 
-    /// Takes up to `most` keys that are due.
-    pub fn take(&self, most: usize) -> Vec<Vec<u8>> {
-        self.0.keys.lock().take(most, clock::steady())
+    /// Takes up to `max` keys that are due.
+    pub fn take(&self, max: usize) -> Vec<Vec<u8>> {
+        self.0.keys.lock().take(max, clock::steady())
     }
 
     /// Records that a key was announced.
@@ -64,9 +64,9 @@ impl DhtAnnouncer {
         self.0.keys.lock().due.push_back(key);
     }
 
-    /// Waits until there are new keys, or at most for `most`.
-    pub async fn changed(&self, most: Duration) {
-        let _ = tokio::time::timeout(most, self.0.news.notified()).await;
+    /// Waits until there are new keys, or at most for `max`.
+    pub async fn changed(&self, max: Duration) {
+        let _ = tokio::time::timeout(max, self.0.news.notified()).await;
     }
 
     /// Queues keys again that were announced more than `interval_ms` ago. Called `looks` times per interval, it queues
@@ -117,11 +117,11 @@ struct Keys {
 }
 
 impl Keys {
-    fn take(&mut self, most: usize, now: Timestamp) -> Vec<Vec<u8>> {
+    fn take(&mut self, max: usize, now: Timestamp) -> Vec<Vec<u8>> {
         while let Some((_, key)) = self.later.pop_front_if(|(from, _)| *from <= now) {
             self.due.push_back(key);
         }
-        let count = most.min(self.due.len());
+        let count = max.min(self.due.len());
         self.due.drain(..count).collect()
     }
 
@@ -137,11 +137,11 @@ impl Keys {
         if granularity > self.granularity() {
             return;
         }
-        let told = self.of(granularity);
-        if told.contains_key(&key) {
+        let announced = self.of(granularity);
+        if announced.contains_key(&key) {
             return;
         }
-        told.insert(key.clone(), None);
+        announced.insert(key.clone(), None);
         if self.granularity() != Granularity::Shard && self.videos.len() + self.shards.len() > BUDGET {
             (self.too_many_videos, self.too_many_pieces) = (true, true);
             (self.videos, self.pieces) = (Announced::new(), Announced::new());
@@ -178,8 +178,8 @@ impl Keys {
     }
 
     fn announced(&mut self, key: &[u8], now: Timestamp) {
-        for told in [&mut self.shards, &mut self.videos, &mut self.pieces] {
-            if let Some(at) = told.get_mut(key) {
+        for announced in [&mut self.shards, &mut self.videos, &mut self.pieces] {
+            if let Some(at) = announced.get_mut(key) {
                 *at = Some(now);
             }
         }

@@ -56,8 +56,8 @@ impl Catalogue {
                 }
             }
             Body::RequestChange(change) if shares => {
-                let said = (at, entry.node, entry.group);
-                let known = requests::apply_change(&self.store, &self.approvals, said, change, tx)?;
+                let stamp = (at, entry.node, entry.group);
+                let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
                 if !known {
                     requests::keep_early(entry, &change.request, tx);
                 }
@@ -69,15 +69,15 @@ impl Catalogue {
                 }
             }
             Body::Verdict(verdict) if view.group.counts(&entry.node) => {
-                let said = (at, entry.node);
-                admission::apply_verdict(&self.store, &self.approvals, &entry.group, said, verdict, tx)?;
+                let stamp = (at, entry.node);
+                admission::apply_verdict(&self.store, &self.approvals, &entry.group, stamp, verdict, tx)?;
                 self.events.emit(Event::Approvals);
             }
-            Body::Rendition(said) if view.group.counts(&entry.node) => {
-                renditions::apply(self, entry, said, tx)?;
+            Body::Rendition(stamp) if view.group.counts(&entry.node) => {
+                renditions::apply(self, entry, stamp, tx)?;
             }
-            Body::Origin(said) if view.group.counts(&entry.node) => {
-                self.apply_origin((at, entry.node), said, tx)?;
+            Body::Origin(stamp) if view.group.counts(&entry.node) => {
+                self.apply_origin((at, entry.node), stamp, tx)?;
             }
             Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
                 let admin = view.group.role(&entry.node) == Some(Role::Admin);
@@ -89,8 +89,8 @@ impl Catalogue {
             Body::Measure(measure) if view.group.counts(&entry.node) => {
                 measures::record(&self.store, entry.node, measure, tx)?;
             }
-            Body::Tags(said) if view.group.counts(&entry.node) => {
-                tags::apply(self, (at, entry.node), Some(entry.group), said, tx)?;
+            Body::Tags(stamp) if view.group.counts(&entry.node) => {
+                tags::apply(self, (at, entry.node), Some(entry.group), stamp, tx)?;
             }
             Body::Handover(handover)
                 if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
@@ -129,13 +129,13 @@ impl Catalogue {
     pub fn apply_origin(
         &self,
         (at, by): (Timestamp, NodeId),
-        said: &Origin,
+        origin: &Origin,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let row: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, said.video.as_str().as_bytes())?;
+        let row: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, origin.video.as_str().as_bytes())?;
         let Some(mut video) = row.filter(|row| row.origin_said < Some((at, by))) else { return Ok(()) };
         let since = at.min(clock::now());
-        video.gone = said.gone.then(|| video.gone.unwrap_or(since));
+        video.gone = origin.gone.then(|| video.gone.unwrap_or(since));
         video.origin_said = Some((at, by));
         self.put_video(tx, &video, false);
         Ok(())
@@ -230,7 +230,7 @@ impl Catalogue {
             tracing::warn!(node = %entry.node, capture = %body.capture, "ignored an entry about another node's capture");
             return Ok(());
         }
-        let told = ManifestSummary::of(&body);
+        let summary = ManifestSummary::of(&body);
         row.rungs = body.missing;
         if !row.revisions.contains(&body.manifest) {
             row.revisions.push(body.manifest);
@@ -252,7 +252,7 @@ impl Catalogue {
         if requests::is_local(&video.url) && !requests::is_local(&body.source_url) {
             video.url.clone_from(&body.source_url);
         }
-        Captures::note(&mut video, body.capture, &body.manifest, &told, tx);
+        Captures::note(&mut video, body.capture, &body.manifest, &summary, tx);
         let before = video.manifest;
         self.captures.show(&mut video, tx)?;
         let changed = video.manifest.filter(|shown| before != Some(*shown));
@@ -385,7 +385,7 @@ impl Catalogue {
     pub fn forget(&self, group: &GroupId) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         for (key, mut row) in self.store.scan(&CAPTURES, b"", None, usize::MAX)? {
-            let held = row.revisions.last().map(|last| self.holdings.get(last)).transpose()?;
+            let stored = row.revisions.last().map(|last| self.holdings.get(last)).transpose()?;
             if !row.groups.contains(group) || row.by.is_none() {
                 continue;
             }
@@ -396,7 +396,7 @@ impl Catalogue {
                 row.groups.retain(|known| known != group);
                 tx.put(&CAPTURES, &key, &row);
                 self.update_shown(&row.video, &mut tx)?;
-            } else if held.is_none_or(|held| held.blobs == 0) {
+            } else if stored.is_none_or(|stored| stored.blobs == 0) {
                 let revisions = row.revisions.clone();
                 self.drop_capture(&key, &row, &revisions, &mut tx)?;
             }

@@ -144,8 +144,8 @@ impl Approvals {
     ) -> Result<Option<ApprovalHold>, StoreError> {
         let rules = self.rules(group);
         let approve = rules.at(step);
-        let (said, approvals) = self.verdict(batch, step, group, video)?;
-        match said {
+        let (rulings, approvals) = self.verdict(batch, step, group, video)?;
+        match rulings {
             Some((Ruling::Refused, why)) => {
                 let why = if why.is_empty() { String::new() } else { format!(" ({why})") };
                 let reason = format!("A member of the group rejected this video.{why}");
@@ -221,7 +221,7 @@ impl Approvals {
         group: &GroupId,
         video: &VideoRow,
     ) -> Result<(Option<(Ruling, String)>, usize), StoreError> {
-        let (mut said, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
+        let (mut rulings, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
         for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
             let key = subject_key(group, step, &subject);
             let Some(row): Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)? else {
@@ -231,9 +231,9 @@ impl Approvals {
             approvals = approvals.max(approved);
             // Approvals have no effect until there are enough of them.
             let ruling = if last == Ruling::Approved && approved < needed { Ruling::Open } else { last };
-            said.push((subject, ruling, row.reason));
+            rulings.push((subject, ruling, row.reason));
         }
-        Ok((approval::counts(said), approvals))
+        Ok((approval::counts(rulings), approvals))
     }
 
     /// Whether a group already has or has approved another video by the same creator.
@@ -250,13 +250,13 @@ impl Approvals {
             let row: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
             let Some(row) = row.filter(|row| row.id != video.id) else { continue };
             let key = subject_key(group, step, &Subject::Video(row.id.clone()));
-            let said: Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)?;
+            let rulings: Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)?;
             let there = match step {
                 Step::Fetch => row.groups.contains(group) && row.manifest.is_some(),
                 Step::Show => self.was_shown(batch, group, &row)?,
             };
-            let approved = said.is_some_and(|said| {
-                let (ruling, approvals) = self.count_votes(group, &said);
+            let approved = rulings.is_some_and(|rulings| {
+                let (ruling, approvals) = self.count_votes(group, &rulings);
                 ruling == Ruling::Approved && approvals >= self.needed(group)
             });
             if there || approved {

@@ -300,7 +300,7 @@ impl Copies {
         let own = own.unwrap_or_default();
         let OwnStatus { capacity, room, domain, never, audits } = status;
         let never: Vec<_> = never.iter().take(limits::NEVER).map(mark).collect();
-        let said = Holdings {
+        let holdings = Holdings {
             v: 1,
             node: self.me,
             group: *group,
@@ -312,48 +312,48 @@ impl Copies {
             never: ByteBuf::from(write(&never)),
             audits,
         };
-        (key.sign(said).block().1, own.shelves_unlike(known))
+        (key.sign(holdings).block().1, own.shelves_unlike(known))
     }
 
     /// Stores the report of another node.
-    pub fn apply(&self, said: &Holdings, shelves: &[SentShelf]) -> Result<CopiesUpdate, StoreError> {
+    pub fn apply(&self, holdings: &Holdings, shelves: &[SentShelf]) -> Result<CopiesUpdate, StoreError> {
         let mut all = self.all.write();
-        let nodes = all.entry(said.group).or_default();
-        let others = nodes.iter().filter(|(node, _)| **node != said.node);
+        let nodes = all.entry(holdings.group).or_default();
+        let others = nodes.iter().filter(|(node, _)| **node != holdings.node);
         let others: usize = others.map(|(_, other)| other.held.count()).sum();
-        let known = nodes.entry(said.node).or_default();
-        if known.row.at > said.at {
+        let known = nodes.entry(holdings.node).or_default();
+        if known.row.at > holdings.at {
             return Ok(CopiesUpdate::Ignored);
         }
-        let Some(held) = known.held.with_shelves(shelves, &said.shelves) else {
+        let Some(stored) = known.held.with_shelves(shelves, &holdings.shelves) else {
             return Ok(CopiesUpdate::Forged);
         };
-        if others + held.count() > limits::GROUP_MARKS {
-            tracing::warn!(node = %said.node, "ignored a report of copies: the group has too many captures");
+        if others + stored.count() > limits::GROUP_MARKS {
+            tracing::warn!(node = %holdings.node, "ignored a report of copies: the group has too many captures");
             return Ok(CopiesUpdate::Ignored);
         }
-        let is_partial = held.prints() != **said.shelves && !shelves.is_empty();
+        let is_partial = stored.prints() != **holdings.shelves && !shelves.is_empty();
         let row = CopiesRow {
             // An incomplete report keeps the old time, so that the next part is accepted. A time in the future is
             // limited to now, so that a temporarily wrong clock does not block later reports.
-            at: if is_partial { known.row.at } else { said.at.min(clock::now()) },
-            capacity: said.capacity,
-            room: said.room,
-            domain: said.domain.clone(),
-            never: said.never.clone(),
-            audits: said.audits.clone(),
+            at: if is_partial { known.row.at } else { holdings.at.min(clock::now()) },
+            capacity: holdings.capacity,
+            room: holdings.room,
+            domain: holdings.domain.clone(),
+            never: holdings.never.clone(),
+            audits: holdings.audits.clone(),
             shelves: Vec::new(),
         };
-        let changed = held != known.held
+        let changed = stored != known.held
             || row.domain != known.row.domain
             || row.never != known.row.never
             || row.audits != known.row.audits;
-        known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > said.at);
-        (known.row, known.held) = (row, held);
+        known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > holdings.at);
+        (known.row, known.held) = (row, stored);
         if changed {
             let row = CopiesRow { shelves: known.held.to_stored(), ..known.row.clone() };
             drop(all);
-            self.store.put(&COPIES, &copies_key(&said.group, &said.node), &row)?;
+            self.store.put(&COPIES, &copies_key(&holdings.group, &holdings.node), &row)?;
             self.others.send_modify(|count| *count += 1);
         }
         Ok(if is_partial { CopiesUpdate::Partial } else { CopiesUpdate::Complete })
@@ -384,8 +384,8 @@ mod tests {
         let tell = || {
             let known = reader.known(&group, &keys[0].node_id());
             let (record, shelves) = maker.answer(&keys[0], &group, OwnStatus::default(), &known);
-            let said = Holdings::decode(&record).unwrap();
-            (reader.apply(&said, &shelves).unwrap(), shelves.len())
+            let holdings = Holdings::decode(&record).unwrap();
+            (reader.apply(&holdings, &shelves).unwrap(), shelves.len())
         };
         captures.iter().for_each(|capture| maker.set_own(&[group], capture, true));
         assert_eq!(tell().0, CopiesUpdate::Complete);
@@ -396,9 +396,9 @@ mod tests {
         assert!(reader.holders(&captures[7], anybody).is_empty());
         let (record, mut shelves) = maker.answer(&keys[0], &group, OwnStatus::default(), b"");
         shelves[0].1.truncate(8);
-        let said = Holdings::decode(&record).unwrap();
+        let holdings = Holdings::decode(&record).unwrap();
         assert_eq!(
-            reader.apply(&said, &shelves).unwrap(),
+            reader.apply(&holdings, &shelves).unwrap(),
             CopiesUpdate::Forged,
             "marks without a matching signed print are refused"
         );

@@ -254,8 +254,8 @@ impl Feeds {
             };
             batch.put(&ENTRIES, &entry_key(&feed.id(), entry.seq), &blocks);
             self.put_own(&mut batch, &next);
-            if let Body::Group(said) = &body {
-                let fact = Groups::note(&entry, &said.change, &body_block, &mut batch);
+            if let Body::Group(record) = &body {
+                let fact = Groups::note(&entry, &record.change, &body_block, &mut batch);
                 facts.extend(fact.map(|fact| (*group, fact)));
             }
             entries.push(entry);
@@ -473,9 +473,9 @@ impl Feeds {
         for EntryBlocks { entry, body } in entries {
             let signed = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES);
             let (Ok(Ok(entry)), Some(body)) = (signed.map(Signed::verify), body) else { continue };
-            let Ok(Body::Group(said)) = Body::decode(&entry.kind, body) else { continue };
+            let Ok(Body::Group(record)) = Body::decode(&entry.kind, body) else { continue };
             let mut batch = Batch::default();
-            let fact = Groups::note(&entry, &said.change, body, &mut batch);
+            let fact = Groups::note(&entry, &record.change, body, &mut batch);
             self.store.write(batch)?;
             remote::apply_facts(self, &entry.group, fact.into_iter().collect())?;
         }

@@ -247,14 +247,14 @@ impl Groups {
 
     /// Whether any of these groups allows this type of interaction with its videos. Without groups it is allowed.
     #[must_use]
-    pub fn let_talk(&self, groups: &[GroupId], talk: Feature) -> bool {
-        groups.is_empty() || groups.iter().any(|group| self.lets_talk(group, talk))
+    pub fn let_talk(&self, groups: &[GroupId], feature: Feature) -> bool {
+        groups.is_empty() || groups.iter().any(|group| self.lets_talk(group, feature))
     }
 
     /// Whether a group allows this type of interaction with its videos.
     #[must_use]
-    pub fn lets_talk(&self, group: &GroupId, talk: Feature) -> bool {
-        self.get(group).is_none_or(|view| !view.group.rules.off.contains(&talk))
+    pub fn lets_talk(&self, group: &GroupId, feature: Feature) -> bool {
+        self.get(group).is_none_or(|view| !view.group.rules.off.contains(&feature))
     }
 
     /// Role of this node in a group.

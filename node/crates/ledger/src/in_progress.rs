@@ -164,10 +164,10 @@ impl CapturesInProgress {
         let mut records = Vec::new();
         for (capture, making) in self.captures.lock().iter_mut().filter(|(_, m)| m.node == self.key.node_id())
         {
-            let told = std::mem::take(&mut making.told);
+            let announced = std::mem::take(&mut making.told);
             let quiet = now.ms_since(making.at) < BEAT_MS;
             for group in making.groups.clone() {
-                let (record, reached) = making.since(*capture, group, &told, now);
+                let (record, reached) = making.since(*capture, group, &announced, now);
                 making.told = reached;
                 if !quiet || record.rungs.iter().any(|rung| !rung.segments.is_empty()) {
                     making.at = now;
@@ -247,14 +247,14 @@ impl CapturesInProgress {
             });
             return all.take(MAX_RESPONSE_RECORDS).cloned().collect();
         }
-        let mut told: BTreeMap<_, _> = have.iter().map(|(id, n)| (id.clone(), *n as usize)).collect();
+        let mut announced: BTreeMap<_, _> = have.iter().map(|(id, n)| (id.clone(), *n as usize)).collect();
         let mut records = Vec::new();
         for _ in 0..MAX_RESPONSE_RECORDS {
-            let (record, reached) = making.since(*capture, group, &told, clock::now());
+            let (record, reached) = making.since(*capture, group, &announced, clock::now());
             if record.rungs.iter().all(|rung| rung.segments.is_empty()) {
                 break;
             }
-            told = reached;
+            announced = reached;
             records.push(self.key.sign(record).block().1);
         }
         records
@@ -315,21 +315,21 @@ impl UnfinishedCapture {
         }
     }
 
-    /// Creates one record with the segments after `told`. Returns it with the new positions.
+    /// Creates one record with the segments after `announced`. Returns it with the new positions.
     fn since(
         &self,
         capture: Cid,
         group: GroupId,
-        told: &BTreeMap<String, usize>,
+        announced: &BTreeMap<String, usize>,
         now: Timestamp,
     ) -> (CaptureProgress, BTreeMap<String, usize>) {
-        let mut reached = told.clone();
-        let mut room = limits::GROWING_SEGMENTS;
+        let mut reached = announced.clone();
+        let mut remaining = limits::GROWING_SEGMENTS;
         let mut rungs = Vec::new();
         for (id, rung) in &self.rungs {
-            let from = told.get(id).copied().unwrap_or(0).min(rung.segments.len());
-            let segments: Vec<_> = rung.segments[from..].iter().take(room).copied().collect();
-            room -= segments.len();
+            let from = announced.get(id).copied().unwrap_or(0).min(rung.segments.len());
+            let segments: Vec<_> = rung.segments[from..].iter().take(remaining).copied().collect();
+            remaining -= segments.len();
             reached.insert(id.clone(), from + segments.len());
             let head = Rendition { segments: Vec::new(), ..rung.clone() };
             rungs.push(Grown { head, from: u32::try_from(from).unwrap_or(u32::MAX), segments });
@@ -353,10 +353,10 @@ impl UnfinishedCapture {
     fn take(&mut self, record: &Verified<CaptureProgress>) -> AppliedRecord {
         let mut news = record.at > self.at;
         let kept: usize = self.rungs.values().map(|rung| rung.segments.len()).sum();
-        let room = limits::SEGMENTS.saturating_sub(kept);
+        let remaining = limits::SEGMENTS.saturating_sub(kept);
         for rung in &record.rungs {
             let full = self.rungs.len() >= limits::RUNGS && !self.rungs.contains_key(&rung.head.id);
-            if full || rung.segments.len() > room {
+            if full || rung.segments.len() > remaining {
                 continue;
             }
             let known = self.rungs.entry(rung.head.id.clone()).or_insert_with(|| rung.head.clone());

@@ -120,13 +120,13 @@ impl EffectiveMeasures {
         let trust: BTreeMap<Vec<u8>, _> =
             self.store.scan(&TRUST, b"", None, usize::MAX)?.into_iter().collect();
         let weight = |node: &NodeId| trust.get(node.public_key().as_slice()).map_or(0, |row| row.weight);
-        let mut words: BTreeMap<Target, Vec<MeasureRow>> = BTreeMap::new();
+        let mut reports: BTreeMap<Target, Vec<MeasureRow>> = BTreeMap::new();
         for (_, row) in self.store.scan(&MEASURES, b"", None, usize::MAX)? {
             if row.node == self.me || weight(&row.node) > 0 {
-                words.entry(row.target.clone()).or_default().push(row);
+                reports.entry(row.target.clone()).or_default().push(row);
             }
         }
-        let new: BTreeMap<_, _> = words
+        let new: BTreeMap<_, _> = reports
             .into_iter()
             .filter_map(|(target, rows)| Some((target, self.standing(rows, weight, threshold)?)))
             .collect();
@@ -214,14 +214,14 @@ impl EffectiveMeasures {
 
     /// Measure in effect for a comment or danmaku, through its author or their node.
     #[must_use]
-    pub fn of_post(&self, said: &PostRow) -> Option<EffectiveMeasure> {
-        self.strongest([Target::Person(said.who), Target::Node(said.home)])
+    pub fn of_post(&self, post: &PostRow) -> Option<EffectiveMeasure> {
+        self.strongest([Target::Person(post.who), Target::Node(post.home)])
     }
 
     /// Measure in effect against a user.
     #[must_use]
-    pub fn of_person(&self, person: &NodeId) -> Option<EffectiveMeasure> {
-        self.strongest([Target::Person(*person)])
+    pub fn of_person(&self, user: &NodeId) -> Option<EffectiveMeasure> {
+        self.strongest([Target::Person(*user)])
     }
 
     fn strongest(&self, targets: impl IntoIterator<Item = Target>) -> Option<EffectiveMeasure> {

@@ -28,13 +28,13 @@ struct Member<'a> {
 impl<'a> Member<'a> {
     /// Groups the audio renditions of a video. The rendition of `a1` with all its channels is called `a1s`.
     fn all(sounds: &[&'a Rendition]) -> Vec<Self> {
-        let base = |sound: &Rendition| {
-            let id = sound.id.strip_suffix('s')?;
+        let base = |audio: &Rendition| {
+            let id = audio.id.strip_suffix('s')?;
             sounds.iter().position(|other| other.id == id)
         };
-        let alone = sounds.iter().enumerate().filter(|(_, sound)| base(sound).is_none());
+        let alone = sounds.iter().enumerate().filter(|(_, audio)| base(audio).is_none());
         let member = |(number, &stereo): (usize, &&'a Rendition)| {
-            let surround = sounds.iter().find(|sound| base(sound) == Some(number)).copied();
+            let surround = sounds.iter().find(|audio| base(audio) == Some(number)).copied();
             Self { stereo, surround }
         };
         alone.map(member).collect()

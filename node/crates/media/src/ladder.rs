@@ -430,14 +430,14 @@ mod tests {
 
     #[test]
     fn all_audio_tracks_have_stereo_and_the_first_ones_surround() {
-        let mut film = source("h264", 1280, 720);
-        film.audio[0].lang = Some("jpn".to_owned());
-        let (mut english, mut comments) = (film.audio[0].clone(), film.audio[0].clone());
+        let mut video = source("h264", 1280, 720);
+        video.audio[0].lang = Some("jpn".to_owned());
+        let (mut english, mut comments) = (video.audio[0].clone(), video.audio[0].clone());
         (english.index, english.codec, english.channels) = (2, "ac3".to_owned(), 8);
         english.lang = Some("eng".to_owned());
         (comments.index, comments.channels, comments.name) = (3, 6, Some("comments".to_owned()));
-        film.audio.extend([english, comments]);
-        let plan = planned(&film, &[0.0, 5.0, 10.0, 15.0]);
+        video.audio.extend([english, comments]);
+        let plan = planned(&video, &[0.0, 5.0, 10.0, 15.0]);
         assert_eq!(names(&plan.first), ["a0", "v720"]);
         assert_eq!(names(&plan.later), ["a1", "a1s", "a2", "a2s", "v240", "v480"]);
         let how = |n: usize| plan.later[n].how.clone();
@@ -451,9 +451,9 @@ mod tests {
         );
         assert_eq!((plan.later[1].lang.as_deref(), plan.later[1].stream), (Some("eng"), 2));
         assert_eq!(plan.later[3].output_args()[..2], ["-map", "0:3"]);
-        film.audio = vec![film.audio[0].clone(); 40];
+        video.audio = vec![video.audio[0].clone(); 40];
         assert_eq!(
-            planned(&film, &[0.0]).later.iter().filter(|rung| rung.kind == MediaKind::Audio).count(),
+            planned(&video, &[0.0]).later.iter().filter(|rung| rung.kind == MediaKind::Audio).count(),
             7
         );
     }

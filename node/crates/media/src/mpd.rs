@@ -70,20 +70,20 @@ fn write_track(
     presentation: Presentation,
 ) -> std::fmt::Result {
     let name = if track.kind == MediaKind::Video { "video" } else { "audio" };
-    let sound = track.forms.first().filter(|_| track.kind == MediaKind::Audio);
-    let lang = sound.and_then(|sound| sound.lang.as_ref()).map(|lang| format!(r#" lang="{lang}""#));
+    let audio = track.forms.first().filter(|_| track.kind == MediaKind::Audio);
+    let lang = audio.and_then(|audio| audio.lang.as_ref()).map(|lang| format!(r#" lang="{lang}""#));
     writeln!(
         xml,
         r#"<AdaptationSet id="{id}" contentType="{name}" mimeType="{name}/mp4"{} segmentAlignment="true" startWithSAP="1">"#,
         lang.unwrap_or_default()
     )?;
-    if let Some(sound) = sound {
+    if let Some(audio) = audio {
         writeln!(
             xml,
             r#"<AudioChannelConfiguration schemeIdUri="urn:mpeg:mpegB:cicp:ChannelConfiguration" value="{}"/>"#,
-            layout(sound.channels)
+            layout(audio.channels)
         )?;
-        if let Some(name) = &sound.name {
+        if let Some(name) = &audio.name {
             let name = name.replace(|letter: char| letter.is_control() && letter != '\t', "");
             writeln!(xml, "<Label>{}</Label>", html_escape::encode_text(&name))?;
         }

@@ -31,9 +31,9 @@ struct Question {
 }
 
 impl Question {
-    fn new(words: &[&str], file: &Metadata) -> Self {
+    fn new(args: &[&str], file: &Metadata) -> Self {
         Self {
-            words: words.iter().map(|word| (*word).to_owned()).collect(),
+            words: args.iter().map(|word| (*word).to_owned()).collect(),
             device: file.dev(),
             inode: file.ino(),
             bytes: file.len(),
@@ -42,21 +42,21 @@ impl Question {
     }
 }
 
-/// Returns the remembered answer to `words` about a file, or gets it from `ask`.
+/// Returns the remembered answer to `args` about a file, or gets it from `ask`.
 pub(super) async fn remembered<E>(
-    words: &[&str],
+    args: &[&str],
     file: &Path,
     ask: impl Future<Output = Result<Vec<u8>, E>>,
 ) -> Result<Arc<[u8]>, E> {
-    let question = tokio::fs::metadata(file).await.ok().map(|found| Question::new(words, &found));
-    if let Some(answer) = question.as_ref().and_then(|question| LATEST.lock().get(question).cloned()) {
-        return Ok(answer);
+    let question = tokio::fs::metadata(file).await.ok().map(|found| Question::new(args, &found));
+    if let Some(response) = question.as_ref().and_then(|question| LATEST.lock().get(question).cloned()) {
+        return Ok(response);
     }
-    let answer: Arc<[u8]> = ask.await?.into();
-    if let Some(question) = question.filter(|_| answer.len() <= MAX_OUTPUT_BYTES) {
-        LATEST.lock().put(question, Arc::clone(&answer));
+    let response: Arc<[u8]> = ask.await?.into();
+    if let Some(question) = question.filter(|_| response.len() <= MAX_OUTPUT_BYTES) {
+        LATEST.lock().put(question, Arc::clone(&response));
     }
-    Ok(answer)
+    Ok(response)
 }
 
 #[cfg(test)]
@@ -67,9 +67,9 @@ mod tests {
     async fn only_new_questions_are_asked() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("a.mp4");
-        let ask = async |word: &str, answer: &str| {
-            let answer = answer.as_bytes().to_vec();
-            let found = remembered(&[word], &file, async { Ok::<_, ()>(answer) }).await.unwrap();
+        let ask = async |word: &str, response: &str| {
+            let response = response.as_bytes().to_vec();
+            let found = remembered(&[word], &file, async { Ok::<_, ()>(response) }).await.unwrap();
             String::from_utf8_lossy(&found).into_owned()
         };
         // A missing file may be created at any time.

@@ -34,13 +34,13 @@ pub(super) async fn remux(
     let bytes: u64 =
         sources.iter().filter_map(|source| source.metadata().ok()).map(|found| found.len()).sum();
     let limit = Duration::from_secs(SHORTEST_LIMIT + bytes / SLOWEST);
-    let most = bytes + INDEX_BYTES + ADDED_BYTES * sources.len() as u64;
+    let max = bytes + INDEX_BYTES + ADDED_BYTES * sources.len() as u64;
     let failed = |error| failure(problem, error);
     // Write to a file, not to a pipe. Otherwise the result would lack its duration and the index for seeking.
     let mut running = ffmpeg
         .args(["-f", format, "-fd", "1", "fd:"])
         .writing(file)
-        .confined(confinement_of(tools, sources).writing(most))
+        .confined(confinement_of(tools, sources).writing(max))
         .start()
         .map_err(failed)?;
     let errors = running.errors();

@@ -138,11 +138,11 @@ fn timing(moof: &[u8]) -> Result<(u64, u64), SplitError> {
         _ => number(tfdt, 4),
     };
     let tfhd = find(traf, b"tfhd").ok_or(SplitError("traf without tfhd"))?;
-    let usual = default_duration(tfhd).unwrap_or(0);
+    let default = default_duration(tfhd).unwrap_or(0);
     let mut duration = 0u64;
     for (kind, trun) in children(traf) {
         if &kind == b"trun" {
-            duration += samples(trun, usual).ok_or(SplitError("incomplete trun"))?;
+            duration += samples(trun, default).ok_or(SplitError("incomplete trun"))?;
         }
     }
     Ok((time.ok_or(SplitError("incomplete tfdt"))?, duration))
@@ -156,11 +156,11 @@ fn default_duration(tfhd: &[u8]) -> Option<u64> {
 }
 
 /// Duration of all samples in a `trun` box.
-fn samples(trun: &[u8], usual: u64) -> Option<u64> {
+fn samples(trun: &[u8], default: u64) -> Option<u64> {
     let flags = number(trun, 0)? & 0x00ff_ffff;
     let count = number(trun, 4)?;
     if flags & 0x100 == 0 {
-        return Some(count * usual);
+        return Some(count * default);
     }
     let first = 8 + if flags & 0x1 == 0 { 0 } else { 4 } + if flags & 0x4 == 0 { 0 } else { 4 };
     let width = 4 * [0x100, 0x200, 0x400, 0x800].iter().filter(|flag| flags & **flag != 0).count();

@@ -43,8 +43,8 @@ async fn run(queue: &DhtAnnouncer, net: &Net) {
             queries.spawn(async move { (net.provide(key.clone()).await, key) });
         }
         let mut alone = false;
-        for (told, key) in queries.join_all().await {
-            if told {
+        for (announced, key) in queries.join_all().await {
+            if announced {
                 queue.announced(&key);
             } else {
                 queue.put_back(key);

@@ -124,9 +124,9 @@ impl QuietHours {
     /// Automatic pauses according to the settings.
     fn set(&self, now: Timestamp) -> [Option<QuietPeriod>; 2] {
         let tuning = self.settings.now();
-        let month = tuning.month.and_then(|most| {
+        let month = tuning.month.and_then(|max| {
             let (used, ends) = self.meter.used(now);
-            (used >= most).then_some(QuietPeriod { until: Some(ends), why: Why::Month })
+            (used >= max).then_some(QuietPeriod { until: Some(ends), why: Why::Month })
         });
         let ends = tuning.quiet_hours.and_then(|hours| hours.ends_in_ms(clock::local(now).ms));
         [month, ends.map(|ms| QuietPeriod { until: Some(now.plus_ms(ms)), why: Why::Hours })]

@@ -129,7 +129,7 @@ impl Links {
             let link = self.link(node);
             let Ok(place) = Arc::clone(&link.room).acquire_owned().await else { continue };
             let (tell_id, id) = oneshot::channel();
-            let (reply, answer) = oneshot::channel();
+            let (reply, response) = oneshot::channel();
             let fetch = Fetch { cid, of, bytes, urgent, id: tell_id, reply, place };
             if link.orders.send(Order::Fetch(fetch)).await.is_err() {
                 self.drop_link(node, &link);
@@ -137,7 +137,7 @@ impl Links {
             }
             let mut cancel = CancelOnDrop { orders: link.orders.clone(), id: None };
             cancel.id = id.await.ok();
-            match answer.await {
+            match response.await {
                 Ok(done) => {
                     cancel.id = None;
                     if done == Err(BlobFailure::Gone) {
@@ -204,8 +204,8 @@ async fn run(mut control: Control, node: NodeId, mut inbox: mpsc::Receiver<Order
             // stream.
             if let Some((id, reason)) = failure {
                 for (waits, pending) in std::mem::take(&mut *waiting.lock()) {
-                    let said = if waits == id { BlobFailure::Bad(reason) } else { BlobFailure::Gone };
-                    let _ = pending.reply.send(Err(said));
+                    let message = if waits == id { BlobFailure::Bad(reason) } else { BlobFailure::Gone };
+                    let _ = pending.reply.send(Err(message));
                 }
             }
         }
@@ -263,35 +263,35 @@ async fn read(
     traffic: &Traffic,
 ) -> Option<(u32, Offence)> {
     loop {
-        let answer: Answer = match timeout(READ_TIMEOUT, codec::read(&mut stream)).await {
-            Ok(Ok(answer)) => answer,
+        let response: Answer = match timeout(READ_TIMEOUT, codec::read(&mut stream)).await {
+            Ok(Ok(response)) => response,
             Ok(Err(error)) => return blame(waiting, of_io(&error)?),
             Err(_) if waiting.lock().is_empty() => idle_response(),
             Err(_) => return blame(waiting, Offence::Stalled),
         };
-        if answer.id == 0 {
+        if response.id == 0 {
             continue;
         }
-        let Some(expected) = waiting.lock().get(&answer.id).map(|pending| (pending.cid, pending.bytes))
+        let Some(expected) = waiting.lock().get(&response.id).map(|pending| (pending.cid, pending.bytes))
         else {
             // There is no request with this id.
             return blame(waiting, Offence::Malformed);
         };
-        let Some(bytes) = answer.bytes else {
-            reply(waiting, answer.id, Err(BlobFailure::Missing));
+        let Some(bytes) = response.bytes else {
+            reply(waiting, response.id, Err(BlobFailure::Missing));
             continue;
         };
         let (cid, size) = expected;
         if size.is_some_and(|size| size != bytes) || bytes > limits::BLOB_BYTES as u64 {
-            return Some((answer.id, Offence::WrongSize));
+            return Some((response.id, Offence::WrongSize));
         }
         match body(&mut stream, node, bytes, traffic).await {
             Ok((hash, blob)) if hash.as_bytes() == cid.hash() => {
                 traffic.received_blob(node);
-                reply(waiting, answer.id, Ok(blob));
+                reply(waiting, response.id, Ok(blob));
             }
-            Ok(_) => return Some((answer.id, Offence::WrongBytes)),
-            Err(Some(reason)) => return Some((answer.id, reason)),
+            Ok(_) => return Some((response.id, Offence::WrongBytes)),
+            Err(Some(reason)) => return Some((response.id, reason)),
             Err(None) => return None,
         }
     }

@@ -233,27 +233,27 @@ impl Fetch {
     /// The same as [`Fetch::holders`], but never from the cache.
     pub async fn current_holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
         let request = Request::Holding { manifests: vec![manifest] };
-        let answers = self.0.net.ask_everyone(&request, HOLDINGS).await.into_iter();
-        let held: Vec<_> = answers
-            .filter_map(|(node, answer)| match answer {
-                Response::Holding(held) => held.first().map(|held| (node, *held)),
+        let responses = self.0.net.ask_everyone(&request, HOLDINGS).await.into_iter();
+        let stored: Vec<_> = responses
+            .filter_map(|(node, response)| match response {
+                Response::Holding(stored) => stored.first().map(|stored| (node, *stored)),
                 _ => None,
             })
-            .filter(|(_, held)| held.blobs > 0)
+            .filter(|(_, stored)| stored.blobs > 0)
             .collect();
         let mut holders = self.0.holders.lock();
         if holders.len() >= MAX_CACHED {
             holders.clear();
         }
-        holders.insert(manifest, (clock::now(), held.clone()));
-        held
+        holders.insert(manifest, (clock::now(), stored.clone()));
+        stored
     }
 
     fn cached_holders(&self, manifest: &Cid) -> Option<Vec<(NodeId, Held)>> {
         let now = clock::now();
         let holders = self.0.holders.lock();
-        let (at, held) = holders.get(manifest)?;
-        (now.ms_since(*at) < CACHED_MS).then(|| held.clone())
+        let (at, stored) = holders.get(manifest)?;
+        (now.ms_since(*at) < CACHED_MS).then(|| stored.clone())
     }
 
     /// Whether a node is connected.
@@ -302,14 +302,14 @@ impl Fetch {
             return Ok(());
         }
         let size = bytes.unwrap_or(DEFAULT_SIZE);
-        let mut asked = BTreeSet::new();
+        let mut contacted = BTreeSet::new();
         let mut candidates = self.candidates(&source, size);
         let mut under_way = FuturesUnordered::new();
         let mut looked_up = false;
         let mut slow = MIN_WAIT;
         loop {
             while let Some(node) = candidates.pop() {
-                if asked.insert(node) {
+                if contacted.insert(node) {
                     slow = self.slow_after(&node, size);
                     under_way.push(self.from(node, cid, source.of(cid), bytes, urgent));
                     break;
@@ -317,10 +317,10 @@ impl Fetch {
             }
             if under_way.is_empty() {
                 if looked_up {
-                    return Err(FetchError::NoHolder { asked: asked.len() });
+                    return Err(FetchError::NoHolder { asked: contacted.len() });
                 }
                 looked_up = true;
-                candidates = self.look_up(&cid, &source, &asked).await;
+                candidates = self.look_up(&cid, &source, &contacted).await;
                 continue;
             }
             tokio::select! {
@@ -371,8 +371,8 @@ impl Fetch {
         let holds = |node: &NodeId| {
             holders
                 .as_ref()
-                .and_then(|(_, held)| held.as_ref())
-                .is_some_and(|held| held.iter().any(|(holder, _)| holder == node))
+                .and_then(|(_, stored)| stored.as_ref())
+                .is_some_and(|stored| stored.iter().any(|(holder, _)| holder == node))
         };
         let (now, paces) = (clock::now(), self.0.paces.lock());
         let pace = |node: &NodeId| paces.get(node).copied().unwrap_or_default();
@@ -392,11 +392,11 @@ impl Fetch {
     }
 
     /// Nodes that the DHT lists for the blob or its manifest, and the node that made it, even if it is not connected.
-    async fn look_up(&self, cid: &Cid, source: &Source, asked: &BTreeSet<NodeId>) -> Vec<NodeId> {
+    async fn look_up(&self, cid: &Cid, source: &Source, contacted: &BTreeSet<NodeId>) -> Vec<NodeId> {
         let keys = self.0.catalogue.announcer.keys(cid, source.manifest.as_ref()).unwrap_or_default();
         let mut found = self.0.net.named(keys, LOOK_UP).await;
         found.extend(source.maker);
-        found.retain(|node| !asked.contains(node) && *node != self.0.net.me());
+        found.retain(|node| !contacted.contains(node) && *node != self.0.net.me());
         found.into_iter().collect()
     }
 

@@ -51,14 +51,14 @@ impl Forks {
 
     pub(super) async fn tell(&self, node: &NodeId, group: &GroupId, proof: &[u8]) {
         let mut control = self.0.clone();
-        let told = timeout(TIME_LIMIT, async {
+        let sent = timeout(TIME_LIMIT, async {
             let mut stream = control.open_stream(peer_id(node), PROTOCOL).await.ok()?;
             stream.write_all(&[&group.to_bytes(), proof].concat()).await.ok()?;
             stream.close().await.ok()?;
             // The other node ends the stream once it has read the proof.
             stream.read(&mut [0]).await.ok()
         });
-        if !matches!(told.await, Ok(Some(_))) {
+        if !matches!(sent.await, Ok(Some(_))) {
             tracing::debug!(%node, "could not notify a node of the fork in its feed");
         }
     }
@@ -66,8 +66,8 @@ impl Forks {
 
 async fn read(mut stream: Stream) -> Option<(GroupId, Vec<u8>)> {
     let mut bytes = Vec::new();
-    let most = (GROUP + limits::FORK_BYTES) as u64;
-    (&mut stream).take(most).read_to_end(&mut bytes).await.ok()?;
+    let max = (GROUP + limits::FORK_BYTES) as u64;
+    (&mut stream).take(max).read_to_end(&mut bytes).await.ok()?;
     let (group, proof) = bytes.split_at_checked(GROUP)?;
     let told = (Cid::from_bytes(group).ok()?, proof.to_vec());
     let _ = stream.close().await;

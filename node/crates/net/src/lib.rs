@@ -349,9 +349,9 @@ impl Net {
     /// # Errors
     /// See [`AskError`].
     pub async fn ask(&self, node: &NodeId, request: Request) -> Result<Response, AskError> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Command::Ask(peer_id(node), request, reply)).await;
-        answer.await.map_err(|_| AskError::Gone)?
+        response.await.map_err(|_| AskError::Gone)?
     }
 
     /// Fetches a blob from one node and verifies it. `of` is the manifest or capture that it belongs to, `bytes` its

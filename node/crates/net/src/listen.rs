@@ -68,9 +68,9 @@ impl ListenError {
 /// default one is in use.
 pub(super) fn open(swarm: &mut Swarm<Behaviour>, given: Vec<Multiaddr>) -> Result<bool> {
     let (addresses, reserved, port_changes) = if given.is_empty() {
-        let usual = default_addresses(PORT);
-        match reserve(&usual) {
-            Ok(reserved) => (usual, reserved, false),
+        let default = default_addresses(PORT);
+        match reserve(&default) {
+            Ok(reserved) => (default, reserved, false),
             Err(error) => {
                 tracing::info!("using a free port for other nodes: {error}");
                 (default_addresses(0), vec![], true)

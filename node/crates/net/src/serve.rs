@@ -175,7 +175,7 @@ impl Server {
                 news.notify_one();
             }
         };
-        let answer = async {
+        let response = async {
             let mut ahead: Option<Ahead> = None;
             loop {
                 // Urgent requests come first. A blob that was read ahead is then dropped and read again later, because
@@ -212,15 +212,15 @@ impl Server {
             news.notify_one();
             reason
         };
-        tokio::pin!(answer);
+        tokio::pin!(response);
         let reason = tokio::select! {
             reason = heard => {
                 if reason.is_none() {
-                    let _ = answer.await;
+                    let _ = response.await;
                 }
                 reason
             }
-            _ = &mut answer => None,
+            _ = &mut response => None,
         };
         if let Some(reason) = reason {
             self.net.refuse(&node, reason).await;
@@ -266,8 +266,8 @@ impl Server {
         blob: Option<Bytes>,
         hurries: impl Fn() -> bool,
     ) -> io::Result<()> {
-        let answer = Answer { id, bytes: blob.as_ref().map(|blob| blob.len() as u64) };
-        timeout(WRITE_TIMEOUT, codec::write(writer, &answer)).await??;
+        let response = Answer { id, bytes: blob.as_ref().map(|blob| blob.len() as u64) };
+        timeout(WRITE_TIMEOUT, codec::write(writer, &response)).await??;
         let Some(blob) = blob else { return timeout(WRITE_TIMEOUT, writer.flush()).await? };
         let mut rest = &blob[..];
         while !rest.is_empty() {

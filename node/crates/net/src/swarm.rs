@@ -273,8 +273,8 @@ impl SwarmTask {
                 self.on_identified(peer_id, &info);
                 self.check_relay_offer(peer_id, connection_id, &info);
             }
-            BehaviourEvent::Reached(autonat::v1::Event::OutboundProbe(answer)) => {
-                self.on_reachability_result(&answer)
+            BehaviourEvent::Reached(autonat::v1::Event::OutboundProbe(response)) => {
+                self.on_reachability_result(&response)
             }
             BehaviourEvent::Relayed(relay::client::Event::ReservationReqAccepted {
                 relay_peer_id, ..
@@ -428,10 +428,10 @@ impl SwarmTask {
 
     /// Sends an event to the feed sync. Returns false if the channel is full.
     fn tell(&self, news: NetEvent) -> bool {
-        let told = self.news.try_send(news).is_ok();
-        if !told {
+        let sent = self.news.try_send(news).is_ok();
+        if !sent {
             tracing::debug!("dropped a network event; it will be requested again");
         }
-        told
+        sent
     }
 }

@@ -158,22 +158,22 @@ impl FeedSync {
     #[must_use]
     pub fn presence(&self, node: &NodeId) -> Option<Presence> {
         let presences = self.0.presences.lock();
-        let all = presences.iter().filter(|((_, said), _)| said == node).map(|(_, said)| &said.presence);
+        let all = presences.iter().filter(|((_, known), _)| known == node).map(|(_, known)| &known.presence);
         all.max_by_key(|presence| presence.at).cloned()
     }
 
     /// Latest presence of a node in one group.
     #[must_use]
     pub fn presence_in(&self, group: &GroupId, node: &NodeId) -> Option<Presence> {
-        self.0.presences.lock().get(&(*group, *node)).map(|said| said.presence.clone())
+        self.0.presences.lock().get(&(*group, *node)).map(|known| known.presence.clone())
     }
 
     /// Total copies of a node according to its presences in all groups for which `counts` is true.
     #[must_use]
     pub fn holds(&self, node: &NodeId, counts: impl Fn(&GroupId) -> bool) -> Option<Totals> {
         let presences = self.0.presences.lock();
-        let said = presences.iter().filter(|((group, said), _)| said == node && counts(group));
-        said.map(|(_, said)| Totals::of(&said.presence)).reduce(|all, more| all + more)
+        let known = presences.iter().filter(|((group, known), _)| known == node && counts(group));
+        known.map(|(_, known)| Totals::of(&known.presence)).reduce(|all, more| all + more)
     }
 
     /// Runner for background tasks that must continue if their caller is dropped.
@@ -186,7 +186,7 @@ impl FeedSync {
     #[must_use]
     pub fn free(&self) -> u64 {
         let disk = &self.deps().share.space;
-        let free = disk.room().map_or(0, |room| room.free);
+        let free = disk.room().map_or(0, |disk_space| disk_space.free);
         disk.usage().map_or(free, |limit| limit.left().min(free))
     }
 
@@ -301,11 +301,11 @@ impl FeedSync {
     /// Compares with a node that sent different digests. If the last comparison was only a moment ago and the digests
     /// are new, one more comparison follows shortly after. Otherwise its latest entries would have to wait for the next
     /// regular comparison.
-    fn ask_back(&self, node: NodeId, said: blake3::Hash) {
+    fn ask_back(&self, node: NodeId, digest: blake3::Hash) {
         let due = self.note_asked(&node);
         let mut asked = self.asked();
         let last = asked.entry(node).or_default();
-        let news = last.said.replace(said) != Some(said);
+        let news = last.said.replace(digest) != Some(digest);
         if !due && (!news || std::mem::replace(&mut last.again, true)) {
             return;
         }

@@ -23,8 +23,8 @@ use crate::{browsers, reports::report_view, tokens::token_views};
 
 /// `GET /account`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    Ok(Html(horahora_web::account(&account_view(&state, &person, &headers)?)).into_response())
+    let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
+    Ok(Html(horahora_web::account(&account_view(&state, &user, &headers)?)).into_response())
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -49,25 +49,24 @@ pub(crate) async fn change(
     headers: HeaderMap,
     Form(change): Form<AccountForm>,
 ) -> Result<Response, ApiError> {
-    let person = state.auth.me(&headers)?;
+    let user = state.auth.me(&headers)?;
     let from = client::client(from.ip(), &headers).to_string();
-    let (said, cookie) = match change.what.as_str() {
+    let (message, cookie) = match change.what.as_str() {
         "end" => (
             state
                 .accounts
                 .sessions
-                .end_by_id(&person.id, &change.session)
+                .end_by_id(&user.id, &change.session)
                 .await
                 .map(|()| tr("account-ended").to_string())
                 .map_err(ApiError::from),
             None,
         ),
-        "password" => match state.accounts.change_password(&person.id, &change.old, &change.new, &from).await
-        {
+        "password" => match state.accounts.change_password(&user.id, &change.old, &change.new, &from).await {
             // The current session gets a new secret.
             Ok(()) => (
                 Ok(tr("account-changed").to_string()),
-                Some(state.logins.restart_session(&person, &headers).await?),
+                Some(state.logins.restart_session(&user, &headers).await?),
             ),
             Err(error) => (Err(error.into()), None),
         },
@@ -75,10 +74,10 @@ pub(crate) async fn change(
             // A stolen token must not be able to log in more apps.
             let me = state.auth.in_person(&headers)?.id;
             let connected = quick.allow(&change.code, &me);
-            let said = connected.map(|app| tr("account-connected").with("app", app).to_string());
-            (said.ok_or_else(quick_connect::expired), None)
+            let message = connected.map(|app| tr("account-connected").with("app", app).to_string());
+            (message.ok_or_else(quick_connect::expired), None)
         }
-        "remove" => match state.logins.remove(&person, &change.password, &from).await {
+        "remove" => match state.logins.remove(&user, &change.password, &from).await {
             Ok(()) => {
                 let cookie = session_cookie("", &headers);
                 return Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response());
@@ -87,8 +86,8 @@ pub(crate) async fn change(
         },
         _ => return Err(ApiError::bad("bad-change", "`do` must be end, password, connect or remove.")),
     };
-    let mut view = account_view(&state, &person, &headers)?;
-    let status = match said {
+    let mut view = account_view(&state, &user, &headers)?;
+    let status = match message {
         Ok(done) => {
             view.done = Some(done.to_owned());
             StatusCode::OK
@@ -112,17 +111,17 @@ pub(super) fn to_sign_up() -> Response {
 
 pub(super) fn account_view(
     state: &AppState,
-    person: &UserRow,
+    user: &UserRow,
     headers: &HeaderMap,
 ) -> Result<AccountPage, ApiError> {
     let here = auth::cookie(headers, auth::COOKIE).map(horahora_accounts::Sessions::id_of);
-    let sessions = state.accounts.sessions.list(&person.id)?.into_iter().map(|view| SessionRow {
+    let sessions = state.accounts.sessions.list(&user.id)?.into_iter().map(|view| SessionRow {
         here: Some(&view.id) == here.as_ref(),
         id: view.id,
         agent: browsers::words(&view.row.agent),
         seen: ago(view.row.seen.0),
     });
-    let may = match person.rank {
+    let may = match user.rank {
         Rank::Viewer => "may-viewer",
         Rank::Trusted => "may-trusted",
         Rank::Moderator => "may-moderator",
@@ -130,18 +129,18 @@ pub(super) fn account_view(
     };
     Ok(AccountPage {
         frame: page_frame(state, headers),
-        name: person.name.clone(),
-        rank: format::capital(&format::rank(person.rank.name())),
+        name: user.name.clone(),
+        rank: format::capital(&format::rank(user.rank.name())),
         may: tr(may).into(),
-        since: date(person.since.0),
-        id: person.id.to_string(),
+        since: date(user.since.0),
+        id: user.id.to_string(),
         sessions: sessions.collect(),
         address: client::base(headers),
-        tokens: token_views(state, person)?,
+        tokens: token_views(state, user)?,
         token: None,
         reports: state
             .reports
-            .of_user(person)?
+            .of_user(user)?
             .iter()
             .map(|(id, row)| report_view(state, id, row))
             .collect::<Result<_, _>>()?,

@@ -100,10 +100,10 @@ async fn take(state: &AppState, ask: &ArchiveForm) -> Result<(), ApiError> {
     let group = state.memberships.destination(&ask.group)?;
     let options = ask.wish.options()?;
     // Someone may request a known link again without opening the options. Its current options then stay.
-    let wish = |known| {
+    let change_options = |known| {
         Ok::<_, ApiError>(if options == apply::requests::default_options() { known } else { options.clone() })
     };
-    state.archiving.request_pasted(&ask.url, group, wish).await?;
+    state.archiving.request_pasted(&ask.url, group, change_options).await?;
     Ok(())
 }
 

@@ -11,13 +11,16 @@ use serde_json::json;
 use crate::PageResult;
 
 /// `GET /assets/{name}`: browsers can cache it for ever, because the address contains a hash of the content.
-pub(crate) async fn asset(Path(name): Path<String>, asked: HeaderMap) -> PageResult {
+pub(crate) async fn asset(Path(name): Path<String>, request_headers: HeaderMap) -> PageResult {
     let found = horahora_web::asset(&name)
         .ok_or_else(|| ApiError::not_found("unknown-asset", "This file does not exist."))?;
     let forever = HeaderValue::from_static("public, max-age=31536000, immutable");
     let tag = format!("\"{}\"", found.hash);
     let headers = [(header::CONTENT_TYPE, found.content_type.to_owned()), (header::ETAG, tag)];
-    let takes = asked.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let takes = request_headers
+        .get(header::ACCEPT_ENCODING)
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or_default();
     let kept =
         [(header::CACHE_CONTROL, forever), (header::VARY, HeaderValue::from_static("accept-encoding"))];
     if takes.split(',').any(|way| way.split(';').next().unwrap_or_default().trim() == "gzip") {

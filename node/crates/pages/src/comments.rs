@@ -66,7 +66,7 @@ pub(crate) async fn form(
                 Some(form.reply_to.as_str()).filter(|to| !to.is_empty()).map(post_id).transpose()?;
             let text = form.text.replace("\r\n", "\n");
             match state.comments.post(&headers, &video, PostContent::Comment { text, reply_to }).await {
-                Ok(said) => (Ok(()), format!("#c-{said}")),
+                Ok(post) => (Ok(()), format!("#c-{post}")),
                 Err(error) => (Err(error), String::new()),
             }
         }
@@ -91,7 +91,7 @@ pub(crate) async fn form(
 /// Comments, votes and views of a video.
 pub(super) fn talk(state: &AppState, video: &VideoRow, headers: &HeaderMap) -> Result<Talk, ApiError> {
     let who = state.auth.who(headers);
-    let me = who.person.as_ref().map(|person| person.id);
+    let me = who.person.as_ref().map(|user| user.id);
     let (tally, rows) =
         (state.visible_comments.tally(video)?, state.visible_comments.comments(Viewer(who.rank), video)?);
     let off = state.visible_comments.disabled_features(video)?;

@@ -30,13 +30,13 @@ pub(crate) async fn form(
     let row = state.videos.get(&id)?;
     let all =
         |name: &'static str| fields.iter().filter(move |(known, value)| known == name && !value.is_empty());
-    let asked = Deletion {
+    let deletion = Deletion {
         reason: all("reason").map(|(_, reason)| reason.as_str()).collect(),
         last: all("last").next().is_some(),
         versions: all("version").map(|(_, version)| version.clone()).collect(),
         wanted: all("wanted").next().is_some(),
     };
-    let (_, done) = state.cleaner.delete_video(&row, &headers, &asked).await?;
+    let (_, done) = state.cleaner.delete_video(&row, &headers, &deletion).await?;
     Ok((axum::Extension(done), Redirect::to(&watch_path(&row))).into_response())
 }
 

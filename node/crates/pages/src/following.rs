@@ -35,11 +35,11 @@ pub(crate) async fn page(
     CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
+    let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let mut searches = Vec::new();
-    for (search, since) in state.accounts.lists.followed(&person.id)? {
-        let asked = SearchQuery::read(Some(&search))?;
-        let request = match asked.creator() {
+    for (search, since) in state.accounts.lists.followed(&user.id)? {
+        let query = SearchQuery::read(Some(&search))?;
+        let request = match query.creator() {
             Some((site, id)) => state.creators.uploads_request(viewer, site, id)?.1,
             None => None,
         };
@@ -47,9 +47,9 @@ pub(crate) async fn page(
         searches.push(FollowedSearch {
             archived: request.as_ref().map(|request| checks_text(request).unwrap_or_default()),
             request: request.map(|request| format!("/archive/{}", request.id)),
-            label: words(&state, &asked)?,
-            href: asked.href(),
-            feed: asked.feed_href(),
+            label: words(&state, &query)?,
+            href: query.href(),
+            feed: query.feed_href(),
             since: ago(since.0),
             search,
         });
@@ -58,7 +58,7 @@ pub(crate) async fn page(
         frame: page_frame(&state, &headers),
         videos: state
             .following
-            .new_videos(&person.id, viewer)
+            .new_videos(&user.id, viewer)
             .await?
             .iter()
             .map(|video| card(&state, video))
@@ -102,19 +102,19 @@ pub(crate) async fn change(
             let message = "Only users with the role trusted or higher can archive new uploads.";
             return Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message));
         }
-        let asked = SearchQuery::read(Some(&change.search))?;
-        let Some((site, id)) = asked.creator() else {
+        let query = SearchQuery::read(Some(&change.search))?;
+        let Some((site, id)) = query.creator() else {
             return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
         };
         state.creators.archive_uploads(viewer, site, id, existing).await?;
     }
-    let asked = state.following.set_followed(&headers, &change.search, follows)?;
+    let query = state.following.set_followed(&headers, &change.search, follows)?;
     let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
     let video = video.and_then(|id| state.videos.get(id.as_str()).ok());
-    let to = match (change.at.as_str(), asked.creator(), video) {
+    let to = match (change.at.as_str(), query.creator(), video) {
         (_, _, Some(video)) => watch_path(&video),
         ("creator", Some((site, id)), _) => creators::path(site, id),
-        ("search", ..) => asked.href(),
+        ("search", ..) => query.href(),
         _ => "/following".to_owned(),
     };
     Ok(Redirect::to(&to).into_response())
@@ -125,17 +125,17 @@ pub(crate) async fn change(
 pub(super) fn follow_button(
     state: &AppState,
     headers: &HeaderMap,
-    asked: &SearchQuery,
+    query: &SearchQuery,
     at: &str,
 ) -> Result<Option<Follow>, ApiError> {
-    let Some(search) = asked.clone().whole().followable() else { return Ok(None) };
-    let Some(person) = state.auth.who(headers).person else {
+    let Some(search) = query.clone().whole().followable() else { return Ok(None) };
+    let Some(user) = state.auth.who(headers).person else {
         let archive = Some(ArchiveNew { needs_account: true, ..ArchiveNew::default() });
         let button = Follow { on: false, search, at: at.to_owned(), archive };
         return Ok(Some(button).filter(|_| at != "search"));
     };
-    let on = state.accounts.lists.follows(&person.id, &search)?;
-    let archive = match asked.creator().filter(|_| at != "search") {
+    let on = state.accounts.lists.follows(&user.id, &search)?;
+    let archive = match query.creator().filter(|_| at != "search") {
         Some((site, id)) => Some(archive_new(state, state.auth.viewer(headers), site, id)?),
         None => None,
     };
@@ -149,8 +149,8 @@ pub(super) fn follow_video(
     video: &VideoRow,
 ) -> Result<Option<Follow>, ApiError> {
     let Some(id) = &video.creator_id else { return Ok(None) };
-    let asked = SearchQuery::of_creator(video.id.site(), id);
-    follow_button(state, headers, &asked, &format!("watch/{}", video.id))
+    let query = SearchQuery::of_creator(video.id.site(), id);
+    follow_button(state, headers, &query, &format!("watch/{}", video.id))
 }
 
 /// The part of the follow form that archives the new uploads of a creator.
@@ -185,9 +185,9 @@ fn archive_new(state: &AppState, viewer: Viewer, site: &str, id: &str) -> Result
 /// Names of users who can request videos, those with the highest role first.
 fn who_can_request(state: &AppState) -> Result<String, ApiError> {
     let mut people = state.accounts.all()?;
-    people.retain(|person| person.allowed() >= Some(Rank::Trusted));
+    people.retain(|user| user.allowed() >= Some(Rank::Trusted));
     people.sort_by(|a, b| b.rank.cmp(&a.rank).then_with(|| a.name.cmp(&b.name)));
-    let names: Vec<_> = people.into_iter().take(NAMED).map(|person| person.name).collect();
+    let names: Vec<_> = people.into_iter().take(NAMED).map(|user| user.name).collect();
     Ok(names.join(", "))
 }
 

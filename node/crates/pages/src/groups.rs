@@ -106,17 +106,13 @@ pub(crate) struct JoinForm {
 }
 
 /// `POST /groups/join`
-pub(crate) async fn join(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(asked): Form<JoinForm>,
-) -> PageResult {
-    let joining = match asked.preview {
-        Some(_) => match preview(&state, &headers, &asked.ticket).await {
+pub(crate) async fn join(State(state): Shared, headers: HeaderMap, Form(form): Form<JoinForm>) -> PageResult {
+    let joining = match form.preview {
+        Some(_) => match preview(&state, &headers, &form.ticket).await {
             Ok(page) => return Ok(page.into_response()),
             Err(error) => Err(error),
         },
-        None => join_group(&state.sync, &asked.ticket).await.map_err(ApiError::from),
+        None => join_group(&state.sync, &form.ticket).await.map_err(ApiError::from),
     };
     let error = match joining {
         Ok(Joining::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
@@ -124,7 +120,7 @@ pub(crate) async fn join(
         Ok(Joining::Refused(why)) => ApiError::new(StatusCode::CONFLICT, "ticket-refused", why),
         Err(error) => error,
     };
-    let (join_ticket, join_error) = (asked.ticket, Some(error.said()));
+    let (join_ticket, join_error) = (form.ticket, Some(error.said()));
     let forms = GroupForms { join_ticket, join_error, ..GroupForms::default() };
     answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
 }
@@ -136,9 +132,9 @@ pub(crate) struct ForgetJoinForm {
 }
 
 /// `POST /groups/joins/forget`
-pub(crate) async fn forget_join(State(state): Shared, Form(asked): Form<ForgetJoinForm>) -> PageResult {
+pub(crate) async fn forget_join(State(state): Shared, Form(form): Form<ForgetJoinForm>) -> PageResult {
     let unknown = || ApiError::not_found("unknown-ticket", "This ticket is not in the list any more.");
-    let id: Cid = asked.join.parse().map_err(|_| unknown())?;
+    let id: Cid = form.join.parse().map_err(|_| unknown())?;
     membership::forget_join(&state.feeds, &id).await?;
     Ok(changed(&state, "/nodes"))
 }
@@ -159,16 +155,16 @@ pub(crate) struct InviteForm {
 pub(crate) async fn invite(
     State(state): Shared,
     headers: HeaderMap,
-    Form(asked): Form<InviteForm>,
+    Form(form): Form<InviteForm>,
 ) -> PageResult {
-    let forms = GroupForms { invite_group: asked.group.clone(), ..GroupForms::default() };
-    let ticket = ticket_view(&state, &asked);
-    let brings = ticket.is_ok() && asked.videos.is_some();
-    let forms = if brings { add_videos(&state, &asked.group, forms).await? } else { forms };
+    let forms = GroupForms { invite_group: form.group.clone(), ..GroupForms::default() };
+    let ticket = ticket_view(&state, &form);
+    let brings = ticket.is_ok() && form.videos.is_some();
+    let forms = if brings { add_videos(&state, &form.group, forms).await? } else { forms };
     match ticket {
         Ok(ticket) => {
-            let said = FormOutcome { forms, ticket: Some(ticket), ..FormOutcome::default() };
-            answer(&state, &headers, StatusCode::OK, said).await
+            let outcome = FormOutcome { forms, ticket: Some(ticket), ..FormOutcome::default() };
+            answer(&state, &headers, StatusCode::OK, outcome).await
         }
         Err(error) => {
             let forms = GroupForms { invite_error: Some(error.said()), ..forms };
@@ -189,12 +185,12 @@ pub(crate) async fn role(
     State(state): Shared,
     Path(group): Path<String>,
     headers: HeaderMap,
-    Form(asked): Form<MemberForm>,
+    Form(form): Form<MemberForm>,
 ) -> PageResult {
     let role =
-        asked.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
+        form.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
     let done = match role {
-        Ok(role) => state.memberships.set_role(&group, &asked.node, role).await,
+        Ok(role) => state.memberships.set_role(&group, &form.node, role).await,
         Err(error) => Err(error),
     };
     respond(&state, &headers, &group, done).await
@@ -257,9 +253,9 @@ pub(crate) async fn policy(
     State(state): Shared,
     Path(group): Path<String>,
     headers: HeaderMap,
-    Form(asked): Form<PolicyForm>,
+    Form(form): Form<PolicyForm>,
 ) -> PageResult {
-    let done = state.memberships.set_policy(&group, asked.members_invite == "yes").await;
+    let done = state.memberships.set_policy(&group, form.members_invite == "yes").await;
     respond(&state, &headers, &group, done).await
 }
 
@@ -269,8 +265,13 @@ fn changed(state: &AppState, to: &str) -> Response {
     Redirect::to(to).into_response()
 }
 
-async fn answer(state: &AppState, headers: &HeaderMap, status: StatusCode, said: FormOutcome) -> PageResult {
-    let page = nodes_page(state, headers, said).await?;
+async fn answer(
+    state: &AppState,
+    headers: &HeaderMap,
+    status: StatusCode,
+    outcome: FormOutcome,
+) -> PageResult {
+    let page = nodes_page(state, headers, outcome).await?;
     Ok((status, Html(horahora_web::nodes(&page))).into_response())
 }
 
@@ -279,10 +280,10 @@ async fn add_videos(state: &AppState, group: &str, forms: GroupForms) -> Result<
     let view = state.memberships.group(group)?;
     Ok(match state.memberships.add_own_videos(&view, false).await {
         Ok(Added { videos, requests, left_out }) => {
-            let said = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
+            let message = tr(if videos == 0 { "group-brought-none" } else { "group-brought" });
             let sentences = [
                 (videos > 0 || left_out == 0)
-                    .then(|| said.with("videos", tr("videos").with("n", videos)).with("name", &view.name)),
+                    .then(|| message.with("videos", tr("videos").with("n", videos)).with("name", &view.name)),
                 (requests > 0).then(|| tr("group-brought-requests").with("n", requests)),
                 (left_out > 0).then(|| tr("group-brought-left-out").with("n", left_out)),
             ];
@@ -311,15 +312,14 @@ pub(super) async fn respond(
     }
 }
 
-fn ticket_view(state: &AppState, asked: &InviteForm) -> Result<TicketView, ApiError> {
-    let view = state.memberships.group(&asked.group)?;
-    let days: u32 = asked.days.parse().unwrap_or(0);
-    let uses = asked.uses.trim().parse().ok().filter(|uses: &u32| *uses > 0);
+fn ticket_view(state: &AppState, form: &InviteForm) -> Result<TicketView, ApiError> {
+    let view = state.memberships.group(&form.group)?;
+    let days: u32 = form.days.parse().unwrap_or(0);
+    let uses = form.uses.trim().parse().ok().filter(|uses: &u32| *uses > 0);
     let uses =
         uses.ok_or_else(|| ApiError::bad("bad-invitation", "A ticket must admit at least one node."))?;
-    let (text, expires) =
-        state.memberships.ticket(&view.id, asked.role, u64::from(days) * 24 * 3600, uses)?;
-    let who = match asked.role.name() {
+    let (text, expires) = state.memberships.ticket(&view.id, form.role, u64::from(days) * 24 * 3600, uses)?;
+    let who = match form.role.name() {
         "admin" => tr("ticket-admins"),
         "follower" => tr("ticket-followers"),
         _ => tr("ticket-members"),

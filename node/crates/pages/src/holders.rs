@@ -53,9 +53,11 @@ pub(super) async fn holder_rows(
 
 /// Result of the latest storage check of a node.
 fn proved(state: &AppState, node: &NodeId) -> Option<String> {
-    let said = state.catalogue.reputation(node);
-    let failing = said.failing.map(|since| tr("holds-unproved").with("date", date(since.0)));
-    failing.or_else(|| said.proven.map(|at| tr("holds-proved").with("date", date(at.0)))).map(Into::into)
+    let reputation = state.catalogue.reputation(node);
+    let failing = reputation.failing.map(|since| tr("holds-unproved").with("date", date(since.0)));
+    failing
+        .or_else(|| reputation.proven.map(|at| tr("holds-proved").with("date", date(at.0))))
+        .map(Into::into)
 }
 
 /// Why this node does or does not store a copy, if a group requires copies. For deleted copies the page has its own text.
@@ -79,30 +81,30 @@ pub(super) fn keep(
     let Some(cid) = row.manifest else { return Ok(None) };
     let made_here =
         state.catalogue.captures.manifest(&cid)?.is_none_or(|made| made.by == state.key.node_id());
-    let held = state.catalogue.holdings.get(&cid)?;
-    let total = if held.of_bytes > 0 {
-        held.of_bytes
+    let stored = state.catalogue.holdings.get(&cid)?;
+    let total = if stored.of_bytes > 0 {
+        stored.of_bytes
     } else {
         manifest.map_or(0, |manifest| manifest.blobs().iter().map(|blob| blob.bytes).sum())
     };
-    let of = |key| tr(key).with("size", size(held.bytes)).with("all", size(total)).to_string();
+    let of = |key| tr(key).with("size", size(stored.bytes)).with("all", size(total)).to_string();
     if made_here && state.videos.deleted(&row.id)?.is_none() {
         return Ok(None);
     }
     let Some(job) = state.jobs.kept(&row.id)? else {
-        let detail = match held.bytes {
-            _ if held.is_whole() => tr("keep-all-here").into(),
+        let detail = match stored.bytes {
+            _ if stored.is_whole() => tr("keep-all-here").into(),
             0 if total == 0 => tr("keep-fetches").into(),
             0 => tr("keep-to-fetch").with("size", size(total)).into(),
             _ => of("keep-some-here"),
         };
         return Ok(Some(Keep::Offered { detail }));
     };
-    if job.state == JobState::Done && held.is_whole() {
-        return Ok(Some(Keep::Kept { detail: size(held.bytes) }));
+    if job.state == JobState::Done && stored.is_whole() {
+        return Ok(Some(Keep::Kept { detail: size(stored.bytes) }));
     }
     let now = state.events.of(&job.key.text());
-    let progress = now.as_ref().map_or(held.bytes as f64 / total.max(1) as f64, |now| now.fraction);
+    let progress = now.as_ref().map_or(stored.bytes as f64 / total.max(1) as f64, |now| now.fraction);
     let detail = now.map(|now| step_text(&now.step)).or_else(|| reason_text(job.code, job.reason.as_ref()));
     let detail = detail.unwrap_or_else(|| of("keep-progress"));
     Ok(Some(Keep::Keeping { progress, detail, state: StateView::of(job.state.name()) }))

@@ -35,9 +35,9 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
     let claimed = claimed.filter(|_| job.state != JobState::Running);
     let now = state.events.of(&job.key.text());
     let tools_missing = state.tools.now().is_none() && !matches!(job.key, JobKey::Keep { .. });
-    let said = claimed.and_then(|view| state.job_status.explain(view));
+    let message = claimed.and_then(|view| state.job_status.explain(view));
     let doing = match (&now, &reason_text(job.code, job.reason.as_ref())) {
-        _ if elsewhere => said.unwrap_or_default(),
+        _ if elsewhere => message.unwrap_or_default(),
         _ if tools_missing => tr("job-waits-tools").into(),
         (Some(now), _) => tr("job-now").with("name", &state.name).with("doing", step_text(&now.step)).into(),
         (None, Some(reason)) if matches!(job.code, Some(Code::Paused | Code::Approval)) => reason.clone(),
@@ -45,7 +45,7 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
             tr("job-again").with("reason", reason).with("when", until(job.not_before.0)).into()
         }
         (None, None) => {
-            state.job_status.why_paused(job).or(said).unwrap_or_else(|| tr("job-waits-worker").into())
+            state.job_status.why_paused(job).or(message).unwrap_or_else(|| tr("job-waits-worker").into())
         }
     };
     let site = job

@@ -50,10 +50,10 @@ struct OwnState {
 
 /// Sets the account for the cards of a page.
 pub async fn for_viewer(State(state): Shared, request: Request, next: Next) -> Response {
-    let own = state.auth.who(request.headers()).person.map(|person| {
-        let is_paused = state.accounts.lists.is_paused(&person.id).unwrap_or_default();
+    let own = state.auth.who(request.headers()).person.map(|user| {
+        let is_paused = state.accounts.lists.is_paused(&user.id).unwrap_or_default();
         let kept = if is_paused { Kept::Tab } else { Kept::Account };
-        OwnState { accounts: state.accounts.clone(), person: person.id, kept }
+        OwnState { accounts: state.accounts.clone(), person: user.id, kept }
     });
     VIEWER.scope(own, next.run(request)).await
 }
@@ -81,8 +81,8 @@ pub(crate) async fn page(
     Query(view): Query<ShelfQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    let page = library_page(&state, &person, viewer, &view, &headers)?;
+    let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
+    let page = library_page(&state, &user, viewer, &view, &headers)?;
     Ok(Html(horahora_web::library(&page)).into_response())
 }
 
@@ -123,10 +123,10 @@ pub(crate) async fn change(
 ) -> Result<Response, ApiError> {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with("multipart/") {
-        let person = state.auth.me(&headers)?;
-        let said = Some(import::import(&state, person.id, request).await?);
+        let user = state.auth.me(&headers)?;
+        let text = Some(import::import(&state, user.id, request).await?);
         let view = ShelfQuery { of: "history".to_owned(), from: 0 };
-        let page = LibraryPage { message: said, ..library_page(&state, &person, viewer, &view, &headers)? };
+        let page = LibraryPage { message: text, ..library_page(&state, &user, viewer, &view, &headers)? };
         return Ok(Html(horahora_web::library(&page)).into_response());
     }
     match Form::from_request(request, &state).await {
@@ -137,19 +137,19 @@ pub(crate) async fn change(
 
 fn library_page(
     state: &AppState,
-    person: &UserRow,
+    user: &UserRow,
     viewer: Viewer,
     view: &ShelfQuery,
     headers: &HeaderMap,
 ) -> Result<LibraryPage, ApiError> {
     let (list, all) = match view.of.as_str() {
-        "history" => (OwnVideos::Watched, state.accounts.lists.videos(&person.id, PersonalList::History)?),
-        "later" => (OwnVideos::Later, state.accounts.lists.videos(&person.id, PersonalList::Later)?),
+        "history" => (OwnVideos::Watched, state.accounts.lists.videos(&user.id, PersonalList::History)?),
+        "later" => (OwnVideos::Later, state.accounts.lists.videos(&user.id, PersonalList::Later)?),
         "unfinished" => {
-            let rows = state.accounts.positions.unfinished(&person.id)?;
+            let rows = state.accounts.positions.unfinished(&user.id)?;
             (OwnVideos::Unfinished, rows.into_iter().map(|(video, row)| (video, row.at)).collect())
         }
-        _ => (OwnVideos::Favourites, state.accounts.lists.videos(&person.id, PersonalList::Favourites)?),
+        _ => (OwnVideos::Favourites, state.accounts.lists.videos(&user.id, PersonalList::Favourites)?),
     };
     let (total, rows) = state.videos.page_of(viewer, all, view.from)?;
     let page_at = |from: usize| {
@@ -164,7 +164,7 @@ fn library_page(
     Ok(LibraryPage {
         frame: page_frame(state, headers),
         list,
-        paused: state.accounts.lists.is_paused(&person.id)?,
+        paused: state.accounts.lists.is_paused(&user.id)?,
         total,
         message: None,
         newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
@@ -179,9 +179,9 @@ pub(super) fn unfinished(
     headers: &HeaderMap,
     viewer: Viewer,
 ) -> Result<Vec<Card>, ApiError> {
-    let Some(person) = state.auth.who(headers).person else { return Ok(Vec::new()) };
+    let Some(user) = state.auth.who(headers).person else { return Ok(Vec::new()) };
     let mut cards = Vec::new();
-    for (video, _) in state.accounts.positions.unfinished(&person.id)? {
+    for (video, _) in state.accounts.positions.unfinished(&user.id)? {
         if cards.len() == CONTINUED {
             break;
         }

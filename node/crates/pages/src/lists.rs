@@ -39,8 +39,8 @@ pub(crate) struct ListForm {
 
 /// `GET /lists`
 pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let Some(person) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    let rows = state.accounts.playlists.owned_by(&person.id)?;
+    let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
+    let rows = state.accounts.playlists.owned_by(&user.id)?;
     let page = ListsPage {
         frame: page_frame(&state, &headers),
         rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
@@ -146,8 +146,8 @@ pub(crate) async fn change(
 }
 
 /// The videos that a user wants to watch later, as a list.
-fn later(state: &AppState, person: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
-    let Some(owner) = person.map(|id| state.accounts.get(id)).transpose()?.flatten() else {
+fn later(state: &AppState, user: Option<&NodeId>) -> Result<Option<ListRow>, ApiError> {
+    let Some(owner) = user.map(|id| state.accounts.get(id)).transpose()?.flatten() else {
         return Ok(None);
     };
     let videos = state.accounts.lists.videos(&owner.id, PersonalList::Later)?;

@@ -17,11 +17,11 @@ use horahora_web::{LogPage, LogRow, logs};
 /// `GET /settings/log`
 pub(crate) async fn page(
     State(state): Shared,
-    Query(asked): Query<LogQuery>,
+    Query(query): Query<LogQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let wanted = asked.wanted()?;
-    Ok(Html(logs(&log_page(&state, &headers, &asked, &wanted))).into_response())
+    let wanted = query.wanted()?;
+    Ok(Html(logs(&log_page(&state, &headers, &query, &wanted))).into_response())
 }
 
 fn log_page(state: &AppState, headers: &HeaderMap, asked: &LogQuery, wanted: &Wanted) -> LogPage {

@@ -78,10 +78,10 @@ pub(crate) async fn form(
 pub(crate) async fn page(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
-    Query(asked): Query<MeasuresQuery>,
+    Query(query): Query<MeasuresQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let page = measures_page(&state, viewer, &headers, &asked)?;
+    let page = measures_page(&state, viewer, &headers, &query)?;
     Ok(Html(measures(&page)).into_response())
 }
 
@@ -141,18 +141,18 @@ pub(crate) async fn change(
 }
 
 /// Why a video is hidden, for the notice that moderators see.
-pub(super) fn hidden(state: &AppState, standing: &EffectiveMeasure) -> Hidden {
-    let lists = || tr("measure-lists").with("names", state.videos.deciding_nodes(standing)).to_string();
-    let by = standing.by.as_deref().map_or_else(lists, actor);
-    let taken_down = standing.action == Action::TakeDown;
-    Hidden { by, reason: standing.reason.clone(), taken_down }
+pub(super) fn hidden(state: &AppState, measure: &EffectiveMeasure) -> Hidden {
+    let lists = || tr("measure-lists").with("names", state.videos.deciding_nodes(measure)).to_string();
+    let by = measure.by.as_deref().map_or_else(lists, actor);
+    let taken_down = measure.action == Action::TakeDown;
+    Hidden { by, reason: measure.reason.clone(), taken_down }
 }
 
 fn measures_page(
     state: &AppState,
     viewer: Viewer,
     headers: &HeaderMap,
-    asked: &MeasuresQuery,
+    query: &MeasuresQuery,
 ) -> Result<MeasuresPage, ApiError> {
     let me = state.key.node_id();
     let row = |list: &horahora_app::moderation::List| ModerationList {
@@ -162,7 +162,7 @@ fn measures_page(
         weight: list.weight,
         measures: list.words,
     };
-    let of = if asked.of.is_empty() { None } else { Some(node_of(&asked.of)?) };
+    let of = if query.of.is_empty() { None } else { Some(node_of(&query.of)?) };
     let shown = match &of {
         Some(node) => state.measures.words(node, SHOWN)?.iter().map(|row| word_view(state, row)).collect(),
         None => state.catalogue.measures().all().iter().map(|row| standing_view(state, row)).collect(),
@@ -175,8 +175,8 @@ fn measures_page(
         lists: state.measures.lists()?.iter().map(row).collect(),
         shown,
         form: MeasureForm {
-            kind: if asked.kind.is_empty() { "video".to_owned() } else { asked.kind.clone() },
-            id: asked.id.clone(),
+            kind: if query.kind.is_empty() { "video".to_owned() } else { query.kind.clone() },
+            id: query.id.clone(),
             action: "hide".to_owned(),
             reason: String::new(),
             announce: true,
@@ -186,16 +186,16 @@ fn measures_page(
     })
 }
 
-fn standing_view(state: &AppState, standing: &EffectiveMeasure) -> MeasureView {
-    let mine = standing.nodes == [state.key.node_id()];
-    let by = standing.by.as_deref().map_or_else(|| state.videos.deciding_nodes(standing), actor);
-    let said = tr(match (mine, standing.told) {
+fn standing_view(state: &AppState, measure: &EffectiveMeasure) -> MeasureView {
+    let mine = measure.nodes == [state.key.node_id()];
+    let by = measure.by.as_deref().map_or_else(|| state.videos.deciding_nodes(measure), actor);
+    let message = tr(match (mine, measure.told) {
         (true, true) => "measure-told",
         (true, false) => "measure-alone",
         (false, _) => "audit-by",
     });
-    let said = said.with("by", by).with("when", ago(standing.at.0)).to_string();
-    measure_view(state, &standing.target, standing.action, &standing.reason, said)
+    let message = message.with("by", by).with("when", ago(measure.at.0)).to_string();
+    measure_view(state, &measure.target, measure.action, &measure.reason, message)
 }
 
 fn word_view(state: &AppState, row: &MeasureRow) -> MeasureView {
@@ -209,7 +209,7 @@ fn measure_view(
     target: &Target,
     action: Action,
     reason: &str,
-    said: String,
+    message: String,
 ) -> MeasureView {
     let (kind, id) = spelled(target);
     let href = match target {
@@ -224,7 +224,7 @@ fn measure_view(
         href,
         action: action.name().to_owned(),
         reason: reason.to_owned(),
-        summary: said,
+        summary: message,
         stands: true,
     }
 }

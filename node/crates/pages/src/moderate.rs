@@ -35,10 +35,10 @@ use crate::{creator_path, groups::extra_copies, outlook::outlook_words, reports:
 pub(crate) async fn page(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
-    Query(asked): Query<ApprovalsQuery>,
+    Query(query): Query<ApprovalsQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let page = moderate_page(&state, viewer, &headers, &asked, None)?;
+    let page = moderate_page(&state, viewer, &headers, &query, None)?;
     Ok(Html(horahora_web::moderate(&page)).into_response())
 }
 
@@ -63,10 +63,10 @@ pub(crate) async fn change(
         "rules" => keep_rules(&state, &group, &fields).await,
         // The estimate changes nothing.
         "outlook" => {
-            let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = moderate_page(&state, viewer, &headers, &asked, None)?;
+            let query = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
+            let mut page = moderate_page(&state, viewer, &headers, &query, None)?;
             page.rules = typed(&first, page.rules);
-            let view = state.memberships.group_or_own(&asked.group)?;
+            let view = state.memberships.group_or_own(&query.group)?;
             page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
                 Ok(copies) => outlook_words(&state, &view, copies).await?,
                 Err(error) => vec![error.said()],
@@ -82,8 +82,8 @@ pub(crate) async fn change(
         }
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let asked = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = moderate_page(&state, viewer, &headers, &asked, Some(error.said()))?;
+            let query = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
+            let mut page = moderate_page(&state, viewer, &headers, &query, Some(error.said()))?;
             if first("do") == "rules" {
                 page.rules = typed(&first, page.rules);
             }
@@ -122,7 +122,7 @@ async fn judge_form(
         |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect();
     let creators: Vec<String> = all("creator");
     let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
-    let said = Judgement {
+    let judgement = Judgement {
         group: group.to_owned(),
         ruling: word.to_owned(),
         videos: all("video"),
@@ -133,11 +133,11 @@ async fn judge_form(
         reason,
         step: all("step").into_iter().next().unwrap_or_default(),
     };
-    if said.videos.is_empty() && said.creators.is_empty() && said.tags.is_empty() {
+    if judgement.videos.is_empty() && judgement.creators.is_empty() && judgement.tags.is_empty() {
         return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
     }
     let view = state.memberships.group_or_own(group)?;
-    state.approvals.judge(&view.id, said).await.map(|(_, done)| done)
+    state.approvals.judge(&view.id, judgement).await.map(|(_, done)| done)
 }
 
 async fn keep_rules(
@@ -190,7 +190,7 @@ fn moderate_page(
     state: &Arc<AppState>,
     viewer: Viewer,
     headers: &HeaderMap,
-    asked: &ApprovalsQuery,
+    query: &ApprovalsQuery,
     error: Option<String>,
 ) -> Result<ModeratePage, ApiError> {
     // The page opens with the group that other pages preselect.
@@ -199,14 +199,14 @@ fn moderate_page(
     groups.retain(|view| state.groups.role(&view.id) >= Some(Role::Member));
     groups.sort_by_key(|view| (view.id == home, state.memberships.joined_at(&view.id)));
     let view = match groups.first() {
-        Some(first) if asked.group.is_empty() => Arc::clone(first),
-        _ => state.memberships.group_or_own(&asked.group)?,
+        Some(first) if query.group.is_empty() => Arc::clone(first),
+        _ => state.memberships.group_or_own(&query.group)?,
     };
     let frame = page_frame(state, headers);
     if !viewer.is(Rank::Moderator) {
         return Ok(ModeratePage { frame, ..ModeratePage::default() });
     }
-    let (filter, step) = (asked.filter(), asked.step()?);
+    let (filter, step) = (query.filter(), query.step()?);
     let queue = state.requests.waiting(&view.id, step, &filter, approvals::SHOWN)?;
     let needed = state.requests.approvals().needed(&view.id);
     let group = |known: &Arc<View>| Choice {
@@ -224,7 +224,7 @@ fn moderate_page(
         lead: lead(&queue),
         policy: policy(&view.group.rules, step, needed, &view.name),
         categories: categories(&queue, &filter),
-        search: asked.q.clone(),
+        search: query.q.clone(),
         creators: queue.creators.iter().map(creator_choice).collect(),
         tags: queue
             .tags
@@ -336,7 +336,7 @@ fn lead(queue: &Queue) -> String {
 }
 
 fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
-    let words = match (step, rules.at(step)) {
+    let key = match (step, rules.at(step)) {
         (Step::Fetch, Approve::Never) => "mod-policy-free",
         (Step::Fetch, Approve::NewCreators) => "mod-policy-new",
         (Step::Fetch, Approve::Always) => "mod-policy-always",
@@ -344,17 +344,17 @@ fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
         (Step::Show, Approve::NewCreators) => "mod-policy-show-new",
         (Step::Show, Approve::Always) => "mod-policy-show-always",
     };
-    let said = tr(words).with("group", group).to_string();
+    let message = tr(key).with("group", group).to_string();
     match needed {
         2.. if rules.at(step) != Approve::Never => {
-            format!("{said} {}", tr("mod-policy-needed").with("n", needed))
+            format!("{message} {}", tr("mod-policy-needed").with("n", needed))
         }
-        _ => said,
+        _ => message,
     }
 }
 
 fn talk(rules: &Rules) -> Vec<Choice> {
-    let words = |talk| match talk {
+    let key = |talk| match talk {
         Feature::Comments => "mod-talk-comments",
         Feature::Danmaku => "mod-talk-danmaku",
         Feature::Votes => "mod-talk-votes",
@@ -362,7 +362,7 @@ fn talk(rules: &Rules) -> Vec<Choice> {
     };
     let one = |talk: Feature| Choice {
         value: talk.name().to_owned(),
-        label: tr(words(talk)).into(),
+        label: tr(key(talk)).into(),
         chosen: !rules.off.contains(&talk),
     };
     Feature::ALL.map(one).into()
@@ -389,13 +389,13 @@ fn creator_choice((video, count): &(VideoRow, u64)) -> Choice {
 /// Parses the categories, one per line: `Music: vocaloid, 音MAD`.
 fn categories_of(text: &str) -> Result<Vec<Category>, ApiError> {
     let line = |line: &str| {
-        let (name, words) =
+        let (name, key) =
             line.split_once(':').filter(|(name, _)| !name.trim().is_empty()).ok_or_else(|| {
                 let text = || tr("error-rules-category").with("line", line);
                 ApiError::bad("bad-rules", text()).with_text(text())
             })?;
-        let words = words.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned);
-        Ok(Category { name: name.trim().to_owned(), words: words.collect() })
+        let key = key.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned);
+        Ok(Category { name: name.trim().to_owned(), words: key.collect() })
     };
     text.lines().map(str::trim).filter(|text| !text.is_empty()).map(line).collect()
 }

@@ -54,8 +54,9 @@ pub(crate) async fn add_form(
         Ok(_) => Ok(Redirect::to("/nodes").into_response()),
         Err(error) => {
             let message = ApiError::from(error).said();
-            let said = FormOutcome { address: add.address, error: Some(message), ..FormOutcome::default() };
-            let page = nodes_page(&state, &headers, said).await?;
+            let outcome =
+                FormOutcome { address: add.address, error: Some(message), ..FormOutcome::default() };
+            let page = nodes_page(&state, &headers, outcome).await?;
             Ok((StatusCode::BAD_REQUEST, Html(horahora_web::nodes(&page))).into_response())
         }
     }
@@ -89,7 +90,7 @@ pub(super) struct FormOutcome {
 pub(super) async fn nodes_page(
     state: &AppState,
     headers: &HeaderMap,
-    said: FormOutcome,
+    outcome: FormOutcome,
 ) -> Result<NodesPage, ApiError> {
     let viewer = state.auth.viewer(headers);
     let known = state.peers.known_nodes();
@@ -148,20 +149,20 @@ pub(super) async fn nodes_page(
         lede,
         here,
         addresses: state.net.addresses(),
-        address: said.address,
-        error: said.error,
+        address: outcome.address,
+        error: outcome.error,
         groups: group_views(state, viewer).await?,
         followed: followed_rows(state, viewer)?,
         joins: join_views(state, viewer)?,
         forms: GroupForms {
-            make_videos: said.forms.make_videos.or((state
+            make_videos: outcome.forms.make_videos.or((state
                 .search
                 .total(horahora_ledger::groups::Visibility::Trusted)?
                 > 0)
             .then_some(true)),
-            ..said.forms
+            ..outcome.forms
         },
-        ticket: said.ticket,
+        ticket: outcome.ticket,
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),
         confined: match Strength::here() {

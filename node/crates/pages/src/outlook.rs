@@ -19,21 +19,21 @@ pub(super) async fn outlook_words(
     copies: u32,
 ) -> Result<Vec<String>, ApiError> {
     let outlook = state.memberships.outlook(view, copies).await?;
-    let mut said = vec![tr("outlook-lead").with("n", copies.saturating_add(1)).to_string()];
+    let mut message = vec![tr("outlook-lead").with("n", copies.saturating_add(1)).to_string()];
     for part in &outlook.fetched {
-        let words = tr("outlook-fetches").with("node", state.names.node(&part.node));
-        let words = words.with("videos", count(part.videos, "videos")).with("size", size(part.bytes));
-        said.push(words.with("time", time(part.bytes / PACE)).into());
+        let text = tr("outlook-fetches").with("node", state.names.node(&part.node));
+        let text = text.with("videos", count(part.videos, "videos")).with("size", size(part.bytes));
+        message.push(text.with("time", time(part.bytes / PACE)).into());
     }
     if outlook.fetched.is_empty() && outlook.lacking == 0 {
-        said.push(tr("outlook-nothing").into());
+        message.push(tr("outlook-nothing").into());
     }
     if outlook.lacking > 0 {
-        said.push(tr("outlook-lacking").with("n", outlook.lacking).into());
+        message.push(tr("outlook-lacking").with("n", outlook.lacking).into());
     }
     if outlook.spare > 0 {
-        let words = tr("outlook-spare").with("n", outlook.spare).with("size", size(outlook.spare_bytes));
-        said.push(words.into());
+        let text = tr("outlook-spare").with("n", outlook.spare).with("size", size(outlook.spare_bytes));
+        message.push(text.into());
     }
-    Ok(said)
+    Ok(message)
 }

@@ -71,8 +71,8 @@ pub(crate) async fn change(
 
 /// Text for the moderation log. It is written before the change, while the name of a deleted user is still known.
 fn change_in_words(state: &AppState, change: &PeopleForm) -> ActionText {
-    let person = person_id(&change.person).ok().and_then(|id| state.accounts.get(&id).ok().flatten());
-    let name = person.map_or_else(|| change.person.clone(), |person| person.name);
+    let user = person_id(&change.person).ok().and_then(|id| state.accounts.get(&id).ok().flatten());
+    let name = user.map_or_else(|| change.person.clone(), |user| user.name);
     let key = match change.what.as_str() {
         "rank" => "did-rank",
         "lock" => "did-lock",
@@ -147,15 +147,15 @@ fn invited(state: &AppState, code: String, headers: &HeaderMap) -> Invited {
 }
 
 fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiError> {
-    let (house, me) =
-        (state.accounts.access_policy()?, state.auth.who(headers).person.map(|person| person.id));
-    let people = state.accounts.all()?.into_iter().map(|person| PersonView {
-        id: person.id.to_string(),
-        rank: person.rank.name().to_owned(),
-        since: date(person.since.0),
-        me: Some(person.id) == me,
-        name: person.name,
-        banned: person.banned,
+    let (access_policy, me) =
+        (state.accounts.access_policy()?, state.auth.who(headers).person.map(|user| user.id));
+    let people = state.accounts.all()?.into_iter().map(|user| PersonView {
+        id: user.id.to_string(),
+        rank: user.rank.name().to_owned(),
+        since: date(user.since.0),
+        me: Some(user.id) == me,
+        name: user.name,
+        banned: user.banned,
     });
     let invitations = state.accounts.invitations.valid()?.into_iter().map(|row| InvitationRow {
         rank: format::rank(row.rank.name()),
@@ -167,9 +167,9 @@ fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiE
         people: people.collect(),
         invitations: invitations.collect(),
         invited: None,
-        sign_up: house.sign_up.name().to_owned(),
-        visitors: house.visitors,
-        uploads: house.uploads.name().to_owned(),
+        sign_up: access_policy.sign_up.name().to_owned(),
+        visitors: access_policy.visitors,
+        uploads: access_policy.uploads.name().to_owned(),
         error: None,
     })
 }

@@ -27,9 +27,9 @@ pub(crate) struct QuietHoursForm {
 /// `POST /settings/rest`
 pub(crate) async fn change(
     State(state): Shared,
-    Form(asked): Form<QuietHoursForm>,
+    Form(form): Form<QuietHoursForm>,
 ) -> Result<Response, ApiError> {
-    let done = match (asked.r#do.as_str(), asked.hours.as_str()) {
+    let done = match (form.r#do.as_str(), form.hours.as_str()) {
         ("begin", "") => state.settings.pause(None)?,
         ("begin", hours) => state.settings.pause(Some(
             hours.parse().map_err(|_| ApiError::bad("bad-change", "`hours` must be a number."))?,

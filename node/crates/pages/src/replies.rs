@@ -37,13 +37,13 @@ pub(super) async fn origin(
             read_replies(state, cid, infos).await?
         }
     };
-    let most = if all { usize::MAX } else { THREADS };
+    let max = if all { usize::MAX } else { THREADS };
     let threads = threads(&replies);
     Ok((!replies.is_empty()).then(|| Origin {
         site: video.id.site().to_owned(),
         count: replies.len() as u64,
-        more: threads.len().saturating_sub(most) as u64,
-        comments: threads.into_iter().take(most).collect(),
+        more: threads.len().saturating_sub(max) as u64,
+        comments: threads.into_iter().take(max).collect(),
     }))
 }
 

@@ -52,9 +52,9 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
 pub(crate) async fn answer_form(
     State(state): Shared,
     headers: HeaderMap,
-    Form(said): Form<GivenAnswer>,
+    Form(form): Form<GivenAnswer>,
 ) -> Result<Response, ApiError> {
-    match state.reports.answer(&headers, &said.report, &said.text).await {
+    match state.reports.answer(&headers, &form.report, &form.text).await {
         Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/reports")).into_response()),
         Err(error) if error.status.is_client_error() => {
             let page = reports_page(&state, &headers, Some(error.said()))?;
@@ -95,12 +95,12 @@ fn reports_page(
 pub(super) fn report_view(state: &AppState, id: &str, row: &ReportRow) -> Result<ReportView, ApiError> {
     let video = state.catalogue.video(&row.video)?;
     let place = row.comment.map(|comment| format!("#c-{comment}")).unwrap_or_default();
-    let said = row.comment.map(|act| state.community.said(&act)).transpose()?.flatten();
+    let post = row.comment.map(|act| state.community.said(&act)).transpose()?.flatten();
     Ok(ReportView {
         id: id.to_owned(),
         href: video.as_ref().map(|video| format!("{}{place}", watch_path(video))),
         title: video.map_or_else(|| row.video.to_string(), |video| video.title),
-        comment: said.and_then(|said| match said.what {
+        comment: post.and_then(|post| match post.what {
             PostContent::Comment { text, .. } | PostContent::Danmaku { text, .. } => Some(text),
             PostContent::Vote(_) | PostContent::Erase { .. } => None,
         }),

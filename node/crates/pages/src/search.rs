@@ -34,51 +34,51 @@ pub(crate) async fn page(
     RawQuery(raw): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let asked = SearchQuery::read(raw.as_deref())?;
-    asked.check_group(&state.visibility, viewer)?;
+    let query = SearchQuery::read(raw.as_deref())?;
+    query.check_group(&state.visibility, viewer)?;
     // The search box also accepts links. They lead to the archive page.
-    if let Some(text) = link_in(&asked.text) {
+    if let Some(text) = link_in(&query.text) {
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
         return Ok(Redirect::to(&format!("/archive?url={url}")).into_response());
     }
     let begun = clock::now();
-    let found = state.search.find(asked.query(viewer), asked.window()).await?;
+    let found = state.search.find(query.query(viewer), query.window()).await?;
     // The filter lists all sites, also those that are not selected.
-    let all = SearchQuery { sites: Vec::new(), ..asked.clone() };
-    let sites = match asked.sites.is_empty() {
+    let all = SearchQuery { sites: Vec::new(), ..query.clone() };
+    let sites = match query.sites.is_empty() {
         true => found.sites.clone(),
         false => state.search.find(all.query(viewer), Page { skip: 0, limit: 1 }).await?.sites,
     };
     let took = clock::now().ms_since(begun);
     // Do not reveal the name of a creator without visible videos.
-    let by = asked.by.as_ref().filter(|_| found.total > 0);
+    let by = query.by.as_ref().filter(|_| found.total > 0);
     let by = by.map(|(site, id)| state.catalogue.creators.names(site, id)).transpose()?;
     let videos = state.videos.found_rows(viewer, &found)?;
     let mut frame = page_frame(&state, &headers);
-    frame.query.clone_from(&asked.text);
+    frame.query.clone_from(&query.text);
     let page = SearchPage {
         frame,
-        lede: lede(&asked, &found, took),
-        terms: terms(&asked, by.as_deref()).into_iter().chain(group_term(&state, &asked)).collect(),
-        group: asked.group.clone().unwrap_or_default(),
+        lede: lede(&query, &found, took),
+        terms: terms(&query, by.as_deref()).into_iter().chain(group_term(&state, &query)).collect(),
+        group: query.group.clone().unwrap_or_default(),
         sites: sites
             .into_iter()
-            .map(|(site, count)| check(&site, &site, Some(count), asked.sites.contains(&site)))
+            .map(|(site, count)| check(&site, &site, Some(count), query.sites.contains(&site)))
             .collect(),
-        lengths: lengths(&asked, &found),
-        from: asked.from.map(|year| year.to_string()).unwrap_or_default(),
-        to: asked.to.map(|year| year.to_string()).unwrap_or_default(),
-        gone: asked.gone,
-        by: asked.by.as_ref().map(|(site, id)| format!("{site}/{id}")).unwrap_or_default(),
-        sorts: sorts(asked.sort),
+        lengths: lengths(&query, &found),
+        from: query.from.map(|year| year.to_string()).unwrap_or_default(),
+        to: query.to.map(|year| year.to_string()).unwrap_or_default(),
+        gone: query.gone,
+        by: query.by.as_ref().map(|(site, id)| format!("{site}/{id}")).unwrap_or_default(),
+        sorts: sorts(query.sort),
         videos: videos.iter().map(|video| card(&state, video)).collect(),
-        pages: pages_of(&asked, found.total),
-        next: next(&asked, found.total),
-        at: asked.href(),
-        feed: asked.feed_href(),
-        follow: follow_button(&state, &headers, &asked, "search")?,
-        filters: asked.filters(),
-        plain: asked.text.is_empty() && asked.filters() == 0,
+        pages: pages_of(&query, found.total),
+        next: next(&query, found.total),
+        at: query.href(),
+        feed: query.feed_href(),
+        follow: follow_button(&state, &headers, &query, "search")?,
+        filters: query.filters(),
+        plain: query.text.is_empty() && query.filters() == 0,
     };
     Ok(Html(horahora_web::search(&page)).into_response())
 }
@@ -114,14 +114,14 @@ fn check(value: &str, label: &str, count: Option<u64>, on: bool) -> Check {
     }
 }
 
-fn lengths(asked: &SearchQuery, found: &Found) -> Vec<Check> {
+fn lengths(query: &SearchQuery, found: &Found) -> Vec<Check> {
     let labels = ["length-short", "length-medium", "length-long"];
-    let any = std::iter::once(check("any", &tr("length-any").to_string(), None, asked.length.is_none()));
+    let any = std::iter::once(check("any", &tr("length-any").to_string(), None, query.length.is_none()));
     // The search does not count the other lengths if one is selected.
-    let counted = |at: usize| asked.length.is_none().then_some(found.lengths[at]);
+    let counted = |at: usize| query.length.is_none().then_some(found.lengths[at]);
     let each = Length::ALL.iter().zip(labels).enumerate();
     any.chain(each.map(|(at, ((name, one), label))| {
-        check(name, &tr(label).to_string(), counted(at), asked.length == Some(*one))
+        check(name, &tr(label).to_string(), counted(at), query.length == Some(*one))
     }))
     .collect()
 }
@@ -146,42 +146,42 @@ fn sorts(chosen: Sort) -> Vec<Choice> {
     Sort::ALL.iter().zip(labels).map(one).collect()
 }
 
-fn last_page(asked: &SearchQuery, total: u64) -> usize {
-    usize::try_from(total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(asked.limit)
+fn last_page(query: &SearchQuery, total: u64) -> usize {
+    usize::try_from(total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(query.limit)
 }
 
 /// Links to the pages near the current one.
-fn pages_of(asked: &SearchQuery, total: u64) -> Vec<PageLink> {
-    let last = last_page(asked, total);
-    let from = asked.page.saturating_sub(2).max(1);
+fn pages_of(query: &SearchQuery, total: u64) -> Vec<PageLink> {
+    let last = last_page(query, total);
+    let from = query.page.saturating_sub(2).max(1);
     let one = |number| PageLink {
         number,
-        href: SearchQuery { page: number, ..asked.clone() }.href(),
-        here: number == asked.page,
+        href: SearchQuery { page: number, ..query.clone() }.href(),
+        here: number == query.page,
     };
     (from..=last.min(from + 4)).map(one).collect()
 }
 
-fn next(asked: &SearchQuery, total: u64) -> Option<String> {
-    (asked.page < last_page(asked, total))
-        .then(|| SearchQuery { page: asked.page + 1, ..asked.clone() }.href())
+fn next(query: &SearchQuery, total: u64) -> Option<String> {
+    (query.page < last_page(query, total))
+        .then(|| SearchQuery { page: query.page + 1, ..query.clone() }.href())
 }
 
 /// A description of a search: first the keywords, then the filters.
-pub(super) fn words(state: &AppState, asked: &SearchQuery) -> Result<String, ApiError> {
-    let by = asked.by.as_ref().map(|(site, id)| state.catalogue.creators.names(site, id)).transpose()?;
-    let words = terms(asked, by.as_deref()).into_iter();
+pub(super) fn words(state: &AppState, query: &SearchQuery) -> Result<String, ApiError> {
+    let by = query.by.as_ref().map(|(site, id)| state.catalogue.creators.names(site, id)).transpose()?;
+    let words = terms(query, by.as_deref()).into_iter();
     let mut all: Vec<_> = words
         .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })
         .collect();
-    all.extend((!asked.sites.is_empty()).then(|| {
+    all.extend((!query.sites.is_empty()).then(|| {
         let or = format!(" {} ", tr("words-or"));
-        tr("words-on").with("sites", asked.sites.join(&or)).into()
+        tr("words-on").with("sites", query.sites.join(&or)).into()
     }));
-    let length = lengths(asked, &Found::default()).into_iter().find(|one| one.on && one.value != "any");
+    let length = lengths(query, &Found::default()).into_iter().find(|one| one.on && one.value != "any");
     all.extend(length.map(|length| length.label.to_lowercase()));
-    all.extend(asked.from.map(|year| tr("words-from").with("year", year.to_string()).into()));
-    all.extend(asked.to.map(|year| tr("words-until").with("year", year.to_string()).into()));
-    all.extend(asked.gone.then(|| tr("words-gone").into()));
+    all.extend(query.from.map(|year| tr("words-from").with("year", year.to_string()).into()));
+    all.extend(query.to.map(|year| tr("words-until").with("year", year.to_string()).into()));
+    all.extend(query.gone.then(|| tr("words-gone").into()));
     Ok(all.join(", "))
 }

@@ -37,15 +37,16 @@ pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Res
     if !is_new(&state)? {
         return Ok(Redirect::to("/settings").into_response());
     }
-    let house = state.accounts.access_policy()?;
-    let room = state.config.space.room().ok();
+    let access_policy = state.accounts.access_policy()?;
+    let disk_space = state.config.space.room().ok();
     let form = SetupForm {
         node: state.name.clone(),
         total: state.config.space.limit().map_or_else(String::new, |limit| (limit as f64 / 1e9).to_string()),
-        keep_free: room.map_or_else(String::new, |room| (room.keep_free as f64 / 1e9).to_string()),
+        keep_free: disk_space
+            .map_or_else(String::new, |disk_space| (disk_space.keep_free as f64 / 1e9).to_string()),
         smaller: state.config.encoders > 0,
-        sign_up: house.sign_up.name().to_owned(),
-        visitors: house.visitors,
+        sign_up: access_policy.sign_up.name().to_owned(),
+        visitors: access_policy.visitors,
         group: "alone".to_owned(),
         private: true,
         copies: (DEFAULT_EXTRA_COPIES + 1).to_string(),
@@ -132,12 +133,12 @@ pub(super) fn is_new(state: &AppState) -> Result<bool, ApiError> {
 }
 
 fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Option<String>) -> SetupPage {
-    let room = state.config.space.room().ok();
+    let disk_space = state.config.space.room().ok();
     SetupPage {
         frame: page_frame(state, headers),
         form,
-        disk: room.map_or_else(String::new, |room| {
-            tr("setup-room").with("total", size(room.total)).with("free", size(room.free)).into()
+        disk: disk_space.map_or_else(String::new, |disk_space| {
+            tr("setup-room").with("total", size(disk_space.total)).with("free", size(disk_space.free)).into()
         }),
         publish_fixed: state.config.given.sets("publish"),
         name_fixed: state.config.given.sets("name"),
@@ -149,14 +150,14 @@ fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Opt
 }
 
 async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> Result<Response, ApiError> {
-    let wish = typed.group.as_str();
+    let choice = typed.group.as_str();
     // A mistyped ticket can be corrected in the form, but only before the account exists.
-    if wish == "ticket" {
+    if choice == "ticket" {
         membership::read_ticket(&typed.ticket)?;
     }
-    let copies = if wish == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
+    let copies = if choice == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
     let settings = wanted(state, typed)?;
-    let house = RegistrationPolicy {
+    let access_policy = RegistrationPolicy {
         sign_up: SignUp::of(&typed.sign_up).unwrap_or_default(),
         visitors: !typed.visitors.is_empty(),
         ..state.accounts.access_policy()?
@@ -164,7 +165,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
     state.settings.set(&settings)?;
     let account = Credentials::of(&typed.person, &typed.password);
     let (_, cookie) = state.logins.create(&account, headers).await?;
-    state.accounts.set_access_policy(house).await?;
+    state.accounts.set_access_policy(access_policy).await?;
     // The answer also covers videos that were archived before the set-up.
     if settings.get("publish").is_some_and(|publish| publish == "nothing") {
         state.sharing.withdraw_all(false).await.map_err(MembershipError::from)?;
@@ -173,12 +174,12 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
     let mut logged_in = headers.clone();
     let session = cookie.split(';').next().unwrap_or_default();
     logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
-    if wish == "ticket" && !typed.preview.is_empty() {
+    if choice == "ticket" && !typed.preview.is_empty() {
         let page = preview(state, &logged_in, &typed.ticket).await?;
         let restart = (!state.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
         return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());
     }
-    let group = match wish {
+    let group = match choice {
         "new" => membership::create(&state.feeds, &typed.group_name, !typed.private.is_empty(), copies)
             .await
             .map(|_| None),
@@ -188,8 +189,8 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
         }),
         _ => Ok(None),
     };
-    let trouble = group.unwrap_or_else(|error| Some(ApiError::from(error).said()));
-    let page = match trouble {
+    let problem = group.unwrap_or_else(|error| Some(ApiError::from(error).said()));
+    let page = match problem {
         // The account exists now, so the form cannot be used again. The group can be joined on the nodes page.
         Some(why) => {
             let mut message = tr("setup-trouble").with("why", why).to_string();
@@ -227,7 +228,7 @@ fn wanted(state: &AppState, typed: &SetupFields) -> Result<BTreeMap<String, Stri
         })?;
         wanted.insert("total_gb".to_owned(), gb.to_string());
     }
-    let now = state.config.space.room().map_or(0.0, |room| room.keep_free as f64 / 1e6);
+    let now = state.config.space.room().map_or(0.0, |disk_space| disk_space.keep_free as f64 / 1e6);
     if !given.sets("keep_free_mb") && !typed.keep_free.trim().is_empty() {
         let gb = gigabytes(&typed.keep_free).map_err(|_| {
             let text = || tr("error-keep-free");

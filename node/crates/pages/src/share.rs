@@ -54,21 +54,21 @@ pub(crate) async fn atom(
     RawQuery(raw): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let mut asked = SearchQuery::read(raw.as_deref())?;
-    if asked.sort == Sort::Relevance {
-        asked.sort = Sort::Added;
+    let mut query = SearchQuery::read(raw.as_deref())?;
+    if query.sort == Sort::Relevance {
+        query.sort = Sort::Added;
     }
-    asked.check_group(&state.visibility, viewer)?;
-    let found = state.search.find(asked.query(viewer), Page { skip: 0, limit: ENTRIES }).await?;
+    query.check_group(&state.visibility, viewer)?;
+    let found = state.search.find(query.query(viewer), Page { skip: 0, limit: ENTRIES }).await?;
     let rows = state.videos.found_rows(viewer, &found)?;
     let title =
-        if asked.text.is_empty() { state.name.clone() } else { format!("{} · {}", asked.text, state.name) };
-    let feed = feed(&base(&headers), feed_ids(&state)?, &asked, &title, &rows);
+        if query.text.is_empty() { state.name.clone() } else { format!("{} · {}", query.text, state.name) };
+    let feed = feed(&base(&headers), feed_ids(&state)?, &query, &title, &rows);
     Ok(([(header::CONTENT_TYPE, "application/atom+xml; charset=utf-8")], feed).into_response())
 }
 
-fn feed(base: &str, ids: Ids, asked: &SearchQuery, title: &str, rows: &[VideoRow]) -> String {
-    let own = format!("{base}{}", asked.feed_href());
+fn feed(base: &str, ids: Ids, query: &SearchQuery, title: &str, rows: &[VideoRow]) -> String {
+    let own = format!("{base}{}", query.feed_href());
     let updated = rows.iter().map(|row| row.added.0).max().unwrap_or(0);
     let mut text = format!(
         "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<feed xmlns=\"http://www.w3.org/2005/Atom\"><id>{id}</id><title>{}</title>\
@@ -76,8 +76,8 @@ fn feed(base: &str, ids: Ids, asked: &SearchQuery, title: &str, rows: &[VideoRow
         escape(title),
         time(updated),
         escape(&own),
-        escape(&format!("{base}{}", asked.href())),
-        id = escape(&ids.feed(&asked.feed_href(), &own)),
+        escape(&format!("{base}{}", query.href())),
+        id = escape(&ids.feed(&query.feed_href(), &own)),
     );
     for row in rows {
         let link = escape(&format!("{base}{}", watch_path(row)));
@@ -138,9 +138,9 @@ mod tests {
             horahora_protocol::Timestamp(0),
         );
         row.tags = vec!["<x>".to_owned()];
-        let asked = SearchQuery::read(Some("q=%3Cscript%3E&site=niconico")).unwrap();
+        let query = SearchQuery::read(Some("q=%3Cscript%3E&site=niconico")).unwrap();
         let ids = Ids { since: Timestamp(0), node: NodeKey::from_secret(&[1; 32]).node_id() };
-        let text = feed("http://127.0.0.1", ids, &asked, "<script>", &[row]);
+        let text = feed("http://127.0.0.1", ids, &query, "<script>", &[row]);
         let read = roxmltree::Document::parse(&text).unwrap();
         let entry = read.descendants().find(|node| node.has_tag_name("entry")).unwrap();
         let of = |name: &str| {
@@ -162,10 +162,10 @@ mod tests {
             VideoRow::queued(name.parse().unwrap(), String::new(), String::new(), Timestamp(added))
         };
         let rows = [row("niconico:sm9", 5), row("niconico:sm10", 20)];
-        let asked = SearchQuery::read(Some("q=a")).unwrap();
+        let query = SearchQuery::read(Some("q=a")).unwrap();
         let node = NodeKey::from_secret(&[1; 32]).node_id();
         let ids = |base: &str, since: u64| {
-            let text = feed(base, Ids { since: Timestamp(since), node }, &asked, "", &rows);
+            let text = feed(base, Ids { since: Timestamp(since), node }, &query, "", &rows);
             let read = roxmltree::Document::parse(&text).unwrap();
             let all = read.descendants().filter(|one| one.has_tag_name("id")).filter_map(|id| id.text());
             all.map(str::to_owned).collect::<Vec<_>>()

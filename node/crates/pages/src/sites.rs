@@ -34,12 +34,12 @@ pub(crate) async fn page(
     Query(tried): Query<LinkTestQuery>,
     headers: HeaderMap,
 ) -> Response {
-    let said = match tried.link.trim() {
+    let message = match tried.link.trim() {
         link if viewer.is(Rank::Admin) && !link.is_empty() => Some(try_link(&state, link).await),
         _ => None,
     };
     let mut page = sites_view(&state, viewer, &headers, String::new(), None);
-    (page.tried, page.outcome) = (tried.link, said);
+    (page.tried, page.outcome) = (tried.link, message);
     Html(horahora_web::sites(&page)).into_response()
 }
 
@@ -127,13 +127,13 @@ fn sites_view(
 }
 
 fn row(site: &SiteView) -> SiteRow {
-    let of = |n: String, most: Option<String>| match most {
-        Some(most) => tr("site-of").with("n", n).with("most", most).into(),
+    let of = |n: String, most: Option<String>| match max {
+        Some(max) => tr("site-of").with("n", n).with("most", max).into(),
         None => n,
     };
-    let minute = site.requests_per_minute.map_or_else(String::new, |most| {
+    let minute = site.requests_per_minute.map_or_else(String::new, |max| {
         let minute =
-            tr("site-minute").with("n", site.requests_minute.to_string()).with("most", most.to_string());
+            tr("site-minute").with("n", site.requests_minute.to_string()).with("most", max.to_string());
         format!("{minute} ")
     });
     let hours =
@@ -141,7 +141,7 @@ fn row(site: &SiteView) -> SiteRow {
     let today = tr("site-today")
         .with(
             "requests",
-            of(site.requests_today.to_string(), site.requests_per_day.map(|most| most.to_string())),
+            of(site.requests_today.to_string(), site.requests_per_day.map(|max| max.to_string())),
         )
         .with("bytes", of(size(site.bytes_today), site.bytes_per_day.map(size)));
     let state = match (&site.reason, &site.cookies) {

@@ -57,15 +57,15 @@ pub(crate) async fn form(
     Ok((status, Html(horahora_web::account(&page))).into_response())
 }
 
-pub(super) fn token_views(state: &AppState, person: &UserRow) -> Result<Vec<TokenView>, ApiError> {
-    let all = state.accounts.tokens.list(&person.id)?;
+pub(super) fn token_views(state: &AppState, user: &UserRow) -> Result<Vec<TokenView>, ApiError> {
+    let all = state.accounts.tokens.list(&user.id)?;
     let view = |(id, row): &(String, TokenRow)| TokenView {
         id: id.clone(),
         name: row.name.clone(),
         may: match row.scope.reads {
             true => tr("token-reads").into(),
             false => {
-                tr("token-may-what").with("rank", format::rank(row.scope.rank.min(person.rank).name())).into()
+                tr("token-may-what").with("rank", format::rank(row.scope.rank.min(user.rank).name())).into()
             }
         },
         until: date(row.until.0),

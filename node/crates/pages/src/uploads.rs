@@ -84,9 +84,9 @@ pub(crate) async fn change(
     let done = match change.what.as_str() {
         "remove" => state.uploads.remove(&id).map_err(ApiError::from),
         "describe" => {
-            let words = metadata_from_form(&change.title, &change.description, &change.tags);
-            let words = state.user_uploads.in_group(words, &change.group)?;
-            state.uploads.describe(&id, words).await.map(|_| ()).map_err(ApiError::from)
+            let metadata = metadata_from_form(&change.title, &change.description, &change.tags);
+            let metadata = state.user_uploads.in_group(metadata, &change.group)?;
+            state.uploads.describe(&id, metadata).await.map(|_| ()).map_err(ApiError::from)
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
     };
@@ -159,15 +159,15 @@ async fn read_form(state: &Arc<AppState>, headers: &HeaderMap, form: &mut Multip
             _ => {}
         }
     }
-    let words = state.user_uploads.in_group(metadata_from_form(&title, &description, &tags), &group)?;
+    let metadata = state.user_uploads.in_group(metadata_from_form(&title, &description, &tags), &group)?;
     for (id, name) in &files {
         if !picture.is_empty() {
             state.uploads.set_thumbnail(id, &picture).await?;
         }
         if title.trim().is_empty() || files.len() > 1 {
-            state.uploads.describe_by_file(id, name, words.group).await?;
+            state.uploads.describe_by_file(id, name, metadata.group).await?;
         } else {
-            state.uploads.describe(id, words.clone()).await?;
+            state.uploads.describe(id, metadata.clone()).await?;
         }
     }
     match refused {
@@ -192,9 +192,9 @@ async fn take_file(
         return Err(ApiError::bad("bad-file", "Choose a file first."));
     }
     // The size of the file is unknown, but it cannot be larger than the form.
-    let most = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
-    let most = most.ok_or_else(|| ApiError::bad("bad-number", "The header Content-Length is missing."))?;
-    let id = state.uploads.begin(&state.user_uploads.sender(headers)?, name, most).await?;
+    let max = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+    let max = max.ok_or_else(|| ApiError::bad("bad-number", "The header Content-Length is missing."))?;
+    let id = state.uploads.begin(&state.user_uploads.sender(headers)?, name, max).await?;
     let pieces = stream::unfold(file, |mut file| async move {
         let piece = file.chunk().await.map_err(io::Error::other).transpose()?;
         Some((piece, file))
@@ -228,10 +228,10 @@ pub(super) async fn upload_form(
     headers: &HeaderMap,
     group: &str,
 ) -> Result<UploadForm, ApiError> {
-    let (rank, house) = (state.auth.who(headers).rank, state.accounts.access_policy()?);
-    let is_trusted = rank >= Some(Rank::Trusted);
+    let (role, access_policy) = (state.auth.who(headers).rank, state.accounts.access_policy()?);
+    let is_trusted = role >= Some(Rank::Trusted);
     Ok(UploadForm {
-        may: rank.is_some_and(|rank| house.uploads.takes(rank)),
+        may: role.is_some_and(|role| access_policy.uploads.takes(role)),
         waits: !is_trusted,
         groups: if is_trusted { choices(state, group, true).await } else { Vec::new() },
     })
@@ -252,7 +252,7 @@ fn uploads_page(
 }
 
 fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
-    let words = one.row.words.clone().unwrap_or_default();
+    let metadata = one.row.words.clone().unwrap_or_default();
     let is_trusted = state.uploads.is_trusted(&one.row).unwrap_or(false);
     let (mut status, mut detail, mut href) = stand_of(one, is_trusted);
     let mut moves = matches!(one.state(), "waiting" | "reading") && is_trusted;
@@ -272,9 +272,9 @@ fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
     UploadRow {
         id: one.id.clone(),
         file: one.row.name.clone(),
-        title: words.title,
-        description: words.description,
-        tags: words.tags,
+        title: metadata.title,
+        description: metadata.description,
+        tags: metadata.tags,
         by: one.row.by_name.clone(),
         when: ago(one.row.at.0),
         size: size(one.row.bytes),
@@ -317,13 +317,13 @@ async fn text(field: &mut Field<'_>) -> Result<String, ApiError> {
     Ok(String::from_utf8_lossy(&read(field, FIELD_BYTES).await?).into_owned())
 }
 
-/// The first `most` bytes of a field.
-async fn read(field: &mut Field<'_>, most: usize) -> Result<Vec<u8>, ApiError> {
+/// The first `max` bytes of a field.
+async fn read(field: &mut Field<'_>, max: usize) -> Result<Vec<u8>, ApiError> {
     let mut bytes = Vec::new();
     let cut = |_| ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
     while let Some(piece) = field.chunk().await.map_err(cut)? {
-        let room = most.saturating_sub(bytes.len());
-        bytes.extend_from_slice(&piece[..piece.len().min(room)]);
+        let remaining = max.saturating_sub(bytes.len());
+        bytes.extend_from_slice(&piece[..piece.len().min(remaining)]);
     }
     Ok(bytes)
 }

@@ -203,7 +203,7 @@ pub(super) async fn watch_page(
             .collect(),
         share: share(row, headers),
         talk: Talk { origin: origin(state, row, manifest, false).await?, ..talk(state, row, headers)? },
-        hidden: state.catalogue.measures().of_video(row)?.map(|standing| hidden(state, &standing)),
+        hidden: state.catalogue.measures().of_video(row)?.map(|measure| hidden(state, &measure)),
         unseen: row.unseen.as_ref().and_then(|hold| reason_text(Some(hold.code), Some(&hold.reason))),
         approver: groups.iter().find(|group| approves(state, group)).map(ToString::to_string),
         favourite: is_favourite(state, row, headers)?,

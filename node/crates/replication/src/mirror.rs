@@ -159,7 +159,7 @@ impl Mirror {
             tracing::error!("could not update the stored copies of other nodes: {error}");
         }
         let (mut learned, mut moved) = (deps.catalogue.new_manifests(), deps.net.peers_changed());
-        let (mut told, mut fed) = (deps.catalogue.copies().others_changed(), deps.feeds.moved());
+        let (mut changes, mut fed) = (deps.catalogue.copies().others_changed(), deps.feeds.moved());
         let (mut rules, mut soonest) = (Default::default(), clock::steady());
         let mut due = soonest.plus_ms(SOON_MS);
         loop {
@@ -186,8 +186,8 @@ impl Mirror {
                     continue;
                 }
                 _ = moved.changed() => { self.last_alone(); }
-                _ = told.changed() => {}
-                heard = learned.recv() => if matches!(heard, Err(RecvError::Closed)) { return },
+                _ = changes.changed() => {}
+                received = learned.recv() => if matches!(received, Err(RecvError::Closed)) { return },
                 _ = fed.changed() => {
                     // Feed entries matter here only if they change the rules or the members.
                     let members: Vec<_> = deps.groups.all().iter().map(|view| view.group.members.len()).collect();
@@ -227,7 +227,7 @@ impl Mirror {
             return Ok((found, true));
         }
         let (waiting, coming) = self.under_way()?;
-        let mut room =
+        let mut free_bytes =
             self.deps.share.room(self.deps.catalogue.holdings.totals().bytes).saturating_sub(coming);
         let mut next = self.next.lock();
         let all = next.is_empty();
@@ -239,8 +239,8 @@ impl Mirror {
             let Some(video) = self.deps.catalogue.video(&id)? else { continue };
             let size = self.missing_bytes(&video)?;
             // Skip videos of unknown size, because nobody can tell whether they fit.
-            if size > 0 && size <= room && self.is_next(&video, &snapshot)? {
-                room -= size;
+            if size > 0 && size <= free_bytes && self.is_next(&video, &snapshot)? {
+                free_bytes -= size;
                 found.push(video);
             }
         }
@@ -311,8 +311,8 @@ impl Mirror {
             };
             jobs += 1;
             if let Some(video) = job.video.map(|id| self.deps.catalogue.video(&id)).transpose()?.flatten() {
-                let held = video.manifest.map(|cid| self.deps.catalogue.holdings.get(&cid)).transpose()?;
-                let partial = held.filter(|held| !held.is_whole()).map_or(0, |held| held.bytes);
+                let stored = video.manifest.map(|cid| self.deps.catalogue.holdings.get(&cid)).transpose()?;
+                let partial = stored.filter(|stored| !stored.is_whole()).map_or(0, |stored| stored.bytes);
                 bytes += self.missing_bytes(&video)?.saturating_sub(partial);
             }
         }
@@ -325,7 +325,7 @@ impl Mirror {
         let snapshot = self.snapshot();
         let deps: BTreeMap<_, _> =
             snapshot.members.values().flatten().map(|member| (member.node, member.room)).collect();
-        (deps.len() > 1).then(|| deps.values().fold(0_u64, |sum, room| sum.saturating_add(*room)))
+        (deps.len() > 1).then(|| deps.values().fold(0_u64, |sum, free_bytes| sum.saturating_add(*free_bytes)))
     }
 
     /// Reason why a video is stored on this node or not.
@@ -440,9 +440,10 @@ impl Mirror {
         };
         let (mut members, mut said, mut awaited) = (BTreeMap::new(), BTreeMap::new(), false);
         let mut alive = BTreeSet::from([self.deps.me]);
-        let held = self.deps.catalogue.holdings.totals().bytes;
-        let capacity = self.deps.share.capacity(held);
-        let room = if self.deps.jobs.quiet_hours().is_spent() { 0 } else { self.deps.share.room(held) };
+        let stored_bytes = self.deps.catalogue.holdings.totals().bytes;
+        let capacity = self.deps.share.capacity(stored_bytes);
+        let room =
+            if self.deps.jobs.quiet_hours().is_spent() { 0 } else { self.deps.share.room(stored_bytes) };
         let (me, domain) = (self.deps.me, self.deps.share.domain.clone());
         let member = |view: &&Arc<View>| self.deps.groups.takes_part(view);
         for view in self.deps.groups.all().iter().filter(member) {

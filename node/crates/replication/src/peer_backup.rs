@@ -115,8 +115,9 @@ impl PeerBackups {
             return false;
         }
         for node in self.members() {
-            let asked = timeout(RESPONSE_TIMEOUT, self.0.net.ask(&node, Request::Withdraw { part: 0 })).await;
-            if matches!(asked, Ok(Ok(Response::Deposit { .. }))) {
+            let response =
+                timeout(RESPONSE_TIMEOUT, self.0.net.ask(&node, Request::Withdraw { part: 0 })).await;
+            if matches!(response, Ok(Ok(Response::Deposit { .. }))) {
                 return true;
             }
         }
@@ -174,9 +175,9 @@ impl PeerBackups {
         let of = u32::try_from(parts.len()).unwrap_or(u32::MAX);
         for (part, bytes) in (0..).zip(parts) {
             let request = Request::Deposit { at, part, of, bytes: ByteBuf::from(bytes) };
-            let asked = timeout(RESPONSE_TIMEOUT, self.0.net.ask(node, request)).await;
-            if !matches!(asked, Ok(Ok(Response::Heard))) {
-                tracing::debug!(%node, "a member did not accept the backup of this node: {asked:?}");
+            let response = timeout(RESPONSE_TIMEOUT, self.0.net.ask(node, request)).await;
+            if !matches!(response, Ok(Ok(Response::Heard))) {
+                tracing::debug!(%node, "a member did not accept the backup of this node: {response:?}");
                 return false;
             }
         }

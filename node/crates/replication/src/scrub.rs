@@ -123,7 +123,7 @@ impl Scrub {
     /// Searches for missing files when other nodes report failed storage checks of this node.
     async fn watch_reputation(&self) {
         let catalogue = &self.0.catalogue;
-        let (mut told, mut searched) = (catalogue.copies().others_changed(), None::<Timestamp>);
+        let (mut changes, mut searched) = (catalogue.copies().others_changed(), None::<Timestamp>);
         loop {
             let (failing, now) = (catalogue.reputation(&catalogue.me()).failing.is_some(), clock::steady());
             if failing && searched.is_none_or(|at| now.ms_since(at) > SEARCH_MS) {
@@ -135,7 +135,7 @@ impl Scrub {
                     tracing::error!("the search for missing files failed: {error}");
                 }
             }
-            if told.changed().await.is_err() {
+            if changes.changed().await.is_err() {
                 return;
             }
         }
@@ -293,15 +293,15 @@ impl CaptureCheck<'_> {
     async fn revision(&mut self, cid: Cid) -> Result<(), ScrubError> {
         let deps = self.scrub;
         self.source.manifest = Some(cid);
-        let held = deps.catalogue.holdings.get(&cid)?;
-        let whole = held.is_whole();
+        let stored = deps.catalogue.holdings.get(&cid)?;
+        let whole = stored.is_whole();
         let last = self.capture.revisions.last().filter(|last| **last != cid);
         self.superseded = match last {
             Some(last) => deps.catalogue.holdings.get(last)?.is_whole(),
             None => false,
         };
         let mut lost = self.blob(cid, whole, true).await? == BlobState::Lost;
-        let parts_alone = held.blobs > 0 && !self.superseded && !deps.blobs.has(&cid);
+        let parts_alone = stored.blobs > 0 && !self.superseded && !deps.blobs.has(&cid);
         self.round.blind |= lost || parts_alone;
         let manifest = match deps.blobs.read_verified(cid).await {
             // A manifest made by another node may be invalid.

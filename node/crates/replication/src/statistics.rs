@@ -98,7 +98,7 @@ impl History {
         Ok(Sample {
             at: clock::now(),
             held: self.catalogue.holdings.totals().bytes,
-            free: self.space.room().map_or(0, |room| room.free),
+            free: self.space.room().map_or(0, |disk_space| disk_space.free),
             videos: summary.archived,
             ours: summary.in_groups,
             single: summary.single,

@@ -103,8 +103,8 @@ impl StorageChecks {
             word.max(tried.get(node).copied())
         };
         let due = |node: &NodeId| {
-            let said = deps.catalogue.reputation(node);
-            said.failing.is_some() || said.proven.is_none_or(|at| now.ms_since(at) > RECHECK_MS)
+            let reputation = deps.catalogue.reputation(node);
+            reputation.failing.is_some() || reputation.proven.is_none_or(|at| now.ms_since(at) > RECHECK_MS)
         };
         let settled =
             deps.net.peers().into_iter().filter(|(_, peer)| {
@@ -156,11 +156,12 @@ impl StorageChecks {
                 if !deps.catalogue.copies().holders(&capture, counts).contains(node) {
                     continue;
                 }
-                let held = deps.catalogue.holdings.get(last)?;
+                let stored = deps.catalogue.holdings.get(last)?;
                 let since = |manifest: &Cid| deps.catalogue.holdings.since(manifest).unsigned_abs() * 1000;
                 let oldest = row.revisions.iter().find(|manifest| since(manifest) > 0);
-                if let Some(oldest) = oldest.filter(|oldest| held.is_whole() && since(oldest) <= excused.0) {
-                    shared.push((*oldest, held.of_blobs));
+                if let Some(oldest) = oldest.filter(|oldest| stored.is_whole() && since(oldest) <= excused.0)
+                {
+                    shared.push((*oldest, stored.of_blobs));
                 }
             }
         }

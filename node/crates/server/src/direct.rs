@@ -96,8 +96,8 @@ impl Direct {
             } else {
                 self.files.find(from, method, path, headers)?
             };
-        let answer = FileResponse::new(headers, bytes, &tag, media_type);
-        is_in_memory(&file, &answer.range.clone().unwrap_or(0..1)).then_some((answer, file))
+        let response = FileResponse::new(headers, bytes, &tag, media_type);
+        is_in_memory(&file, &response.range.clone().unwrap_or(0..1)).then_some((response, file))
     }
 
     fn find_again(&self, from: IpAddr, path: &str, headers: &HeaderMap) -> Option<OpenFile> {

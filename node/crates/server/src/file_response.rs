@@ -25,9 +25,9 @@ impl FileResponse {
     /// Answers a request for data that never changes. `tag` identifies exactly this data, and
     /// `total` is its length.
     #[must_use]
-    pub fn new(asked: &HeaderMap, total: u64, tag: &str, media_type: HeaderValue) -> Self {
+    pub fn new(request_headers: &HeaderMap, total: u64, tag: &str, media_type: HeaderValue) -> Self {
         let tag = format!("\"{tag}\"");
-        let text = |name: HeaderName| asked.get(name).and_then(|value| value.to_str().ok());
+        let text = |name: HeaderName| request_headers.get(name).and_then(|value| value.to_str().ok());
         let is_known = text(header::IF_NONE_MATCH).is_some_and(|tags| {
             tags.split(',').any(|one| one.trim().trim_start_matches("W/") == tag || one.trim() == "*")
         });

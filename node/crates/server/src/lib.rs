@@ -45,18 +45,18 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs the HTTP server until `stop`. Open requests are completed.
 pub async fn serve(listener: TcpListener, files: Arc<dyn Files>, handler: Handler, stop: CancellationToken) {
-    let most = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize / 2);
-    serve_up_to(MAX_CONNECTIONS.min(most), listener, (Direct::new(files), handler), stop).await;
+    let max = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize / 2);
+    serve_up_to(MAX_CONNECTIONS.min(max), listener, (Direct::new(files), handler), stop).await;
 }
 
-/// Serves up to `most` connections at once.
+/// Serves up to `max` connections at once.
 async fn serve_up_to(
-    most: usize,
+    max: usize,
     listener: TcpListener,
     (direct, handler): (Direct, Handler),
     stop: CancellationToken,
 ) {
-    let (places, direct) = (Arc::new(Semaphore::new(most)), Arc::new(direct));
+    let (places, direct) = (Arc::new(Semaphore::new(max)), Arc::new(direct));
     let mut open = JoinSet::new();
     while let Some(accepted) = stop.run_until_cancelled(accept(&listener, &places)).await {
         while open.try_join_next().is_some() {}
@@ -70,7 +70,7 @@ async fn serve_up_to(
         };
         // Without this, the end of an answer can wait 40 ms for the browser's acknowledgement.
         let _ = stream.set_nodelay(true);
-        let timeout_after = if places.available_permits() > most / 2 { IDLE_TIMEOUT } else { BUSY_TIMEOUT };
+        let timeout_after = if places.available_permits() > max / 2 { IDLE_TIMEOUT } else { BUSY_TIMEOUT };
         let files = FileQueue::default();
         let connection = TokioIo::new(Connection { stream, files: files.clone() });
         let mut handler = handler.clone();
@@ -81,10 +81,11 @@ async fn serve_up_to(
         });
         let service = RequestBodyTimeoutLayer::new(timeout_after).layer(service);
         let queue = files.clone();
-        let service = TowerToHyperService::new(MapResponse::new(service, move |answer| queue.take(answer)));
+        let service =
+            TowerToHyperService::new(MapResponse::new(service, move |response| queue.take(response)));
         let direct = Arc::clone(&direct);
         let service = hyper::service::service_fn(move |request| match direct.answer(from.ip(), &request) {
-            Some((answer, file)) => Either::Left(ready(Ok(files.answer(answer, file)))),
+            Some((response, file)) => Either::Left(ready(Ok(files.answer(response, file)))),
             None => Either::Right(service.call(request)),
         });
         let connection = http1::Builder::new()
@@ -168,15 +169,15 @@ mod tests {
             for _ in 0..4 {
                 silent.push(say("he").await);
             }
-            let mut answer = String::new();
-            say("hello").await.read_to_string(&mut answer).await.unwrap();
+            let mut response = String::new();
+            say("hello").await.read_to_string(&mut response).await.unwrap();
             stop.cancel();
-            answer
+            response
         };
         let repeats = Router::new().fallback(async |body: String| body);
         let served =
             serve_up_to(4, listener, (Direct::new(Arc::new(NoFiles)), Handler::new(repeats)), stop.clone());
-        let (answer, ()) = tokio::join!(timeout(BUSY_TIMEOUT * 4, asked), served);
-        assert!(answer.expect("a connection is free again").ends_with("hello"));
+        let (response, ()) = tokio::join!(timeout(BUSY_TIMEOUT * 4, asked), served);
+        assert!(response.expect("a connection is free again").ends_with("hello"));
     }
 }

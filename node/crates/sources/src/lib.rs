@@ -299,9 +299,9 @@ impl Ingest {
         if found.kind == Kind::Unsupported {
             return Ok(Some(found));
         }
-        let wish = ListRange { skip: 0, most: SAMPLE, since: None };
+        let range = ListRange { skip: 0, most: SAMPLE, since: None };
         let listed = async {
-            let mut lister = Lister::start(self.tries(url).await, self.access(), url, wish).await?;
+            let mut lister = Lister::start(self.tries(url).await, self.access(), url, range).await?;
             let first = lister.next(|_| false).await?;
             let only = first.first().cloned();
             Ok(LinkInfo {
@@ -323,7 +323,7 @@ impl Ingest {
                 let none = LinkInfo { extractor, kind, id: None, title: None, count: None, ..found };
                 Ok(Some(none))
             }
-            asked => asked.map(Some),
+            response => response.map(Some),
         }
     }
 
@@ -414,9 +414,9 @@ impl Ingest {
     ///
     /// # Errors
     /// A [`Failure`] with the reason.
-    pub async fn list<'a>(&'a self, url: &'a str, wish: ListRange) -> Result<Lister<'a>, Failure> {
+    pub async fn list<'a>(&'a self, url: &'a str, range: ListRange) -> Result<Lister<'a>, Failure> {
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
-        Lister::start(self.tries(url).await, self.access(), url, wish).await
+        Lister::start(self.tries(url).await, self.access(), url, range).await
     }
 
     /// Returns the next page of a listing. See [`Lister::next`].

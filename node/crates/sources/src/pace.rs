@@ -112,12 +112,12 @@ impl Pace {
     /// Opens the stored counts.
     pub(super) fn open(store: Store) -> Result<Self, StoreError> {
         let (mut sites, latest) = (BTreeMap::new(), clock::now().plus_ms(2 * MAX_PAUSE_MS));
-        for (key, mut asked) in store.scan(&SITES, b"", None, usize::MAX)? {
+        for (key, mut usage) in store.scan(&SITES, b"", None, usize::MAX)? {
             // The pause was stored while the clock was wrong.
-            if asked.until > latest {
-                asked.until = Timestamp::default();
+            if usage.until > latest {
+                usage.until = Timestamp::default();
             }
-            sites.insert(String::from_utf8_lossy(&key).into_owned(), asked);
+            sites.insert(String::from_utf8_lossy(&key).into_owned(), usage);
         }
         Ok(Self { store, sites: Mutex::new(sites) })
     }
@@ -129,16 +129,16 @@ impl Pace {
     pub(super) async fn ask(&self, options: &SourceOptions, url: &str) -> Result<(), Failure> {
         let (name, rules) = (name_of(options, url), rules(options, url));
         loop {
-            let (now, next) = self.change(&key(&name, options, url), |asked| {
+            let (now, next) = self.change(&key(&name, options, url), |usage| {
                 // Read under the lock. Otherwise a request that another job counted in between would seem to be in the
                 // future, and would be dropped from the count.
                 let now = clock::now();
-                if let Some(closed) = asked.closed(&name, &rules, now) {
+                if let Some(closed) = usage.closed(&name, &rules, now) {
                     return Err(closed.why);
                 }
-                let next = asked.next(&rules, now);
+                let next = usage.next(&rules, now);
                 if next <= now {
-                    asked.count(&rules, now);
+                    usage.count(&rules, now);
                 }
                 Ok((now, next))
             })?;
@@ -152,24 +152,24 @@ impl Pace {
     /// Counts bytes that were downloaded from the site of `url`.
     pub(super) fn downloaded(&self, options: &SourceOptions, url: &str, bytes: u64) {
         let name = name_of(options, url);
-        self.change(&key(&name, options, url), |asked| {
-            asked.turn_day(clock::now());
-            asked.bytes += bytes;
+        self.change(&key(&name, options, url), |usage| {
+            usage.turn_day(clock::now());
+            usage.bytes += bytes;
         });
     }
 
     /// Pauses the site of `url`, because it reported too many requests.
     pub(super) fn start_pause(&self, options: &SourceOptions, url: &str) {
         let name = name_of(options, url);
-        self.change(&key(&name, options, url), |asked| asked.refuse(clock::now()));
+        self.change(&key(&name, options, url), |usage| usage.refuse(clock::now()));
     }
 
     /// Ends the pause of the site of `url`, because a request succeeded or a person wants a retry.
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
         let name = name_of(options, url);
         let key = key(&name, options, url);
-        if self.sites.lock().get(&key).is_some_and(|asked| asked.refusals > 0) {
-            self.change(&key, |asked| (asked.until, asked.refusals) = (Timestamp::default(), 0));
+        if self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
+            self.change(&key, |usage| (usage.until, usage.refusals) = (Timestamp::default(), 0));
         }
     }
 
@@ -178,8 +178,8 @@ impl Pace {
         let name = name_of(options, url);
         let nothing = SiteUsage::default();
         let sites = self.sites.lock();
-        let asked = sites.get(&key(&name, options, url)).unwrap_or(&nothing);
-        asked.closed(&name, &rules(options, url), clock::now())
+        let usage = sites.get(&key(&name, options, url)).unwrap_or(&nothing);
+        usage.closed(&name, &rules(options, url), clock::now())
     }
 
     /// Returns the limit of requests per minute for the site of `url`.
@@ -192,25 +192,25 @@ impl Pace {
         let now = clock::now();
         let known = self.sites.lock().clone();
         let mut names: BTreeMap<String, SiteUsage> = BTreeMap::new();
-        for (key, asked) in known {
+        for (key, usage) in known {
             let (name, via) = key.split_once(' ').unwrap_or((&key, ""));
             // Usage through a different proxy does not count.
             if site::proxy(options, &format!("https://{name}")).unwrap_or_default() == via {
-                names.insert(name.to_owned(), asked);
+                names.insert(name.to_owned(), usage);
             }
         }
         for name in options.sites.keys().map(|name| name.to_lowercase()).chain(cookies::saved_sites(options))
         {
             names.entry(name).or_default();
         }
-        names.iter().map(|(name, asked)| view(options, name, asked, now)).collect()
+        names.iter().map(|(name, usage)| view(options, name, usage, now)).collect()
     }
 
     fn change<T>(&self, key: &str, change: impl FnOnce(&mut SiteUsage) -> T) -> T {
         let mut sites = self.sites.lock();
-        let asked = sites.entry(key.to_owned()).or_default();
-        let done = change(asked);
-        if let Err(error) = self.store.put(&SITES, key.as_bytes(), &*asked) {
+        let usage = sites.entry(key.to_owned()).or_default();
+        let done = change(usage);
+        if let Err(error) = self.store.put(&SITES, key.as_bytes(), &*usage) {
             // The counts stay in memory until the node stops.
             tracing::warn!("could not store the number of requests to {key}: {error}");
         }
@@ -237,16 +237,16 @@ impl SiteUsage {
         }
         let tomorrow = now.plus_ms(clock::DAY_MS - local.ms);
         let today = self.day == local.day;
-        if let Some(most) = rules.per_day.filter(|most| today && self.requests >= *most) {
+        if let Some(max) = rules.per_day.filter(|max| today && self.requests >= *max) {
             let why = format!(
-                "Today's request limit for {name} ({most}) is reached. The node will continue tomorrow."
+                "Today's request limit for {name} ({max}) is reached. The node will continue tomorrow."
             );
             return closed(tomorrow, Code::Budget, why);
         }
-        if let Some(most) = rules.bytes_per_day.filter(|most| today && self.bytes >= *most) {
-            let most = most as f64 / 1e9;
+        if let Some(max) = rules.bytes_per_day.filter(|max| today && self.bytes >= *max) {
+            let max = max as f64 / 1e9;
             let why = format!(
-                "Today's limit of {most:.1} GB from {name} is reached. The node will continue tomorrow."
+                "Today's limit of {max:.1} GB from {name} is reached. The node will continue tomorrow."
             );
             return closed(tomorrow, Code::Budget, why);
         }
@@ -257,17 +257,17 @@ impl SiteUsage {
     fn next(&mut self, rules: &Rules, now: Timestamp) -> Timestamp {
         // Requests in the future were counted while the clock was wrong.
         self.recent.retain(|at| *at <= now);
-        let most = rules.per_minute.map_or(usize::MAX, |most| most as usize);
-        let first = self.recent.len().checked_sub(most).and_then(|index| self.recent.get(index));
+        let max = rules.per_minute.map_or(usize::MAX, |max| max as usize);
+        let first = self.recent.len().checked_sub(max).and_then(|index| self.recent.get(index));
         first.map_or(now, |at| at.plus_ms(MINUTE_MS))
     }
 
     fn count(&mut self, rules: &Rules, now: Timestamp) {
         self.turn_day(now);
         self.requests += 1;
-        let most = rules.per_minute.unwrap_or(REQUESTS_PER_MINUTE) as usize;
+        let max = rules.per_minute.unwrap_or(REQUESTS_PER_MINUTE) as usize;
         self.recent.push_back(now);
-        while self.recent.len() > most {
+        while self.recent.len() > max {
             self.recent.pop_front();
         }
     }
@@ -290,19 +290,19 @@ impl SiteUsage {
     }
 }
 
-fn view(options: &SourceOptions, name: &str, asked: &SiteUsage, now: Timestamp) -> SiteView {
+fn view(options: &SourceOptions, name: &str, usage: &SiteUsage, now: Timestamp) -> SiteView {
     let url = format!("https://{name}");
     let rules = rules(options, &url);
-    let closed = asked.closed(name, &rules, now);
-    let today = asked.day == clock::local(now).day;
-    let minute = asked.recent.iter().filter(|at| at.plus_ms(60_000) > now).count();
+    let closed = usage.closed(name, &rules, now);
+    let today = usage.day == clock::local(now).day;
+    let minute = usage.recent.iter().filter(|at| at.plus_ms(60_000) > now).count();
     SiteView {
         site: name.to_owned(),
         requests_minute: minute as u64,
         requests_per_minute: rules.per_minute,
-        requests_today: if today { asked.requests } else { 0 },
+        requests_today: if today { usage.requests } else { 0 },
         requests_per_day: rules.per_day,
-        bytes_today: if today { asked.bytes } else { 0 },
+        bytes_today: if today { usage.bytes } else { 0 },
         bytes_per_day: rules.bytes_per_day,
         hours: rules.hours.map(|hours| hours.to_string()),
         closed_until: closed.as_ref().map(|closed| closed.until),
@@ -331,14 +331,14 @@ fn name_of(options: &SourceOptions, url: &str) -> String {
 
 /// Returns the limits for the site of a link.
 fn rules(options: &SourceOptions, url: &str) -> Rules {
-    let usual = (!is_private(url)).then_some(REQUESTS_PER_MINUTE);
+    let default = (!is_private(url)).then_some(REQUESTS_PER_MINUTE);
     Rules {
         // 0 means no limit.
         per_minute: site::setting(options, url, |site| site.requests_per_minute)
-            .or(usual)
-            .filter(|most| *most > 0),
-        per_day: site::setting(options, url, |site| site.requests_per_day).filter(|most| *most > 0),
-        bytes_per_day: site::setting(options, url, |site| site.bytes_per_day).filter(|most| *most > 0),
+            .or(default)
+            .filter(|max| *max > 0),
+        per_day: site::setting(options, url, |site| site.requests_per_day).filter(|max| *max > 0),
+        bytes_per_day: site::setting(options, url, |site| site.bytes_per_day).filter(|max| *max > 0),
         hours: site::setting(options, url, |site| site.hours),
     }
 }
@@ -370,10 +370,10 @@ mod tests {
 
     /// Sends requests as early as allowed, and returns their times.
     fn asks(rules: &Rules, times: usize) -> Vec<Timestamp> {
-        let (mut asked, mut now, mut sent) = (SiteUsage::default(), NOW, Vec::new());
+        let (mut usage, mut now, mut sent) = (SiteUsage::default(), NOW, Vec::new());
         for _ in 0..times {
-            now = asked.next(rules, now).max(now);
-            asked.count(rules, now);
+            now = usage.next(rules, now).max(now);
+            usage.count(rules, now);
             sent.push(now);
         }
         sent
@@ -393,27 +393,27 @@ mod tests {
     #[test]
     fn daily_limits_start_again_the_next_day() {
         let rules = Rules { per_day: Some(3), bytes_per_day: Some(1_000_000_000), ..Rules::default() };
-        let mut asked = SiteUsage::default();
+        let mut usage = SiteUsage::default();
         for _ in 0..3 {
-            assert_eq!(asked.closed("example.org", &rules, NOW), None);
-            asked.count(&rules, NOW);
+            assert_eq!(usage.closed("example.org", &rules, NOW), None);
+            usage.count(&rules, NOW);
         }
-        let closed = asked.closed("example.org", &rules, NOW).unwrap();
+        let closed = usage.closed("example.org", &rules, NOW).unwrap();
         assert_eq!(closed.why.code, Code::Budget);
         assert!(closed.until > NOW && closed.until.ms_since(NOW) <= clock::DAY_MS);
-        assert_eq!(asked.closed("example.org", &rules, closed.until), None);
-        let loaded = SiteUsage { bytes: 1_000_000_000, requests: 0, ..asked };
+        assert_eq!(usage.closed("example.org", &rules, closed.until), None);
+        let loaded = SiteUsage { bytes: 1_000_000_000, requests: 0, ..usage };
         assert!(loaded.closed("example.org", &rules, NOW).unwrap().why.reason.contains("1.0 GB"));
     }
 
     #[test]
     fn the_pause_of_a_site_doubles_with_each_rejection() {
-        let mut asked = SiteUsage::default();
+        let mut usage = SiteUsage::default();
         let mut now = NOW;
         for times in 0..12 {
-            asked.refuse(now);
-            asked.refuse(now);
-            let closed = asked.closed("example.org", &Rules::default(), now).unwrap();
+            usage.refuse(now);
+            usage.refuse(now);
+            let closed = usage.closed("example.org", &Rules::default(), now).unwrap();
             assert_eq!(closed.why.code, Code::RateLimited);
             let pause = (FIRST_PAUSE_MS << times).min(MAX_PAUSE_MS);
             assert!((pause..=pause * 3 / 2).contains(&closed.until.ms_since(now)), "{times}");

@@ -94,7 +94,7 @@ pub fn read_languages(bytes: &[u8], language: Option<&str>) -> Vec<(String, Stri
 #[must_use]
 pub fn is_empty(bytes: &[u8]) -> bool {
     let text = read_text::decode(bytes, None);
-    let has = |words: &str| text.contains(words);
+    let has = |content: &str| text.contains(content);
     let is_xml = has("<timedtext") || has("<transcript") || has("<tt");
     (has("[Script Info]") && !has("Dialogue:")) || (is_xml && !has("<p ") && !has("<text "))
 }

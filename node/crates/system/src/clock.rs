@@ -31,9 +31,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// Completes when the system clock is set back by more than a day.
 pub async fn set_back() {
     let ahead = || i128::from(now().0) - i128::from(steady().0);
-    let mut most = ahead();
-    while most - ahead() <= i128::from(DAY_MS) {
-        most = most.max(ahead());
+    let mut max = ahead();
+    while max - ahead() <= i128::from(DAY_MS) {
+        max = max.max(ahead());
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

@@ -91,8 +91,8 @@ impl StorageQuota {
     /// Bytes that this node can store in total, with those already stored. Small changes keep the old value: all members use it
     /// to choose which node keeps a copy, so they need the same number.
     #[must_use]
-    pub fn capacity(&self, held: u64) -> u64 {
-        let now = held.saturating_add(self.room(held));
+    pub fn capacity(&self, stored_bytes: u64) -> u64 {
+        let now = stored_bytes.saturating_add(self.room(stored_bytes));
         let mut last_capacity = self.last_capacity.lock();
         if now.abs_diff(*last_capacity) > *last_capacity / 4 {
             *last_capacity = now;
@@ -102,11 +102,11 @@ impl StorageQuota {
 
     /// Bytes to delete so that there is space for new copies. 0 if there is enough space.
     #[must_use]
-    pub fn lacking(&self, held: u64) -> u64 {
-        let spare = LOW_SPACE.min(held.saturating_add(self.room(held)) / 20);
+    pub fn lacking(&self, stored_bytes: u64) -> u64 {
+        let spare = LOW_SPACE.min(stored_bytes.saturating_add(self.room(stored_bytes)) / 20);
         let disk =
             self.disk().map_or(0, |room| room.keep_free.saturating_add(spare).saturating_sub(room.free));
-        let quota = self.most().map_or(0, |most| held.saturating_add(spare).saturating_sub(most));
+        let quota = self.most().map_or(0, |most| stored_bytes.saturating_add(spare).saturating_sub(most));
         let limit = self.limit().map_or(0, |limit| {
             limit.used.saturating_add(self.space.pending()).saturating_add(spare).saturating_sub(limit.most)
         });
@@ -119,14 +119,14 @@ impl StorageQuota {
 
     /// Bytes that this node can store in addition to those that are already stored.
     #[must_use]
-    pub fn room(&self, held: u64) -> u64 {
+    pub fn room(&self, stored_bytes: u64) -> u64 {
         let full = if self.boundless { u64::MAX } else { 0 };
         let free = self.disk().map_or(full, |room| room.free.saturating_sub(room.keep_free));
         // New downloads come first.
         let left =
             self.limit().map_or(full.max(free), |limit| limit.left().saturating_sub(self.space.pending()));
         let free = free.min(left);
-        self.most().map_or(free, |most| free.min(most.saturating_sub(held)))
+        self.most().map_or(free, |most| free.min(most.saturating_sub(stored_bytes)))
     }
 
     /// Bytes to free so that downloads can continue which the storage limit of this node stopped.
@@ -229,8 +229,8 @@ impl Disk {
     }
 
     /// Sets the maximum size of the folder in bytes.
-    pub fn set_limit(&self, most: Option<u64>) {
-        self.limit.store(most.unwrap_or(u64::MAX), Ordering::Relaxed);
+    pub fn set_limit(&self, max: Option<u64>) {
+        self.limit.store(max.unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     /// The maximum size of the folder in bytes.
@@ -418,8 +418,8 @@ mod tests {
     #[test]
     fn the_reserved_space_is_not_used() {
         let dir = tempfile::tempdir().unwrap();
-        let room = Disk::new(dir.path().to_owned(), LiveSettings::default()).room().unwrap();
-        assert!(room.free > 0 && room.free <= room.total);
+        let disk_space = Disk::new(dir.path().to_owned(), LiveSettings::default()).room().unwrap();
+        assert!(disk_space.free > 0 && disk_space.free <= disk_space.total);
         let settings = LiveSettings::default();
         let space = |keep_free| {
             settings.set(SettingValues {
@@ -430,15 +430,15 @@ mod tests {
             Disk::new(dir.path().to_owned(), settings.clone())
         };
         assert!(space(0).check(1).is_ok());
-        assert!(space(room.total).check(0).is_err());
-        let said = space(0).check(room.total + 1).unwrap_err().to_string();
-        assert!(said.contains("GB more are needed"), "{said}");
+        assert!(space(disk_space.total).check(0).is_err());
+        let message = space(0).check(disk_space.total + 1).unwrap_err().to_string();
+        assert!(message.contains("GB more are needed"), "{message}");
         assert!(space(0).check(u64::MAX).is_err());
         assert!(Disk::new("/nonexistent".into(), settings.clone()).check(1).is_ok());
         let share = StorageQuota::new(space(0), String::new(), 0);
-        let said = [0, 100, 1_200, 1_300].map(|held| share.capacity(held));
-        assert_eq!(said, [1_000, 1_000, 1_000, 1_300], "small changes keep the old value");
-        assert!(space(0).can_write(1 << 20) && !space(0).can_write(room.total * 2));
+        let message = [0, 100, 1_200, 1_300].map(|stored_bytes| share.capacity(stored_bytes));
+        assert_eq!(message, [1_000, 1_000, 1_000, 1_300], "small changes keep the old value");
+        assert!(space(0).can_write(1 << 20) && !space(0).can_write(disk_space.total * 2));
     }
 
     #[test]
@@ -463,10 +463,10 @@ mod tests {
         assert_eq!(share.lacking(4 << 20), 0);
         assert!(disk.check(1 << 20).is_ok());
         let refused = disk.check(3 << 20).unwrap_err();
-        let said = refused.to_string();
+        let message = refused.to_string();
         assert!(
-            said.contains("at most 6.3 MB") && said.contains("Delete videos or raise the limit"),
-            "{said}"
+            message.contains("at most 6.3 MB") && message.contains("Delete videos or raise the limit"),
+            "{message}"
         );
         assert!(share.lacking(4 << 20) > 0 && share.room(0) == 0, "copies for groups make way");
         disk.set_limit(None);

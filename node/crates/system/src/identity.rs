@@ -42,17 +42,17 @@ pub fn write(path: &Path, key: &NodeKey) -> Result<()> {
 /// # Errors
 /// Never, because a key always has a valid length.
 pub fn words(key: &NodeKey) -> Result<String> {
-    let words = Mnemonic::from_entropy(&key.secret(), Language::English);
-    Ok(words.map_err(|error| anyhow!("{error}"))?.phrase().to_owned())
+    let phrase = Mnemonic::from_entropy(&key.secret(), Language::English);
+    Ok(phrase.map_err(|error| anyhow!("{error}"))?.phrase().to_owned())
 }
 
 /// Restores a key from its recovery phrase.
 ///
 /// # Errors
 /// If the phrase is invalid. The last word contains a checksum.
-pub fn of_words(words: &str) -> Result<NodeKey> {
-    let words = words.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
-    let known = Mnemonic::from_phrase(&words, Language::English).ok();
+pub fn of_words(phrase: &str) -> Result<NodeKey> {
+    let phrase = phrase.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
+    let known = Mnemonic::from_phrase(&phrase, Language::English).ok();
     let secret = known.and_then(|known| known.entropy().try_into().ok());
     secret
         .map(|secret: [u8; 32]| NodeKey::from_secret(&secret))

@@ -69,14 +69,14 @@ impl Logs {
         self.0.lock().iter().rev().filter(fits).take(limit).cloned().collect()
     }
 
-    fn add(&self, level: Level, room: &str, mut text: String) {
+    fn add(&self, level: Level, module: &str, mut text: String) {
         text.truncate(text.floor_char_boundary(LINE_BYTES));
         let mut lines = self.0.lock();
         let number = lines.back().map_or(0, |line| line.number + 1);
         if lines.len() == KEPT {
             lines.pop_front();
         }
-        lines.push_back(Line { number, at: clock::now(), level: name(level), room: room.to_owned(), text });
+        lines.push_back(Line { number, at: clock::now(), level: name(level), room: module.to_owned(), text });
     }
 }
 
@@ -104,14 +104,14 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Logs {
         let mut words = EventText::default();
         event.record(&mut words);
         let target = event.metadata().target();
-        let room = names::name_of(target);
+        let module = names::name_of(target);
         let mut text = words.message + &words.fields;
         for span in context.event_scope(event).into_iter().flatten() {
             if let Some(Within(work)) = span.extensions().get() {
                 text += work;
             }
         }
-        self.add(*event.metadata().level(), &room, text);
+        self.add(*event.metadata().level(), &module, text);
     }
 }
 

@@ -66,16 +66,16 @@ pub fn news(known: &Troubles, found: &BTreeMap<String, Grade>, now: Timestamp) -
     for (about, grade) in found {
         // A problem that becomes more severe counts as new. One that becomes less severe and then worse again does not.
         let before = known.get(about).filter(|before| before.grade >= *grade).cloned();
-        let mut trouble = before.unwrap_or(ProblemState { grade: *grade, since: now, told: false });
+        let mut problem = before.unwrap_or(ProblemState { grade: *grade, since: now, told: false });
         // The clock may have been set back since then.
-        trouble.since = trouble.since.min(now);
-        if !trouble.told && (trouble.grade == Grade::Bad || now.ms_since(trouble.since) >= WARNING_DELAY_MS) {
-            trouble.told = true;
+        problem.since = problem.since.min(now);
+        if !problem.told && (problem.grade == Grade::Bad || now.ms_since(problem.since) >= WARNING_DELAY_MS) {
+            problem.told = true;
             news.begun.push(about.clone());
         }
-        after.insert(about.clone(), trouble);
+        after.insert(about.clone(), problem);
     }
-    let ended = known.iter().filter(|(about, trouble)| trouble.told && !found.contains_key(*about));
+    let ended = known.iter().filter(|(about, problem)| problem.told && !found.contains_key(*about));
     news.ended = ended.map(|(about, _)| about.clone()).collect();
     (after, news)
 }
@@ -164,10 +164,10 @@ fn shortened(text: &str, longest: usize) -> String {
     if letters(text) <= longest {
         return text.to_owned();
     }
-    let mut room = longest.saturating_sub(1);
+    let mut remaining = longest.saturating_sub(1);
     let fits = |letter: &char| {
-        let left = room.checked_sub(letter.len_utf16());
-        room = left.unwrap_or(0);
+        let left = remaining.checked_sub(letter.len_utf16());
+        remaining = left.unwrap_or(0);
         left.is_some()
     };
     text.chars().take_while(fits).chain(['…']).collect()

@@ -147,11 +147,11 @@ mod tests {
             BTreeMap::from([(me, vec![node.clone()])]),
             "only the folder is listed, not its content"
         );
-        let said = explain_owners(&node, me + 1, &others);
-        assert!(said.contains(&format!("my node belongs to {}", name(me))), "{said}");
+        let message = explain_owners(&node, me + 1, &others);
+        assert!(message.contains(&format!("my node belongs to {}", name(me))), "{message}");
         assert!(
-            said.contains(&format!("chown -R {}: '", name(me + 1))) && said.ends_with("my node'`"),
-            "{said}"
+            message.contains(&format!("chown -R {}: '", name(me + 1))) && message.ends_with("my node'`"),
+            "{message}"
         );
         assert_eq!(name(0), "root");
         assert_eq!(name(4_000_000_000), "4000000000");

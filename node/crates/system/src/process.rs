@@ -207,19 +207,19 @@ fn spawn(command: Command) -> io::Result<Child> {
     static STARTER: LazyLock<mpsc::Sender<Order>> = LazyLock::new(|| {
         let (orders, taken) = mpsc::channel::<Order>();
         let work = move || {
-            for (mut command, runtime, answer) in taken {
+            for (mut command, runtime, response) in taken {
                 let _inside = runtime.enter();
                 // The caller waits for this message.
-                let _ = answer.send(command.spawn());
+                let _ = response.send(command.spawn());
             }
         };
         // If the thread could not start, sending to it fails, and the caller gets an error.
         let _ = thread::Builder::new().name("starter".to_owned()).spawn(work);
         orders
     });
-    let (answer, started) = mpsc::sync_channel(1);
+    let (response, started) = mpsc::sync_channel(1);
     let gone = || io::Error::other("the thread that starts programs is not running");
-    STARTER.send((command, Handle::current(), answer)).map_err(|_| gone())?;
+    STARTER.send((command, Handle::current(), response)).map_err(|_| gone())?;
     started.recv().map_err(|_| gone())?
 }
 
@@ -352,8 +352,8 @@ impl<R: AsyncRead + Unpin> Lines<R> {
             }
             let end = chunk.iter().position(|byte| *byte == b'\n');
             let used = end.map_or(chunk.len(), |end| end + 1);
-            let room = LINE_BYTES.saturating_sub(line.len());
-            line.extend_from_slice(&chunk[..end.unwrap_or(chunk.len()).min(room)]);
+            let remaining = LINE_BYTES.saturating_sub(line.len());
+            line.extend_from_slice(&chunk[..end.unwrap_or(chunk.len()).min(remaining)]);
             self.0.consume(used);
             if end.is_some() {
                 return Some(String::from_utf8_lossy(&line).into_owned());
@@ -412,12 +412,12 @@ mod tests {
     async fn a_process_outlives_the_thread_that_requested_it() {
         let script = ["--pdeathsig", "KILL", "sh", "-c", "echo begun; read word; echo $word"];
         let (mut input, theirs) = UnixStream::pair().unwrap();
-        let asked = Invocation::new(Path::new("/usr/bin/setpriv")).args(script).connected(theirs.into());
+        let invocation = Invocation::new(Path::new("/usr/bin/setpriv")).args(script).connected(theirs.into());
         let runtime = Handle::current();
         let thread = thread::spawn(move || {
             let _inside = runtime.enter();
             let own = Path::new("/proc").join(std::fs::read_link("/proc/thread-self").unwrap());
-            let mut running = asked.start().unwrap();
+            let mut running = invocation.start().unwrap();
             let (output, _errors) = running.pipes();
             // Once it prints a line, the process has requested to be killed when the thread that started it ends.
             let mut lines = Lines::new(output);

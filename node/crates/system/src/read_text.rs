@@ -100,11 +100,11 @@ fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
     let sample = &bytes[..bytes.len().min(DECLARATION) & !1];
     let zeros = |at: usize| sample.iter().skip(at).step_by(2).filter(|byte| **byte == 0).count();
     let (first, second) = (zeros(0), zeros(1));
-    let most = sample.len() / 4;
+    let max = sample.len() / 4;
     match () {
         () if sample.len() < 4 => None,
-        () if second > most && first == 0 => Some(UTF_16LE),
-        () if first > most && second == 0 => Some(UTF_16BE),
+        () if second > max && first == 0 => Some(UTF_16LE),
+        () if first > max && second == 0 => Some(UTF_16BE),
         () => None,
     }
 }

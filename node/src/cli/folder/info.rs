@@ -29,13 +29,13 @@ pub(super) struct Info {
 
 /// Creates the file from the site's data of several days, newest first. It only adds missing fields. If none are missing, the
 /// site's own file stays unchanged.
-pub(super) fn complete(mut said: Vec<Vec<u8>>, manifest: &Manifest) -> Info {
-    let days: Vec<Value> = said.iter().map(|info| read_text::json(info).unwrap_or_default()).collect();
+pub(super) fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest) -> Info {
+    let days: Vec<Value> = documents.iter().map(|info| read_text::json(info).unwrap_or_default()).collect();
     let mut info = match days.first() {
         Some(Value::Object(fields)) => fields.clone(),
         _ => Map::new(),
     };
-    let latest = if said.is_empty() { Vec::new() } else { said.remove(0) };
+    let latest = if documents.is_empty() { Vec::new() } else { documents.remove(0) };
     let mut missing = missing(&info, &latest, manifest);
     missing.extend(with_earlier(&days).map(|all| ("comments".to_owned(), all)));
     let is_complete = missing.is_empty();
@@ -148,8 +148,8 @@ mod tests {
         let chapter = |at_ms, title: &str| Chapter { at_ms, title: title.to_owned() };
         manifest.chapters = vec![chapter(0, "序"), chapter(1_500, "")];
         manifest.subtitles = ["m.ja.srt", "m.en.srt"].map(track).into();
-        for said in [vec![], vec![b"no json".to_vec()], vec![b"{\"title\": \"\"}".to_vec()]] {
-            let info = complete(said, &manifest);
+        for documents in [vec![], vec![b"no json".to_vec()], vec![b"{\"title\": \"\"}".to_vec()]] {
+            let info = complete(documents, &manifest);
             assert_eq!(info.archived_as, None);
             let fields = fields(&info);
             assert_eq!(
@@ -170,8 +170,8 @@ mod tests {
             json!({ "extractor_key": "A", "id": "1", "title": "x", "webpage_url": "y", "comments": comments })
                 .to_string()
         };
-        let said = vec![day(&[3, 1]).into_bytes(), day(&[1, 2]).into_bytes()];
-        let fields = fields(&complete(said, &manifest("a:1")));
+        let documents = vec![day(&[3, 1]).into_bytes(), day(&[1, 2]).into_bytes()];
+        let fields = fields(&complete(documents, &manifest("a:1")));
         let ids: Vec<_> =
             fields["comments"].as_array().unwrap().iter().map(|comment| &comment["id"]).collect();
         assert_eq!(ids, [3, 1, 2]);

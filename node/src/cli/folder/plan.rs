@@ -244,11 +244,8 @@ fn text_ending(track: &TextTrack) -> String {
 }
 
 /// Keeps only ASCII letters, digits, `-` and `_`, up to a maximum length.
-fn plain(text: &str, most: usize) -> String {
-    text.chars()
-        .filter(|letter| letter.is_ascii_alphanumeric() || "-_".contains(*letter))
-        .take(most)
-        .collect()
+fn plain(text: &str, max: usize) -> String {
+    text.chars().filter(|letter| letter.is_ascii_alphanumeric() || "-_".contains(*letter)).take(max).collect()
 }
 
 /// Whether the node made this text track from a file that media centres can read. Every node that imports the files makes it again.

@@ -23,7 +23,7 @@ pub(super) struct Ruling {
 
 impl Ruling {
     pub(super) fn new(by: (u32, NodeId), role: Option<Role>, last: &BTreeMap<u64, u64>) -> Self {
-        let below = |least| (role < Some(least)).then(|| last.clone());
+        let below = |min| (role < Some(min)).then(|| last.clone());
         let (ruled, invited) = (below(Role::Admin), below(Role::Member));
         Self { by, role, was: role, last: last.clone(), ruled, invited }
     }
@@ -39,7 +39,7 @@ impl Ruling {
     /// Combines this decision with one of an admin farther from the founder. The limits of that one apply only to
     /// roles that this decision never gave.
     pub(super) fn over(self, farther: &Self) -> Self {
-        let free = |least| self.was >= Some(least);
+        let free = |min| self.was >= Some(min);
         let ruled = if free(Role::Admin) { self.ruled } else { meet(self.ruled, &farther.ruled) };
         let invited = if free(Role::Member) { self.invited } else { meet(self.invited, &farther.invited) };
         Self { was: self.was.max(farther.was), ruled, invited, ..self }

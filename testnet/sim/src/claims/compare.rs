@@ -22,8 +22,8 @@ impl World {
                     more &= more - 1;
                 }
             }
-            for said in self.news_for(from, to) {
-                self.feed(to, Input::Heard(said));
+            for state in self.news_for(from, to) {
+                self.feed(to, Input::Heard(state));
             }
         }
     }
@@ -33,20 +33,20 @@ impl World {
         let at = self.queue.now();
         let (from, to) = (&self.nodes[from as usize], &self.nodes[to as usize].machine);
         let news = |known: &ClaimState, said: &ClaimState| {
-            (known.claimant, known.epoch, known.beat) != (said.claimant, said.epoch, said.beat)
+            (known.claimant, known.epoch, known.beat) != (state.claimant, state.epoch, state.beat)
         };
         let now = from.clock(at);
         // Both lists are sorted by job, so one pass over both is enough.
         let mut known = to.leases().peekable();
-        let mut new = |said: &ClaimState| {
-            while known.next_if(|lease| lease.said.job < said.job).is_some() {}
-            known.peek().is_none_or(|lease| lease.said.job != said.job || news(&lease.said, said))
+        let mut new = |state: &ClaimState| {
+            while known.next_if(|lease| lease.said.job < state.job).is_some() {}
+            known.peek().is_none_or(|lease| lease.said.job != state.job || news(&lease.said, state))
         };
         let passed = from.machine.leases().filter(|lease| lease.holds(now) && new(&lease.said));
-        let mut said: Vec<ClaimState> = passed.map(|lease| lease.relayed(now)).collect();
-        said.extend(from.machine.own().filter(|said| {
-            to.job(said.job).and_then(|(_, known)| known).is_none_or(|known| news(known, said))
+        let mut state: Vec<ClaimState> = passed.map(|lease| lease.relayed(now)).collect();
+        state.extend(from.machine.own().filter(|state| {
+            to.job(state.job).and_then(|(_, known)| known).is_none_or(|known| news(known, state))
         }));
-        said
+        state
     }
 }

@@ -2,17 +2,17 @@
 
 use super::{Broken, Cut, Options, Report};
 
-/// Repeatedly halves or removes options, as long as `fails` returns true for the smaller run. Calls `told` with each smaller
+/// Repeatedly halves or removes options, as long as `fails` returns true for the smaller run. Calls `report` with each smaller
 /// run.
 pub fn shrink(
     options: &Options,
     fails: &mut impl FnMut(&Options) -> bool,
-    told: &mut impl FnMut(&Options),
+    report: &mut impl FnMut(&Options),
 ) -> Options {
     let mut best = options.clone();
     loop {
         let Some(smaller) = smaller(&best).into_iter().find(|smaller| fails(smaller)) else { return best };
-        told(&smaller);
+        report(&smaller);
         best = smaller;
     }
 }

@@ -34,7 +34,7 @@ impl Case {
         let jobs = f64::from(self.options.jobs);
         let mut missed = Vec::new();
         let mut at_most = |what: &str, found: f64, most: Option<f64>| {
-            if most.is_some_and(|most| found > most) {
+            if max.is_some_and(|max| found > max) {
                 missed.push(format!("{what} {found:.4}"));
             }
         };

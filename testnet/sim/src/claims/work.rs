@@ -15,7 +15,7 @@ impl World {
         let at = self.queue.now();
         self.note(1, node.into(), job.0.into());
         let actor = &mut self.nodes[node as usize];
-        let resumed = actor.disk.claim.take().filter(|(said, ..)| said.job == job && said.epoch == epoch);
+        let resumed = actor.disk.claim.take().filter(|(state, ..)| state.job == job && state.epoch == epoch);
         let before = resumed.as_ref().map_or(0, |(_, _, done, _)| *done);
         let work = central::takes(self.work_ms[job.0 as usize], actor.speed);
         let takes = match actor.lie {
@@ -24,8 +24,8 @@ impl World {
             Some(Lie::Grant | Lie::Deny) | None => Some(work.saturating_sub(before)),
         };
         actor.runs.insert(job, Run { since: at, before, epoch });
-        if let Some(said) = actor.machine.own().find(|said| said.job == job) {
-            actor.disk.claim = Some((said, actor.machine.granted(job), before, at));
+        if let Some(state) = actor.machine.own().find(|state| state.job == job) {
+            actor.disk.claim = Some((state, actor.machine.granted(job), before, at));
         }
         let (life, honest) = (actor.life, takes == Some(work.saturating_sub(before)));
         if let Some(takes) = takes {
@@ -107,7 +107,7 @@ impl World {
 
     pub(super) fn look_first(&mut self, node: Node, life: u32, job: JobNo, epoch: u32, by: Node) {
         let actor = &self.nodes[node as usize];
-        if actor.life != life || !actor.machine.own().any(|said| said.job == job && said.epoch == epoch) {
+        if actor.life != life || !actor.machine.own().any(|state| state.job == job && state.epoch == epoch) {
             return;
         }
         if self.reaches(node, by) && !self.is_wrong(job, by) {

@@ -361,8 +361,8 @@ impl World {
                 // A witness that reports a finished job also sends the entries that prove it.
                 let over = if vote == Vote::Over { self.of[job.0 as usize].clone() } else { Vec::new() };
                 let over = over.into_iter().filter(|entry| self.nodes[node as usize].has(*entry)).collect();
-                let answer = Answer { by, job, epoch, vote, over };
-                self.send(node, to, Event::Voted { to, answer: answer.into() });
+                let response = Answer { by, job, epoch, vote, over };
+                self.send(node, to, Event::Voted { to, answer: response.into() });
             }
             Output::Publish { said } => {
                 if said.standing == Standing::Witnessed && !said.released {
@@ -426,9 +426,9 @@ impl World {
             return;
         }
         match what {
-            News::Claim(said) => {
-                self.note(5, node.into(), said.job.0.into());
-                self.feed(node, Input::Heard(said));
+            News::Claim(state) => {
+                self.note(5, node.into(), state.job.0.into());
+                self.feed(node, Input::Heard(state));
             }
             News::Entry(entry) => {
                 self.note(6, node.into(), entry as u64);
@@ -445,23 +445,23 @@ impl World {
         }
     }
 
-    fn asked(&mut self, to: Node, said: ClaimState) {
+    fn asked(&mut self, to: Node, state: ClaimState) {
         if !self.nodes[to as usize].is_up {
             return;
         }
-        self.note(7, to.into(), said.job.0.into());
+        self.note(7, to.into(), state.job.0.into());
         match self.nodes[to as usize].lie {
-            Some(Lie::Grant) if !said.released => {
+            Some(Lie::Grant) if !state.released => {
                 let vote = Vote::Granted;
-                self.act(to, Output::Vote { to: said.claimant, job: said.job, epoch: said.epoch, vote });
+                self.act(to, Output::Vote { to: state.claimant, job: state.job, epoch: state.epoch, vote });
             }
             // Other nodes ignore a report of another holder without that holder's signature. It is therefore the same as no
             // answer.
             Some(Lie::Deny) => {
                 let vote = Vote::Abstain;
-                self.act(to, Output::Vote { to: said.claimant, job: said.job, epoch: said.epoch, vote });
+                self.act(to, Output::Vote { to: state.claimant, job: state.job, epoch: state.epoch, vote });
             }
-            _ => self.feed(to, Input::Asked(said)),
+            _ => self.feed(to, Input::Asked(state)),
         }
     }
 }

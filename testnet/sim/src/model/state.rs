@@ -248,8 +248,8 @@ impl State {
     fn arrive(&mut self, message: u64) -> Result<(), String> {
         let Some(message) = self.flight.remove(&message) else { return Ok(()) };
         let input = match message.what.clone() {
-            What::Claim(said) => Input::Heard(said),
-            What::Ask(said) => Input::Asked(said),
+            What::Claim(state) => Input::Heard(state),
+            What::Ask(state) => Input::Asked(state),
             What::Answer { by, job, epoch, vote } => Input::Voted { by, job, epoch, vote },
             What::Entry(fact) => {
                 self.change(message.to, |node| node.facts.push(fact));
@@ -359,15 +359,15 @@ impl State {
     /// Checks the rules after each step of a node.
     fn look(&mut self, number: usize) -> Result<(), String> {
         let node = self.nodes[number].1.clone();
-        for said in node.machine.own().filter(|said| said.standing == Standing::Witnessed) {
-            let holder = *self.holders.entry((said.job, said.epoch)).or_insert(number);
+        for state in node.machine.own().filter(|state| state.standing == Standing::Witnessed) {
+            let holder = *self.holders.entry((state.job, state.epoch)).or_insert(number);
             if holder != number {
-                let (job, epoch) = (said.job.0, said.epoch);
+                let (job, epoch) = (state.job.0, state.epoch);
                 return Err(format!("n{holder} and n{number} hold epoch {epoch} of j{job}, each witnessed"));
             }
         }
         for (job, epoch) in &node.runs {
-            if !node.machine.own().any(|said| said.job == *job && said.epoch == *epoch) {
+            if !node.machine.own().any(|state| state.job == *job && state.epoch == *epoch) {
                 return Err(format!("n{number} runs j{} without a claim", job.0));
             }
         }
@@ -411,9 +411,9 @@ impl Node {
     /// Saves the node's own running claim to its disk.
     fn keep(&mut self, job: JobNo) {
         if self.runs.contains_key(&job)
-            && let Some(said) = self.machine.own().find(|said| said.job == job)
+            && let Some(state) = self.machine.own().find(|state| state.job == job)
         {
-            self.claim = Some((said, self.machine.granted(job)));
+            self.claim = Some((state, self.machine.granted(job)));
         }
     }
 }
@@ -421,23 +421,23 @@ impl Node {
 impl Message {
     fn words(&self) -> String {
         let to = self.to;
-        let who = |said: &ClaimState| (0..8).find(|node| id(*node) == said.claimant).unwrap_or(0);
+        let who = |state: &ClaimState| (0..8).find(|node| id(*node) == state.claimant).unwrap_or(0);
         match &self.what {
-            What::Claim(said) => {
-                let (job, epoch) = (said.job.0, said.epoch);
-                let end = if said.released { "gives back" } else { "has" };
-                format!("n{to} hears that n{} {end} j{job}, epoch {epoch}, {:?}", who(said), said.standing)
+            What::Claim(state) => {
+                let (job, epoch) = (state.job.0, state.epoch);
+                let end = if state.released { "gives back" } else { "has" };
+                format!("n{to} hears that n{} {end} j{job}, epoch {epoch}, {:?}", who(state), state.standing)
             }
-            What::Ask(said) if said.released => {
-                format!("n{to} hears that n{} does not want j{} any more", who(said), said.job.0)
+            What::Ask(state) if state.released => {
+                format!("n{to} hears that n{} does not want j{} any more", who(state), state.job.0)
             }
-            What::Ask(said) => {
-                format!("n{to} is asked by n{} for epoch {} of j{}", who(said), said.epoch, said.job.0)
+            What::Ask(state) => {
+                format!("n{to} is asked by n{} for epoch {} of j{}", who(state), state.epoch, state.job.0)
             }
             What::Answer { by, job, epoch, vote } => {
                 let by = (0..8).find(|node| id(*node) == *by).unwrap_or(0);
                 let vote = match vote {
-                    Vote::Held(said) => format!("held by n{}", who(said)),
+                    Vote::Held(state) => format!("held by n{}", who(state)),
                     other => format!("{other:?}").to_lowercase(),
                 };
                 format!("n{to} hears of n{by}: epoch {epoch} of j{}: {vote}", job.0)

@@ -128,11 +128,11 @@ async fn ask<T: serde::de::DeserializeOwned>(node: &Node, script: &str) -> Resul
     browser.arg(script).args(["--login", login, "--path", WATCH]).stdin(Stdio::null()).kill_on_drop(true);
     let output =
         tokio::time::timeout(cluster::DEADLINE + Duration::from_secs(10), browser.output()).await??;
-    let said = String::from_utf8_lossy(&output.stdout);
+    let printed = String::from_utf8_lossy(&output.stdout);
     ensure!(
         output.status.success(),
         "the browser showed no picture: {}",
         String::from_utf8_lossy(&output.stderr)
     );
-    serde_json::from_str(&said).with_context(|| format!("the browser said {said}"))
+    serde_json::from_str(&printed).with_context(|| format!("the browser said {printed}"))
 }

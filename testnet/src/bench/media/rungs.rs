@@ -115,11 +115,11 @@ async fn made(node: &Node) -> Result<(String, Manifest)> {
 /// VMAF of a resolution, scaled to the size of the source. Uses the model `vmaf_v0.6.1` by Netflix.
 async fn vmaf(tools: &Toolset, url: &str, file: &Path) -> Result<f64> {
     let graph = "[0:v]scale=1280:720:flags=bicubic,format=yuv420p[d];[1:v]format=yuv420p[r];[d][r]libvmaf=n_threads=2";
-    let said = ffmpeg(
+    let output = ffmpeg(
         tools,
         &["-v", "info", "-i", url, "-i", &file.to_string_lossy(), "-lavfi", graph, "-f", "null", "-"],
     )
     .await?;
-    let score = said.split("VMAF score: ").nth(1).context("a score")?;
+    let score = output.split("VMAF score: ").nth(1).context("a score")?;
     score.split_whitespace().next().and_then(|score| score.parse().ok()).context("a score is a number")
 }

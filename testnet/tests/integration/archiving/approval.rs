@@ -120,8 +120,9 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     form_group(&nodes).await;
     let [a, b] = &nodes;
     a.cli_json(&["group", "policy", GROUP, "--approve", "new-creators"]).await.unwrap();
-    let heard = async || Ok(b.cli_json(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
-    b.until("the new rules have arrived", heard).await.unwrap();
+    let has_arrived =
+        async || Ok(b.cli_json(&["group", "policy", GROUP]).await?["approve"] == "new-creators");
+    b.until("the new rules have arrived", has_arrived).await.unwrap();
     // The node is a member, but not an admin.
     let output = b.cli(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("nly an admin"), "{output:?}");
@@ -154,11 +155,11 @@ async fn missing_creators_and_tags_are_fetched_before_approval() {
     // The lists of this site contain titles and times, but no creators and tags.
     let url = format!("{}/fixtube/user/m_3", fixture.site());
     node.request(&url).await.unwrap();
-    let told = async || {
+    let is_announced = async || {
         let queue = node.get_as_admin("/api/v1/approvals?q=bunny").await?;
         Ok(queue["found"] == 3 && queue["creators"][0]["count"] == 3)
     };
-    node.until("creators and tags are known", told).await.unwrap();
+    node.until("creators and tags are known", is_announced).await.unwrap();
     let queue = node.get_as_admin("/api/v1/approvals").await.unwrap();
     assert_eq!(queue["creators"][0]["name"], "うさぎP", "{queue}");
     assert_eq!((1..=3).map(|n| fixture.served(&format!("fxm{n}"))).sum::<u64>(), 0);

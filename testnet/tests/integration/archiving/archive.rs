@@ -20,7 +20,7 @@ fn copied(video: &Value) -> bool {
 async fn every_kind_of_media_becomes_playable() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    for (id, largest, copy, sound) in [
+    for (id, largest, copy, audio) in [
         ("fx1", Some((640, 360)), true, true),
         ("fxsplit", Some((640, 360)), true, true),
         ("fxsilent", Some((640, 360)), true, false),
@@ -42,7 +42,7 @@ async fn every_kind_of_media_becomes_playable() {
         }
         assert!(sizes.iter().all(|(width, height)| width % 2 == 0 && height % 2 == 0), "{id}: {sizes:?}");
         let has_sound = video["renditions"].as_array().unwrap().iter().any(|r| r["kind"] == "audio");
-        assert_eq!(has_sound, sound, "{id}");
+        assert_eq!(has_sound, audio, "{id}");
         assert_eq!(fixture.served(id), 1, "{id} is downloaded once");
     }
     let report = node.post("/api/v1/verify", &serde_json::json!({})).await.unwrap();

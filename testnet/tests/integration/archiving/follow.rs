@@ -16,8 +16,8 @@ use crate::support::{
 async fn follow(node: &Node, url: &str, group: Value) -> String {
     let body = json!({ "url": url, "group": group, "options": { "media": false } });
     let response = node.post("/api/v1/requests", &body).await.unwrap();
-    let said: Value = response.json().await.unwrap();
-    let id = said["id"].as_str().unwrap_or_else(|| panic!("{said}")).to_owned();
+    let reply: Value = response.json().await.unwrap();
+    let id = reply["id"].as_str().unwrap_or_else(|| panic!("{reply}")).to_owned();
     let listed = async || Ok(request_status(node, &id).await["checked_at"].is_u64());
     node.until("the channel is listed", listed).await.unwrap();
     id
@@ -46,10 +46,11 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
         node.until("the new upload is archived", found).await.unwrap();
     }
     assert!(fixture.hits("nvapi.nicovideo.jp/v2/search/video") > 0, "complete listings are a day behind");
-    let said = request_status(&node, &id).await;
-    assert!(has(&said, "fixtube:fxm3"), "{said}");
-    let (last, next) = (said["checked_at"].as_u64().unwrap(), said["next_check_at"].as_u64().unwrap());
-    assert!(last < next && next <= last + 2_000 && said["late"].is_null(), "{said}");
+    let response = request_status(&node, &id).await;
+    assert!(has(&response, "fixtube:fxm3"), "{response}");
+    let (last, next) =
+        (response["checked_at"].as_u64().unwrap(), response["next_check_at"].as_u64().unwrap());
+    assert!(last < next && next <= last + 2_000 && response["late"].is_null(), "{response}");
     let page = Html::new(node.bytes(&format!("/archive/{id}")).await.unwrap());
     assert!(page.contains(", checked just now, next check "), "{page}");
     // The site blocks the node, so checks wait, and the pages show the reason.

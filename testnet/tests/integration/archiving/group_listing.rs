@@ -152,7 +152,7 @@ impl Pool {
         assert!(wrong.is_empty(), "each is downloaded once: {wrong:?}");
         let guests = self.fixture.guests();
         assert!(guests.len() > 1, "several nodes took part: {guests:?}");
-        assert!(guests.values().all(|(most, bans)| *most <= MAX_PER_MINUTE && *bans == 0), "{guests:?}");
+        assert!(guests.values().all(|(max, bans)| *max <= MAX_PER_MINUTE && *bans == 0), "{guests:?}");
         record_measurement(&format!(
             "{what} by {} nodes in {took} s; each one's busiest minute had {guests:?} requests and bans",
             self.nodes.len()
@@ -187,7 +187,7 @@ async fn is_archived(list: List, count: usize, limit: Duration) {
     let List { what, name, url, first, videos, id, asked, refused, beside } = list;
     let pool = Pool::new(count, limit).await;
     let fixture = &pool.fixture;
-    refused.iter().for_each(|(number, (trouble, ..))| fixture.set_error(&id(*number), Some(trouble)));
+    refused.iter().for_each(|(number, (problem, ..))| fixture.set_error(&id(*number), Some(problem)));
     let request = request_in_group(&pool.nodes[0], &url).await;
     pool.until_some(&request, videos / 4).await;
     fixture.grow(&name, 1);

@@ -23,9 +23,9 @@ async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     let told = node.cli_json(&["pause", "2"]).await.unwrap();
     assert_eq!((&told["rests"], &told["said"]), (&json!(true), &json!(true)));
     let request = node.request("https://www.nicovideo.jp/watch/sm9").await.unwrap();
-    let said = node.get(&format!("/api/v1/requests/{request}")).await.unwrap();
-    assert_eq!((&said["state"], &said["code"]), (&json!("waiting"), &json!("budget")), "{said}");
-    assert!(said["reason"].as_str().unwrap().contains("paused until"), "{said}");
+    let response = node.get(&format!("/api/v1/requests/{request}")).await.unwrap();
+    assert_eq!((&response["state"], &response["code"]), (&json!("waiting"), &json!("budget")), "{response}");
+    assert!(response["reason"].as_str().unwrap().contains("paused until"), "{response}");
     node.kill().await.unwrap();
     node.restart().await.unwrap();
     let page = Browser::admin(&node).await.get("/archive").await.html().await;

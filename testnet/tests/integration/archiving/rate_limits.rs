@@ -52,8 +52,8 @@ async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     let waits = node.settled(&id, &["waiting"]).await.unwrap();
     assert_eq!(waits["code"], "rate_limited", "{waits}");
     node.restart().await.unwrap();
-    let said = site(&node).await;
-    assert_eq!(said["code"], "rate_limited", "{said}");
+    let body = site(&node).await;
+    assert_eq!(body["code"], "rate_limited", "{body}");
     let page = node.http_request(Method::GET, "/sites").bearer_auth(node.token()).send().await.unwrap();
     let page = page.html().await;
     assert!(page.contains("nicovideo.jp is limiting requests"), "{page}");
@@ -104,8 +104,8 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
         ("youtube.com", cookie(0), "bad-cookies"),
         ("nicovideo", cookie(0), "bad-site"),
     ] {
-        let (status, said) = give(site, text).await;
-        assert!(status == 400 && said.contains(code), "{site}: {status} {said}");
+        let (status, body) = give(site, text).await;
+        assert!(status == 400 && body.contains(code), "{site}: {status} {body}");
     }
     assert_eq!(give("nicovideo.jp", cookie(1_000_000_000)).await.0, 204);
     assert!(site(&node).await["cookies"].as_str().unwrap().contains("expired"));
@@ -113,12 +113,12 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     let needs = node.settled(&id, &["needs-operator"]).await.unwrap();
     assert!(needs["reason"].as_str().unwrap().contains("expired"), "{needs}");
     // Testing a link uses the current settings of the node.
-    for (video, words) in [("sm93", "expired"), ("sm9", "This link works: 【初音ミク】月見うさぎ sm9")]
+    for (video, message) in [("sm93", "expired"), ("sm9", "This link works: 【初音ミク】月見うさぎ sm9")]
     {
         let path = format!("/sites?try=https%3A%2F%2Fwww.nicovideo.jp%2Fwatch%2F{video}");
         let ask = node.http_request(Method::GET, &path).bearer_auth(node.token());
         let page = ask.send().await.unwrap().html().await;
-        assert!(page.contains(words), "{video}: {page}");
+        assert!(page.contains(message), "{video}: {page}");
     }
     let stranger = reqwest::get(node.url("/api/v1/sites")).await.unwrap();
     assert_eq!(stranger.status(), 401);

@@ -42,8 +42,8 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
     assert_eq!(node.get_as_admin(path).await.unwrap()["manifest"], before["manifest"]);
     fixture.remake("sm9");
     look().await;
-    let told = async || Ok(node.get_as_admin(path).await?["title"].as_str().unwrap().ends_with('改'));
-    node.until("the title has changed", told).await.unwrap();
+    let is_announced = async || Ok(node.get_as_admin(path).await?["title"].as_str().unwrap().ends_with('改'));
+    node.until("the title has changed", is_announced).await.unwrap();
     let after = node.get_as_admin(path).await.unwrap();
     assert_eq!(after["looks"].as_array().unwrap().len(), 1, "{after}");
     assert_eq!(after["captures"][0]["revisions"].as_array().unwrap().last(), Some(&after["manifest"]));
@@ -180,9 +180,9 @@ async fn metadata_only_capture_gets_its_media_on_a_later_request() {
     let (node, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let url = "https://www.nicovideo.jp/watch/sm21";
-    let asked = json!({ "url": url, "options": { "media": false } });
+    let body = json!({ "url": url, "options": { "media": false } });
     let response: serde_json::Value =
-        node.post("/api/v1/requests", &asked).await.unwrap().json().await.unwrap();
+        node.post("/api/v1/requests", &body).await.unwrap().json().await.unwrap();
     let id = response["id"].as_str().unwrap();
     node.settled(id, &["done"]).await.unwrap();
     let path = "/api/v1/videos/niconico%3Asm21";

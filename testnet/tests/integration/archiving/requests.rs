@@ -143,8 +143,8 @@ async fn pausing_and_resuming_a_request_applies_to_all_members() {
     // No member can download the video yet.
     (1..=3).for_each(|n| fixture.set_error(&format!("fxm{n}"), Some("503")));
     let url = format!("{}/fixtube/user/m_3", fixture.site());
-    let asked = a.cli_json(&["archive", &url, "--group", "Keepers", "--max-height", "720"]).await.unwrap();
-    let id = asked["id"].as_str().unwrap().to_owned();
+    let response = a.cli_json(&["archive", &url, "--group", "Keepers", "--max-height", "720"]).await.unwrap();
+    let id = response["id"].as_str().unwrap().to_owned();
     let there = async || {
         Ok(b.get_as_admin(&format!("/api/v1/requests/{id}")).await.is_ok_and(|row| row["count"] == 3))
     };

@@ -26,9 +26,9 @@ async fn invalid_links_are_refused_immediately() {
     ] {
         let response = node.post("/api/v1/requests", &body).await.unwrap();
         assert_eq!(response.status(), StatusCode::BAD_REQUEST, "{body}");
-        let said: Value = response.json().await.unwrap();
-        assert_eq!(said["code"], code, "{body}");
-        assert!(said["message"].as_str().unwrap().len() > 20, "{said}");
+        let reply: Value = response.json().await.unwrap();
+        assert_eq!(reply["code"], code, "{body}");
+        assert!(reply["message"].as_str().unwrap().len() > 20, "{reply}");
     }
     let requests = node.get("/api/v1/requests").await.unwrap();
     assert_eq!(requests["items"], json!([]), "nothing of it was kept");
@@ -115,8 +115,8 @@ async fn unknown_ids_and_paths_return_not_found() {
     ] {
         let response = node.http_request(Method::GET, &path).send().await.unwrap();
         assert_eq!(response.status().as_u16(), status, "{path}");
-        let said: Value = response.json().await.unwrap();
-        assert_eq!(said["code"], code, "{path}");
+        let body: Value = response.json().await.unwrap();
+        assert_eq!(body["code"], code, "{path}");
     }
     let page = node.http_request(Method::GET, "/watch/niconico%3Asm1").send().await.unwrap();
     assert_eq!(page.status(), StatusCode::NOT_FOUND);
@@ -139,14 +139,14 @@ async fn unreachable_proxies_and_invalid_cookies_get_clear_messages() {
     std::fs::write(node.data().join("config.toml"), config).unwrap();
     node.stop().await.unwrap();
     node.restart().await.unwrap();
-    for (url, state, words) in [
+    for (url, state, message) in [
         ("https://www.nicovideo.jp/watch/sm93".to_owned(), "needs-operator", "expired"),
         (format!("{}/fixtube/watch/fx1", fixture.site()), "needs-operator", "cannot be read"),
         ("http://dead.example/video".to_owned(), "waiting", "The proxy http://127.0.0.1:9 does not answer"),
     ] {
         let id = node.request(&url).await.unwrap();
         let request = node.settled(&id, &[state]).await.unwrap();
-        assert!(request["reason"].as_str().unwrap().contains(words), "{url}: {request}");
+        assert!(request["reason"].as_str().unwrap().contains(message), "{url}: {request}");
     }
     assert_eq!(std::fs::read_to_string(&cookies).unwrap().lines().count(), 1, "the file is not written to");
     // All other files are imported.

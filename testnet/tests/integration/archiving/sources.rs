@@ -44,9 +44,9 @@ async fn links_are_classified_without_network_requests() {
     for (row, found) in rows.iter().zip(&found) {
         let id = found.id.clone().unwrap_or_else(|| "-".to_owned());
         let id = if id.starts_with("generic:") { "generic:*".to_owned() } else { id };
-        let said = [kind(found.kind), found.extractor.as_deref().unwrap_or("-"), &id].map(str::to_owned);
-        if said.iter().ne(row[1..].iter()) {
-            wrong.push(format!("{}: {said:?}", row[0]));
+        let output = [kind(found.kind), found.extractor.as_deref().unwrap_or("-"), &id].map(str::to_owned);
+        if output.iter().ne(row[1..].iter()) {
+            wrong.push(format!("{}: {output:?}", row[0]));
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
@@ -126,9 +126,9 @@ async fn a_missing_part_of_a_list_is_named_and_has_its_own_exit_status() {
     fixture.set_error("hare_1_playlists", Some("removed"));
     let url = format!("{}/fixtube/channel/hare_1", fixture.site());
     let done = node.cli(&["archive", &url, "--wait"]).await.unwrap();
-    let said = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
-    assert_eq!(done.status.code(), Some(3), "{said}");
-    assert!(said.contains("not archived: ") && said.contains("the list could not be read"), "{said}");
+    let output = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
+    assert_eq!(done.status.code(), Some(3), "{output}");
+    assert!(output.contains("not archived: ") && output.contains("the list could not be read"), "{output}");
 }
 
 #[tokio::test]

@@ -129,9 +129,9 @@ async fn members_upload_play_lists_and_report_videos_to_moderators() {
     import_folder(&node, dir.path(), None).await;
     let invited: Value =
         node.post("/api/v1/invitations", &serde_json::json!({})).await.unwrap().json().await.unwrap();
-    let (link, film) = (login_link(&node).await, cluster::samples().await.unwrap().join("good.mp4"));
+    let (link, video) = (login_link(&node).await, cluster::samples().await.unwrap().join("good.mp4"));
     let code = invited["code"].as_str().unwrap();
-    let args = ["--login", &link, "--film", film.to_str().unwrap(), "--code", code];
+    let args = ["--login", &link, "--film", video.to_str().unwrap(), "--code", code];
     let seen = run_browser_script("members.mjs", &args, "members", &[&node]).await;
     assert_eq!(seen["guessed"], "good");
     assert_eq!(
@@ -175,8 +175,8 @@ async fn admin_pages_work_and_an_account_moves_to_another_node() {
     let path = format!("/api/v1/groups/{group}/rules");
     nodes[0].post(&path, &rules).await.unwrap().error_for_status().unwrap();
     add("sm3", "Kettle in Boil Major").await;
-    let house = serde_json::json!({ "sign_up": "open" });
-    nodes[1].post("/api/v1/house", &house).await.unwrap().error_for_status().unwrap();
+    let access_policy = serde_json::json!({ "sign_up": "open" });
+    nodes[1].post("/api/v1/house", &access_policy).await.unwrap().error_for_status().unwrap();
     let (link, other) = (login_link(&nodes[0]).await, nodes[1].url("/"));
     let args = ["--login", &link, "--other", &other, "--group", &group];
     let seen = run_browser_script("house.mjs", &args, "house", &[&nodes[0], &nodes[1]]).await;

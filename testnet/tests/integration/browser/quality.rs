@@ -167,8 +167,8 @@ async fn home_and_watch_pages_pass_lighthouse() {
         for category in ["accessibility", "best-practices", "seo"] {
             assert!(page["scores"][category].as_u64() >= Some(95), "{category}: {page}");
         }
-        let most = if page["path"] == "/" { 60 } else { 300 };
-        assert!(page["kb"].as_u64() <= Some(most), "{page}");
+        let max = if page["path"] == "/" { 60 } else { 300 };
+        assert!(page["kb"].as_u64() <= Some(max), "{page}");
     }
     eprintln!("{seen}");
 }

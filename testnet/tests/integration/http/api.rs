@@ -189,7 +189,7 @@ async fn generated_requests_get_the_documented_responses() {
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
     import_folder(&node, dir.path(), None).await;
     let [viewer, admin, other] = [("ada", "viewer"), ("bob", "admin"), ("eve", "viewer")]
-        .map(|(name, rank)| Browser::invited(&node, name, rank));
+        .map(|(name, role)| Browser::invited(&node, name, role));
     let (viewer, admin, other) = (viewer.await, admin.await, other.await);
     let ids = ids(&node, &viewer, &other).await;
     let checks = "not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,\
@@ -214,8 +214,8 @@ async fn generated_requests_get_the_documented_responses() {
         let found = ask(&node, dir.path(), &ids, &auth, &checks, &mut reached).await;
         wrong.extend(found.map(|found| format!("as {who}:\n{found}")));
     }
-    let said = node.log();
-    let panics: Vec<_> = said.lines().filter(|line| line.contains("panicked")).collect();
+    let log = node.log();
+    let panics: Vec<_> = log.lines().filter(|line| line.contains("panicked")).collect();
     assert!(wrong.is_empty() && panics.is_empty(), "{}\n{}", wrong.join("\n"), panics.join("\n"));
     assert!(
         reached.len() >= REACHED,
@@ -240,7 +240,7 @@ async fn ids(node: &Node, viewer: &Browser<'_>, other: &Browser<'_>) -> Value {
     let begun = viewer.request(Method::POST, "/api/v1/uploads").header("upload-length", "100");
     let begun = begun.header("upload-metadata", "filename YS5tcDQ=").send().await.unwrap();
     let upload = begun.headers()[header::LOCATION].to_str().unwrap().rsplit('/').next().unwrap().to_owned();
-    let person: Value = other.get("/api/v1/account").await.json().await.unwrap();
+    let user: Value = other.get("/api/v1/account").await.json().await.unwrap();
     let (requests, about) = (
         node.get_as_admin("/api/v1/requests").await.unwrap(),
         node.get_as_admin("/api/v1/node").await.unwrap(),
@@ -252,7 +252,7 @@ async fn ids(node: &Node, viewer: &Browser<'_>, other: &Browser<'_>) -> Value {
         "report": [made(&format!("{video}/reports"), json!({ "kind": "broken" })).await, "x"],
         "list": [made("/api/v1/account/lists", json!({ "name": "a", "public": true, "videos": ["niconico:sm1"] })).await, "x"],
         "upload": [upload, "x"],
-        "person": [person["id"], "x"],
+        "person": [user["id"], "x"],
         "group": [about["groups"][0]["id"], "x"],
         "node": [about["node_id"], "x"],
         "site": ["niconico", "example.org"],

@@ -50,13 +50,13 @@ async fn node() -> (Node, tempfile::TempDir) {
     .await;
     for info in fs::read_dir(dir.path()).unwrap().map(|file| file.unwrap().path()) {
         if info.extension().is_some_and(|ending| ending == "json") {
-            let mut said: Value = serde_json::from_slice(&fs::read(&info).unwrap()).unwrap();
-            said["uploader"] = json!(EVIL);
-            said["uploader_id"] = json!("1\"><script>alert(2)</script>");
-            said["uploader_url"] = json!("javascript:alert(1)");
-            said["description"] = json!(EVIL);
-            said["webpage_url"] = json!("javascript:alert(document.domain)");
-            fs::write(&info, said.to_string()).unwrap();
+            let mut response: Value = serde_json::from_slice(&fs::read(&info).unwrap()).unwrap();
+            response["uploader"] = json!(EVIL);
+            response["uploader_id"] = json!("1\"><script>alert(2)</script>");
+            response["uploader_url"] = json!("javascript:alert(1)");
+            response["description"] = json!(EVIL);
+            response["webpage_url"] = json!("javascript:alert(document.domain)");
+            fs::write(&info, response.to_string()).unwrap();
         }
     }
     import_folder(&node, dir.path(), None).await;
@@ -373,7 +373,7 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
     let db = node.data().join("db");
     tokio::task::spawn_blocking(move || {
         let store = Store::open(&db).unwrap();
-        let person = NodeKey::from_secret(&[3; 32]);
+        let user = NodeKey::from_secret(&[3; 32]);
         let video: VideoId = "niconico:sm1".parse().unwrap();
         let mut first = None;
         let mut batch = Batch::default();
@@ -395,16 +395,16 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
             };
             let act = Act {
                 v: 1,
-                who: person.node_id(),
+                who: user.node_id(),
                 home,
                 at: Timestamp(number + 1),
                 video: video.clone(),
                 what,
             };
-            let act = person.sign(act);
+            let act = user.sign(act);
             first.get_or_insert(act.block().0);
-            let said = Body::Said(UserPost { v: 1, name: "crowd".to_owned(), act: act.into_signed() });
-            apply_post(&store, Source { group, node: home, admin: true }, &said, &mut batch).unwrap();
+            let post = Body::Said(UserPost { v: 1, name: "crowd".to_owned(), act: act.into_signed() });
+            apply_post(&store, Source { group, node: home, admin: true }, &post, &mut batch).unwrap();
             if number % 1_000 == 999 {
                 store.write(std::mem::take(&mut batch)).unwrap();
             }
@@ -414,8 +414,8 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
     .await
     .unwrap();
     node.restart().await.unwrap();
-    let said = node.get(&format!("{VIDEO}/comments")).await.unwrap();
-    assert_eq!((said["count"].as_u64(), said["items"].as_array().unwrap().len()), (Some(COMMENTS), 2_000));
+    let post = node.get(&format!("{VIDEO}/comments")).await.unwrap();
+    assert_eq!((post["count"].as_u64(), post["items"].as_array().unwrap().len()), (Some(COMMENTS), 2_000));
     let drawn = node.get(&format!("{VIDEO}/danmaku")).await.unwrap();
     assert_eq!(drawn["comments"].as_array().unwrap().len(), 20_000);
     let page = node.bytes("/watch/niconico%3Asm1").await.unwrap();
@@ -426,8 +426,8 @@ async fn ten_thousand_comments_and_more_danmaku_are_shown_within_limits() {
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let response = ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "me too" })).await;
     assert_eq!(response.status(), StatusCode::CREATED);
-    let said = node.get(&format!("{VIDEO}/comments")).await.unwrap();
-    assert_eq!((&said["items"][0]["text"], said["count"].as_u64()), (&json!("me too"), Some(COMMENTS + 1)));
+    let post = node.get(&format!("{VIDEO}/comments")).await.unwrap();
+    assert_eq!((&post["items"][0]["text"], post["count"].as_u64()), (&json!("me too"), Some(COMMENTS + 1)));
 }
 
 /// Like a shell with a low limit for open files. Without a limit for connections, one client could use all of them.

@@ -38,8 +38,8 @@ async fn proxy(node: &Node, dir: &Path) -> (Child, String) {
     nginx.arg("-p").arg(dir).arg("-c").arg(dir.join("nginx.conf")).stdin(Stdio::null()).kill_on_drop(true);
     let nginx = nginx.spawn().expect("nginx is installed; on Debian: apt install nginx-light");
     let url = format!("http://127.0.0.1:{port}");
-    let answers = async || Ok(reqwest::get(format!("{url}/videos/healthz")).await.is_ok());
-    node.until("nginx answers", answers).await.unwrap();
+    let responses = async || Ok(reqwest::get(format!("{url}/videos/healthz")).await.is_ok());
+    node.until("nginx answers", responses).await.unwrap();
     (nginx, url)
 }
 
@@ -53,9 +53,9 @@ async fn node_works_under_a_base_path_beside_another_node() {
     for path in ["/videos", "/kept"] {
         let base = format!("{url}{path}");
         let link = async |node: &Node| {
-            let said: Value =
+            let body: Value =
                 serde_json::from_slice(&node.cli(&["--json", "login"]).await.unwrap().stdout).unwrap();
-            said["login"].as_str().unwrap().to_owned()
+            body["login"].as_str().unwrap().to_owned()
         };
         let login = link(&node).await.replace(&node.url(""), &base);
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/below.mjs");

@@ -72,8 +72,8 @@ async fn an_exported_folder_brings_the_same_videos_to_another_node() {
 
     let second = Node::start(&[]).await.unwrap();
     let imported = second.cli(&["import", folder.to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&[imported.stdout, imported.stderr].concat()).into_owned();
-    assert!(imported.status.success(), "{said}\n{}", second.log());
+    let output = String::from_utf8_lossy(&[imported.stdout, imported.stderr].concat()).into_owned();
+    assert!(imported.status.success(), "{output}\n{}", second.log());
     for video in VIDEOS {
         assert_eq!(content(&second, video).await, content(&first, video).await);
         assert!(second.play_through(&second.get_as_admin(video).await.unwrap()).await.unwrap() > 0);
@@ -90,9 +90,9 @@ async fn export_never_overwrites_files_that_it_did_not_write() {
     fs::create_dir_all(own.parent().unwrap()).unwrap();
     fs::write(&own, "my notes").unwrap();
     let exported = node.cli(&["export", "--folder", folder.path().to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&exported.stdout).into_owned();
-    assert!(!exported.status.success() && said.contains("niconico:sm9"), "{said}");
-    assert!(said.contains("already exists but was not exported"), "{said}");
+    let output = String::from_utf8_lossy(&exported.stdout).into_owned();
+    assert!(!exported.status.success() && output.contains("niconico:sm9"), "{output}");
+    assert!(output.contains("already exists but was not exported"), "{output}");
     assert_eq!(fs::read_to_string(own).unwrap(), "my notes");
     assert_eq!(endings(folder.path(), SM9).len(), 1, "no half of a video is left");
 }

@@ -94,8 +94,8 @@ async fn a_folder_is_imported(videos: usize) {
     let began = horahora_system::clock::steady();
     folder(dir.path(), videos).await;
     let before = state_of(dir.path());
-    let asked = node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
-    let id = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let response = node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
+    let id = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/requests/{id}");
     let some = async || Ok(node.get_as_admin(&path).await?["counts"]["done"].as_u64() >= Some(count / 7));
     node.until_within(limit, "the first videos are archived", some).await.unwrap();
@@ -139,11 +139,11 @@ async fn a_folder_is_imported(videos: usize) {
     assert_eq!(played, count);
     let kept = node.get("/api/v1/videos/niconico%3Agone1").await.unwrap();
     assert_eq!(kept["title"], "Kept [gone1]");
-    let held = blobs(&node);
+    let stored = blobs(&node);
     let again = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     let all = format!("{count} videos: {count} in the archive, 0 not imported");
     assert_eq!(String::from_utf8_lossy(&again.stdout).trim(), all);
-    assert_eq!(blobs(&node), held, "a second run adds nothing");
+    assert_eq!(blobs(&node), stored, "a second run adds nothing");
     assert!(state_of(dir.path()) == before, "nothing in the folder was changed");
     let report = node.cli(&["--json", "verify"]).await.unwrap();
     let report: Value = serde_json::from_slice(&report.stdout).unwrap();
@@ -159,8 +159,8 @@ async fn invalid_file_is_reported_and_a_single_file_can_be_imported() {
         assert_eq!(response.json::<Value>().await.unwrap()["code"], "no-such-folder");
     }
     let empty = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&empty.stderr).into_owned();
-    assert!(!empty.status.success() && said.contains("contain no videos"), "{said}");
+    let output = String::from_utf8_lossy(&empty.stderr).into_owned();
+    assert!(!empty.status.success() && output.contains("contain no videos"), "{output}");
     fs::write(dir.path().join("broken.mp4"), "this is no video").unwrap();
     let broken = node.cli(&["--json", "import", dir.path().to_str().unwrap()]).await.unwrap();
     let request: Value = serde_json::from_slice(&broken.stdout).unwrap();
@@ -170,14 +170,14 @@ async fn invalid_file_is_reported_and_a_single_file_can_be_imported() {
         "{request}"
     );
     // A single file, next to the damaged one.
-    let (film, text) = (dir.path().join("film.mp4"), dir.path().join("film.txt"));
-    fs::copy(samples().await.unwrap().join("mini.mp4"), &film).unwrap();
+    let (video, text) = (dir.path().join("film.mp4"), dir.path().join("film.txt"));
+    fs::copy(samples().await.unwrap().join("mini.mp4"), &video).unwrap();
     fs::write(&text, "no video").unwrap();
-    let one = node.cli(&["import", film.to_str().unwrap()]).await.unwrap();
+    let one = node.cli(&["import", video.to_str().unwrap()]).await.unwrap();
     assert_eq!(String::from_utf8_lossy(&one.stdout).trim(), "1 video: 1 in the archive, 0 not imported");
     let none = node.cli(&["import", text.to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&none.stderr).into_owned();
-    assert!(!none.status.success() && said.contains("does not have the name of a video"), "{said}");
+    let output = String::from_utf8_lossy(&none.stderr).into_owned();
+    assert!(!none.status.success() && output.contains("does not have the name of a video"), "{output}");
 }
 
 /// A copy of the video `niconico:sm9`, with the files that yt-dlp writes.
@@ -202,9 +202,9 @@ async fn plays(node: &Node) -> (u64, usize) {
 /// Imports a folder, and waits until its videos are complete.
 async fn import(node: &Node, dir: &Path) {
     let done = node.cli(&["import", dir.to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&done.stdout).into_owned();
-    assert!(done.status.success(), "{said}{}\n{}", String::from_utf8_lossy(&done.stderr), node.log());
-    assert_eq!(said.trim(), "1 video: 1 in the archive, 0 not imported");
+    let output = String::from_utf8_lossy(&done.stdout).into_owned();
+    assert!(done.status.success(), "{output}{}\n{}", String::from_utf8_lossy(&done.stderr), node.log());
+    assert_eq!(output.trim(), "1 video: 1 in the archive, 0 not imported");
 }
 
 #[tokio::test]
@@ -246,7 +246,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     let manifest = other["revisions"].as_array().unwrap().last().unwrap().as_str().unwrap();
     assert!(page(&link).await.contains(&format!("data-mpd=\"/media/{manifest}/manifest.mpd\"")));
     // Neither copy is imported again, even from another folder.
-    let held = blobs(&node);
+    let stored = blobs(&node);
     fs::rename(better.path().join("large.mp4"), better.path().join("moved.mp4")).unwrap();
     fs::rename(better.path().join("large.info.json"), better.path().join("moved.info.json")).unwrap();
     for folder in [&worse, &better] {
@@ -254,7 +254,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
         assert_eq!(preview["videos"][0]["archived"], "same", "{preview}");
         import(&node, folder.path()).await;
     }
-    assert_eq!((plays(&node).await, blobs(&node)), ((large, 2), held));
+    assert_eq!((plays(&node).await, blobs(&node)), ((large, 2), stored));
 
     // A CAR file contains both copies.
     let file = worse.path().join("all.car");
@@ -285,8 +285,8 @@ async fn best_of_several_copies_plays_and_a_broken_one_is_reported() {
     copy(dir.path(), "d broken", "mini.mp4").await;
     fs::write(dir.path().join("d broken.mp4"), "this is no video").unwrap();
     let done = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&done.stdout).into_owned();
-    assert!(!done.status.success() && said.contains("d broken.mp4: "), "{said}");
+    let output = String::from_utf8_lossy(&done.stdout).into_owned();
+    assert!(!done.status.success() && output.contains("d broken.mp4: "), "{output}");
     assert_eq!(plays(&node).await, (360, 2), "the others are not touched");
 }
 
@@ -312,9 +312,13 @@ async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
     assert_eq!(node.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
 
     let done = node.cli(&["import", path]).await.unwrap();
-    let said = String::from_utf8_lossy(&done.stdout).into_owned();
-    assert!(!done.status.success() && said.contains("not imported: lost.mp4: "), "{said}\n{}", node.log());
-    assert!(said.ends_with("2 videos: 2 in the archive, 0 not imported; 1 file skipped\n"), "{said}");
+    let output = String::from_utf8_lossy(&done.stdout).into_owned();
+    assert!(
+        !done.status.success() && output.contains("not imported: lost.mp4: "),
+        "{output}\n{}",
+        node.log()
+    );
+    assert!(output.ends_with("2 videos: 2 in the archive, 0 not imported; 1 file skipped\n"), "{output}");
     let request = node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0].clone();
     assert_eq!(
         (request["state"].as_str(), request["left_out"]["count"].as_u64()),
@@ -419,8 +423,8 @@ async fn consecutive_parts_are_joined() {
     fs::write(phone.join("entry.json"), entry.to_string()).unwrap();
 
     let done = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
-    assert!(said.contains("2 videos: 2 in the archive, 0 not imported"), "{said}\n{}", node.log());
+    let output = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
+    assert!(output.contains("2 videos: 2 in the archive, 0 not imported"), "{output}\n{}", node.log());
     let all = node.get_as_admin("/api/v1/videos").await.unwrap();
     let mut found = Vec::new();
     for video in all["items"].as_array().unwrap() {
@@ -446,8 +450,8 @@ async fn the_watch_history_of_another_program_is_imported_with_positions() {
         let body = [head.as_bytes(), &history, b"\r\n--end--\r\n"].concat();
         let form = ada.request(Method::POST, "/library");
         let form = form.header("content-type", "multipart/form-data; boundary=end").body(body);
-        let said = form.send().await.unwrap().html().await;
-        assert!(said.contains("Videos added to your watch history: 1."), "{said}");
+        let reply = form.send().await.unwrap().html().await;
+        assert!(reply.contains("Videos added to your watch history: 1."), "{reply}");
     }
     let watched: Value = ada.get("/api/v1/account/history").await.json().await.unwrap();
     assert_eq!(watched["items"][0]["video"], "youtube:dQw4w9WgXcQ", "{watched}");
@@ -455,9 +459,9 @@ async fn the_watch_history_of_another_program_is_imported_with_positions() {
     assert_eq!(left["position_ms"], 60_000, "{left}");
     // The same file contains the subscriptions. Nothing is requested without an option.
     let file = dir.path().join("newpipe.zip");
-    let asked = node.cli(&["archive", "--from", file.to_str().unwrap()]).await.unwrap();
-    let said = String::from_utf8_lossy(&asked.stderr).into_owned();
-    assert!(!asked.status.success() && said.contains("subscriptions to 1 channel (One)"), "{said}");
+    let response = node.cli(&["archive", "--from", file.to_str().unwrap()]).await.unwrap();
+    let reply = String::from_utf8_lossy(&response.stderr).into_owned();
+    assert!(!response.status.success() && reply.contains("subscriptions to 1 channel (One)"), "{reply}");
 }
 
 /// A database as NewPipe exports it: a video that was watched to its sixtieth second.

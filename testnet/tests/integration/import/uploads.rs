@@ -36,8 +36,8 @@ async fn sent(user: &Browser<'_>, name: &str, bytes: &[u8], title: &str) -> Stri
     assert_eq!(begun.status(), StatusCode::CREATED);
     let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
     assert_eq!(append(user, &path, 0, bytes).await.status(), StatusCode::NO_CONTENT);
-    let said = user.send(Method::POST, &path, &json!({ "title": title, "tags": ["mine", "夏"] })).await;
-    assert_eq!(said.status(), StatusCode::OK);
+    let response = user.send(Method::POST, &path, &json!({ "title": title, "tags": ["mine", "夏"] })).await;
+    assert_eq!(response.status(), StatusCode::OK);
     path
 }
 
@@ -71,8 +71,8 @@ async fn chunked_upload_survives_a_crash_and_becomes_a_video() {
     let half = film.len() / 2;
     let begun = begin_upload(&ada, "../夏祭り.mp4", film.len()).await;
     let path = begun.headers()[header::LOCATION].to_str().unwrap().to_owned();
-    let told = append(&ada, &path, 0, &film[..half]).await;
-    assert_eq!(told.headers()["upload-offset"], half.to_string().as_str());
+    let response = append(&ada, &path, 0, &film[..half]).await;
+    assert_eq!(response.headers()["upload-offset"], half.to_string().as_str());
     let cookie = ada.cookie;
     node.kill().await.unwrap();
     node.restart().await.unwrap();
@@ -139,17 +139,17 @@ async fn tus_client_finishes_an_upload_over_a_broken_connection() {
     program.arg(script).args([&node.url(""), node.token()]).arg(&video).kill_on_drop(true);
     let done = program.output().await.unwrap();
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-    let said: Value = serde_json::from_slice(&done.stdout).unwrap();
+    let output: Value = serde_json::from_slice(&done.stdout).unwrap();
     let bytes = fs::metadata(&video).unwrap().len();
     let all = bytes.to_string();
-    assert!(said["resumed"].as_u64() < Some(bytes), "it went on with what was here: {said}");
+    assert!(output["resumed"].as_u64() < Some(bytes), "it went on with what was here: {output}");
     assert_eq!(
-        (&said["again"], &said["same"], &said["whole"]),
+        (&output["again"], &output["same"], &output["whole"]),
         (&json!(0), &json!(true), &json!(bytes)),
-        "{said}"
+        "{output}"
     );
-    let told = &said["told"];
-    assert_eq!((&told["upload-offset"], &told["upload-length"]), (&json!(all), &json!(all)), "{said}");
+    let told = &output["told"];
+    assert_eq!((&told["upload-offset"], &told["upload-length"]), (&json!(all), &json!(all)), "{output}");
     assert_eq!(
         (&told["tus-resumable"], &told["upload-metadata"]),
         (&json!("1.0.0"), &json!("filename ZmlsbS5tcDQ="))
@@ -161,11 +161,11 @@ async fn parallel_uploads_survive_a_broken_connection_and_keep_their_titles() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let sound = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
-    fs::write(dir.path().join("My_holiday 2024.m4a"), different(&sound, 1)).unwrap();
+    let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+    fs::write(dir.path().join("My_holiday 2024.m4a"), different(&audio, 1)).unwrap();
     fs::write(dir.path().join("notes.txt"), "no film").unwrap();
     // An additional box makes the file longer than one part of an upload. Players skip it.
-    let large = [&sound[..], &(10_u32 << 20).to_be_bytes(), b"free", &vec![0; (10 << 20) - 8]].concat();
+    let large = [&audio[..], &(10_u32 << 20).to_be_bytes(), b"free", &vec![0; (10 << 20) - 8]].concat();
     fs::write(dir.path().join("large.m4a"), large).unwrap();
     let ffmpeg = horahora_testnet::cluster::tools().await.unwrap().ffmpeg;
     let named = tokio::process::Command::new(ffmpeg)
@@ -176,12 +176,12 @@ async fn parallel_uploads_survive_a_broken_connection_and_keep_their_titles() {
         .status();
     assert!(named.await.unwrap().success());
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("Summer.m4a"), different(&sound, 2)).unwrap();
+    fs::write(folder.path().join("Summer.m4a"), different(&audio, 2)).unwrap();
     for beside in ["Summer.en.srt", "Summer.info.json", "Summer.jpg", ".DS_Store"] {
         fs::write(folder.path().join(beside), "beside the video").unwrap();
     }
-    let (film, folder) = (dir.path().to_str().unwrap(), folder.path().to_str().unwrap());
-    let args = ["--login", &node.login, "--film", film, "--folder", folder];
+    let (video, folder) = (dir.path().to_str().unwrap(), folder.path().to_str().unwrap());
+    let args = ["--login", &node.login, "--film", video, "--folder", folder];
     let seen = run_browser_script("uploads.mjs", &args, "uploads", &[&node]).await;
     assert_eq!(seen["sum"], "Files uploaded: 3 of 4. 1 rejected.", "{seen}");
     let texts: Vec<_> = seen["texts"].as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect();
@@ -206,11 +206,11 @@ async fn parallel_uploads_survive_a_broken_connection_and_keep_their_titles() {
 async fn uploads_of_viewers_wait_for_a_moderator() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    let sound = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+    let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
     let ada = Browser::invited(&node, "ada", "viewer").await;
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;
-    let (one, two) = (different(&sound, 1), different(&sound, 2));
+    let (one, two) = (different(&audio, 1), different(&audio, 2));
     let (refused, taken) =
         (sent(&ada, "a.m4a", &one, "spam").await, sent(&ada, "b.m4a", &two, "a song").await);
     for path in [&refused, &taken] {
@@ -243,8 +243,8 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
     assert_eq!(moderator.form("/moderate/uploads", &form).await.status(), StatusCode::BAD_REQUEST);
     let form = [("do", "refuse"), ("upload", &id(&refused)), ("reason", "an advertisement")];
     assert_eq!(moderator.form("/moderate/uploads", &form).await.status(), StatusCode::SEE_OTHER);
-    let said = state(&ada, &refused).await;
-    assert_eq!((&said["state"], &said["reason"]), (&json!("refused"), &json!("an advertisement")));
+    let body = state(&ada, &refused).await;
+    assert_eq!((&body["state"], &body["reason"]), (&json!("refused"), &json!("an advertisement")));
     assert!(ada.get("/upload").await.html().await.contains("an advertisement"));
     let approve = json!({ "approved": true });
     assert_eq!(
@@ -310,7 +310,7 @@ async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
 async fn upload_form_works_without_javascript() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    let sound = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+    let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
     let ada = Browser::invited(&node, "ada", "trusted").await;
     let form = |title: &str, name: &str| {
         let mut body = Vec::new();
@@ -318,7 +318,7 @@ async fn upload_form_works_without_javascript() {
         body.extend(
             format!("{}; filename=\"{name}\"\r\nContent-Type: audio/mp4\r\n\r\n", head("file")).bytes(),
         );
-        body.extend(&sound);
+        body.extend(&audio);
         for (field, value) in
             [("title", title), ("description", "a <b>"), ("tags", "夏、home, "), ("group", "")]
         {

@@ -139,10 +139,10 @@ async fn imported_file_gets_chapters_subtitles_previews_and_loudness() {
         assert!(vtt.starts_with("WEBVTT") && vtt.contains(word), "{number}: {vtt}");
     }
 
-    let sound = video["renditions"].as_array().unwrap().iter().find(|r| r["id"] == "a0").unwrap();
-    let (lufs, peak) = (&sound["loudness"]["lufs"], &sound["loudness"]["peak_db"]);
-    assert!((lufs.as_f64().unwrap() + 23.0).abs() < 0.25, "{sound}");
-    assert!((peak.as_f64().unwrap() + 23.0).abs() < 0.5, "{sound}");
+    let audio = video["renditions"].as_array().unwrap().iter().find(|r| r["id"] == "a0").unwrap();
+    let (lufs, peak) = (&audio["loudness"]["lufs"], &audio["loudness"]["peak_db"]);
+    assert!((lufs.as_f64().unwrap() + 23.0).abs() < 0.25, "{audio}");
+    assert!((peak.as_f64().unwrap() + 23.0).abs() < 0.5, "{audio}");
 
     let board = json!({"width": 160, "height": 90, "columns": 5, "rows": 5, "every_ms": 1000, "pictures": 12, "sheets": 1});
     assert_eq!(video["storyboard"], board);

@@ -27,8 +27,8 @@ async fn frames(ffmpeg: &std::path::Path, input: &str) -> (u64, String) {
         .output()
         .await
         .unwrap();
-    let told = String::from_utf8_lossy(&output.stdout).into_owned();
-    let count = told.lines().rev().find_map(|line| line.strip_prefix("frame=")?.trim().parse().ok());
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    let count = printed.lines().rev().find_map(|line| line.strip_prefix("frame=")?.trim().parse().ok());
     (count.unwrap_or(0), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 

@@ -109,8 +109,8 @@ async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill()
     let pausing = AlteredTools::pausing_after(70_000).await;
     let mut busy = Node::start(&pausing.options()).await.unwrap();
     let load = Busy::new();
-    let asked = busy.post("/api/v1/imports", &json!({ "dir": path })).await.unwrap();
-    assert_eq!(asked.status(), 202);
+    let response = busy.post("/api/v1/imports", &json!({ "dir": path })).await.unwrap();
+    assert_eq!(response.status(), 202);
     // The node is killed during an encoding, which then starts again from the beginning.
     let encodes = async || {
         let jobs = busy.get_as_admin("/api/v1/jobs").await?;

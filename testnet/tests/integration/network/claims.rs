@@ -159,8 +159,8 @@ async fn another_node_takes_over_when_the_claimant_dies() {
     // The restarted node still has the job, and learns that it is done.
     nodes[claimant].restart().await.unwrap();
     let back = &nodes[claimant];
-    let told = async || Ok(makers(back).await.len() == 1 && job(back, name).await.is_null());
-    back.until("the restarted node learns that the job is done", told).await.unwrap();
+    let is_announced = async || Ok(makers(back).await.len() == 1 && job(back, name).await.is_null());
+    back.until("the restarted node learns that the job is done", is_announced).await.unwrap();
     // One download was by the node that was killed.
     assert!(fixture.served("fx7") >= 2, "{}", logs(&nodes));
 }
@@ -179,8 +179,8 @@ async fn long_list_in_one_group_does_not_starve_another_group() {
     let home = groups.as_array().unwrap().iter().find(|group| group["id"] != id).unwrap()["id"].clone();
     let ask = async |path: &str, group: &Value| {
         let url = format!("{}/fixtube/{path}", fixture.site());
-        let asked = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await.unwrap();
-        asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned()
+        let response = node.post("/api/v1/requests", &json!({ "url": url, "group": group })).await.unwrap();
+        response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned()
     };
     let list = ask("user/u1", &id).await;
     let path = format!("/api/v1/requests/{list}");

@@ -71,12 +71,12 @@ fn failing_run_is_shrunk_to_a_minimal_case() {
     let mut fails = |options: &Options| options.jobs > 3 && options.loss > 0 && options.nodes >= 10;
     let options =
         Options { jobs: 1_000, loss: 20, crash_every_s: 60, liars: 10, seed: 7, ..Options::default() };
-    let least = shrink::shrink(&options, &mut fails, &mut |_| {});
-    assert_eq!((least.jobs <= 8, least.loss, least.crash_every_s, least.liars), (true, 1, 0, 0));
+    let smallest = shrink::shrink(&options, &mut fails, &mut |_| {});
+    assert_eq!((smallest.jobs <= 8, smallest.loss, smallest.crash_every_s, smallest.liars), (true, 1, 0, 0));
     assert!(
-        least.nodes <= 12 && least.seed == 7 && least.replay().contains("--seed 7"),
+        smallest.nodes <= 12 && smallest.seed == 7 && smallest.replay().contains("--seed 7"),
         "{}",
-        least.replay()
+        smallest.replay()
     );
 }
 

@@ -216,8 +216,8 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
         let shown = node.get("/api/v1/videos").await.unwrap();
         assert_eq!(shown["items"], json!([]), "{shown}");
         // The `next` value of a page must not reveal the ID of a hidden request or video.
-        let asked = node.get("/api/v1/requests?limit=1").await.unwrap();
-        assert_eq!((&asked["items"], &asked["next"]), (&json!([]), &Value::Null), "{asked}");
+        let result = node.get("/api/v1/requests?limit=1").await.unwrap();
+        assert_eq!((&result["items"], &result["next"]), (&json!([]), &Value::Null), "{result}");
         let creator = format!("/api/v1/creators/niconico/{}", video["creator_id"].as_str().unwrap());
         for path in [format!("{creator}?limit=1"), format!("{creator}?after=00")] {
             assert_eq!(node.http_request(Method::GET, &path).send().await.unwrap().status(), 404, "{path}");
@@ -255,9 +255,9 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let groups = a.get("/api/v1/groups").await.unwrap();
     let public =
         groups.as_array().unwrap().iter().find(|group| group["role"] == "admin").unwrap()["id"].clone();
-    let asked = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": public })).await.unwrap();
-    let asked = asked.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
-    a.settled(&asked, &["done"]).await.unwrap();
+    let result = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": public })).await.unwrap();
+    let result = result.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    a.settled(&result, &["done"]).await.unwrap();
     a.until("every node lists the video", async || {
         Ok(a.http_request(Method::GET, path).send().await?.status() == 200)
     })

@@ -76,8 +76,8 @@ impl Lan {
     ) -> Value {
         let mut last = None;
         for _ in 0..TRIES {
-            let said: Output = self.inside(side, data).arg("--json").args(args).output().await.unwrap();
-            if let Ok(value) = serde_json::from_slice::<Value>(&said.stdout) {
+            let output: Output = self.inside(side, data).arg("--json").args(args).output().await.unwrap();
+            if let Ok(value) = serde_json::from_slice::<Value>(&output.stdout) {
                 if wanted(&value) {
                     return value;
                 }

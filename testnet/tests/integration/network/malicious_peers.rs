@@ -176,8 +176,8 @@ async fn wrong_blobs_are_refused_and_the_sender_is_disconnected() {
         let viewer = b.node.http_request(Method::GET, &paths[number % paths.len()]).send();
         let what = format!("{wants:?}");
         let refused = b.refuses(&what, reason, before);
-        let (answer, ()) = futures::future::join(viewer, refused).await;
-        assert!(!answer.unwrap().status().is_success(), "{wants:?}");
+        let (response, ()) = futures::future::join(viewer, refused).await;
+        assert!(!response.unwrap().status().is_success(), "{wants:?}");
         let blocked = matches!(reason, "wrong-bytes" | "wrong-size");
         if blocked {
             b.node
@@ -287,9 +287,9 @@ async fn forged_malformed_or_excessive_gossip_is_refused() {
 async fn absurd_numbers_from_a_followed_peer_break_no_page() {
     let a = Honest::start().await;
     let liar = a.liar("absurd", Wants::OtherBytes, Says::Truth);
-    let most = u64::MAX;
+    let max = u64::MAX;
     let story = Story::clone(&a.story).with_own(liar.key(), "fixtube:absurd", |summary| {
-        (summary.duration_ms, summary.bytes, summary.published_at) = (most, most, Some(Timestamp(most)));
+        (summary.duration_ms, summary.bytes, summary.published_at) = (max, max, Some(Timestamp(max)));
     });
     liar.behave(|conduct| conduct.story = Arc::new(story.unwrap()));
     let b = Victim::start(&["--peer", &liar.address().await.unwrap()]).await;

@@ -148,15 +148,15 @@ async fn share(how: &str, loss: bool, kills: bool) {
         mesh.must(number, &["archive", &url, "--group", GROUP]).await.unwrap();
     }
     let (mut killed, mut next) = (0_u32, tokio::time::Instant::now() + KILL);
-    let (mut most, mut deadline) = (0, tokio::time::Instant::now() + STUCK);
+    let (mut max, mut deadline) = (0, tokio::time::Instant::now() + STUCK);
     loop {
         let known = join_all((0..NODES).map(async |number| listed(&mesh, number).await)).await;
         if known.iter().all(|count| *count == VIDEOS) {
             break;
         }
         let all = known.iter().sum::<u64>();
-        if all > most {
-            (most, deadline) = (all, tokio::time::Instant::now() + STUCK);
+        if all > max {
+            (max, deadline) = (all, tokio::time::Instant::now() + STUCK);
         }
         assert!(tokio::time::Instant::now() < deadline, "{how}: nodes list {known:?} of {VIDEOS} videos");
         if kills && tokio::time::Instant::now() > next {

@@ -38,8 +38,8 @@ impl Group {
         let b = Node::start(&["--name", "bob"]).await.unwrap();
         let made = a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
         b.cli_json(&["group", "join", &ticket(&a, &[]).await]).await.unwrap();
-        let asked = json!({ "url": SM9_URL, "group": made["id"] });
-        assert_eq!(a.post("/api/v1/requests", &asked).await.unwrap().status(), 202);
+        let body = json!({ "url": SM9_URL, "group": made["id"] });
+        assert_eq!(a.post("/api/v1/requests", &body).await.unwrap().status(), 202);
         let path = "/api/v1/videos/niconico%3Asm9";
         for node in [&a, &b] {
             let done = async || Ok(node.get_as_admin(path).await.is_ok_and(|video| video["state"] == "done"));
@@ -106,21 +106,21 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
                 assert_eq!(ask(Request::Entries { feed, from: 0 }).await, Response::Entries(Vec::new()));
             }
             let gossip = Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims: Vec::new() };
-            let said = ask(Request::News { group: of, gossip }).await;
-            assert_eq!(said, Response::Refused(Refusal::Unknown));
+            let response = ask(Request::News { group: of, gossip }).await;
+            assert_eq!(response, Response::Refused(Refusal::Unknown));
         }
         for manifest in [manifest_id, nobodys] {
-            let said = ask(Request::Holding { manifests: vec![manifest] }).await;
-            assert_eq!(said, Response::Holding(vec![message::Held::default()]));
+            let response = ask(Request::Holding { manifests: vec![manifest] }).await;
+            assert_eq!(response, Response::Holding(vec![message::Held::default()]));
         }
         for capture in [manifest.capture, nobodys] {
             let have = std::collections::BTreeMap::new();
-            let said = ask(Request::Growing { capture, run: Timestamp(0), have }).await;
-            assert_eq!(said, Response::Growing(Vec::new()));
+            let response = ask(Request::Growing { capture, run: Timestamp(0), have }).await;
+            assert_eq!(response, Response::Growing(Vec::new()));
         }
         for video in [video.clone(), "niconico:sm404".parse().unwrap()] {
-            let said = ask(Request::Videos { videos: vec![video] }).await;
-            assert_eq!(said, Response::Videos(vec![Copies::None]));
+            let response = ask(Request::Videos { videos: vec![video] }).await;
+            assert_eq!(response, Response::Videos(vec![Copies::None]));
         }
         let known = Story::of(&node.address().await.unwrap()).await.unwrap();
         assert!(known.manifest.is_none(), "its own public group has no video");
@@ -203,14 +203,16 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
         secret: secret.clone(),
         ..good.clone()
     };
-    let said = ask(join(&forged(Role::Member, group.id))).await.unwrap();
-    assert_eq!(said, Response::Refused(Refusal::Unknown));
+    let response = ask(join(&forged(Role::Member, group.id))).await.unwrap();
+    assert_eq!(response, Response::Refused(Refusal::Unknown));
     // An outsider gets the same answer for an unknown group and for a forged invitation.
     let nobodys = Cid::of(Codec::DagCbor, b"nobody has this");
     assert_eq!(ask(join(&forged(Role::Member, nobodys))).await.unwrap(), Response::Refused(Refusal::Unknown));
     // The node may disconnect before the answer arrives.
-    let said = ask(join(&forged(Role::Admin, group.id))).await;
-    assert!(said.is_err() || said.is_ok_and(|said| said == Response::Refused(Refusal::Unknown)));
+    let response = ask(join(&forged(Role::Admin, group.id))).await;
+    assert!(
+        response.is_err() || response.is_ok_and(|response| response == Response::Refused(Refusal::Unknown))
+    );
     let until_left = async || Ok(!forger.is_connected(&id));
     group.a.until("the forging peer is disconnected", until_left).await.unwrap();
     let log = group.a.log();
@@ -222,22 +224,24 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     let id = thief.connect(&group.a.address().await.unwrap()).await.unwrap();
     let seen = good.redeem(forger.key(), 1).unwrap().block().1;
     let replay = Request::Join { invite: good.invite.clone(), redemption: ByteBuf::from(seen) };
-    let said = thief.question(&id, &replay).await;
-    assert!(said.is_err() || said.is_ok_and(|said| said == Response::Refused(Refusal::Unknown)));
+    let response = thief.question(&id, &replay).await;
+    assert!(
+        response.is_err() || response.is_ok_and(|response| response == Response::Refused(Refusal::Unknown))
+    );
     assert_eq!(group.digest().await, before_forged);
 }
 
 /// Changes that a member without admin rights tries to make.
 fn coup(founder: NodeId, me: NodeId, order: usize) -> Vec<Body> {
     let change = |change| Body::Group(GroupChange { v: 1, change });
-    let mut said = vec![
+    let mut response = vec![
         Body::Profile(Profile { v: 1, name: "mallory".to_owned(), software: "hostile/1".to_owned() }),
         change(Change::Rule { node: me, role: Some(Role::Admin), last: Vec::new() }),
         change(Change::Rule { node: founder, role: None, last: Vec::new() }),
         change(Change::Policy { number: 99, members_invite: false, last: Vec::new() }),
     ];
-    said.rotate_left(order);
-    said
+    response.rotate_left(order);
+    response
 }
 
 #[tokio::test]
@@ -272,12 +276,12 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
         assert_eq!(added.status(), 202);
     };
     tell(&one, &group.a).await;
-    let heard = async || {
+    let has_arrived = async || {
         let members = group.b.cli_json(&["group", "members", "Keepers"]).await?;
         let mut all = members.as_array().into_iter().flatten();
         Ok(all.any(|member| member["node_id"] == liar.as_str() && member["head"] == 3))
     };
-    group.b.until("the first version of the feed has arrived", heard).await.unwrap();
+    group.b.until("the first version of the feed has arrived", has_arrived).await.unwrap();
     drop(one);
     let other = quiet("mallory", story(1));
     tell(&other, &group.b).await;
@@ -312,11 +316,11 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     // A new honest member gets the proof from any other member.
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
     c.cli_json(&["group", "join", &ticket(&group.b, &[]).await]).await.unwrap();
-    let told = async || {
+    let is_announced = async || {
         let members = c.cli_json(&["group", "members", "Keepers"]).await?;
         Ok(members.as_array().into_iter().flatten().any(|member| member["forked"] == true))
     };
-    c.until("the proof spreads", told).await.unwrap();
+    c.until("the proof spreads", is_announced).await.unwrap();
 }
 
 #[tokio::test]

@@ -92,8 +92,8 @@ async fn offline_commands_work_without_a_running_node() {
     fs::write(&file, run(&["config", "default"]).await.1).unwrap();
     assert!(run(&["config", "check"]).await.0);
     fs::write(&file, "name = \"attic\"\nkeep_fre_mb = 5\n").unwrap();
-    let (well, said) = run(&["config", "check"]).await;
-    assert!(!well && said.contains("line 2") && said.contains("keep_fre_mb"), "{said}");
+    let (well, output) = run(&["config", "check"]).await;
+    assert!(!well && output.contains("line 2") && output.contains("keep_fre_mb"), "{output}");
     fs::write(&file, "name = \"attic\"\nkeep_free_mb = 5\n").unwrap();
     assert_eq!(run(&["config", "show"]).await.1, "name = attic\nkeep_free_mb = 5\n");
     let pages = dir.path().join("man");

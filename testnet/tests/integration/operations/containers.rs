@@ -207,10 +207,10 @@ async fn tools_command_installs_the_tools() {
         let mut horahora = Command::new(binary().unwrap());
         horahora.args(["tools", "--json", "--tools-dir"]).arg(dir).output().unwrap()
     };
-    let said: Value = serde_json::from_slice(&ask(&dir).stdout).unwrap();
-    assert_eq!(said["dir"].as_str().map(Path::new), Some(dir.as_path()));
+    let output: Value = serde_json::from_slice(&ask(&dir).stdout).unwrap();
+    assert_eq!(output["dir"].as_str().map(Path::new), Some(dir.as_path()));
     for tool in horahora_system::tools::NAMES {
-        assert!(said["versions"][tool].is_string(), "{said}");
+        assert!(output["versions"][tool].is_string(), "{output}");
     }
     let refused = ask(Path::new("/dev/null/tools"));
     let stderr = String::from_utf8_lossy(&refused.stderr);

@@ -19,11 +19,11 @@ use crate::support::{client::Browser, html::ReadHtml};
 #[tokio::test]
 async fn admin_is_notified_when_the_node_needs_attention() {
     fixture().await.unwrap();
-    let (heard, broken) = (Arc::<Mutex<Vec<Value>>>::default(), Arc::new(AtomicBool::new(true)));
+    let (received, broken) = (Arc::<Mutex<Vec<Value>>>::default(), Arc::new(AtomicBool::new(true)));
     // One phone always answers, the other one only later.
-    let (into, is_broken) = (Arc::clone(&heard), Arc::clone(&broken));
+    let (into, is_broken) = (Arc::clone(&received), Arc::clone(&broken));
     let phone = post(async move |Json(message): Json<Value>| into.lock().push(message));
-    let into = Arc::clone(&heard);
+    let into = Arc::clone(&received);
     let later = post(async move |Json(message): Json<Value>| {
         if is_broken.load(Ordering::Relaxed) {
             return StatusCode::SERVICE_UNAVAILABLE;
@@ -43,7 +43,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
         let said = |message: &Value| {
             message["title"] == title && message["message"].as_str().is_some_and(|all| all.contains(words))
         };
-        node.until(words, async || Ok(heard.lock().iter().any(said))).await.unwrap();
+        node.until(words, async || Ok(received.lock().iter().any(said))).await.unwrap();
     };
     set(json!({ "notify": format!("{address}/phone") })).await;
     hears("attic is OK", "Notifications from attic are on").await;
@@ -51,7 +51,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
     hears("attic needs attention", "Downloads are stopped").await;
     set(json!({ "keep_free_mb": "1" })).await;
     hears("attic is OK", "Disk: resolved").await;
-    assert_eq!(heard.lock().len(), 3, "each notification is sent once");
+    assert_eq!(received.lock().len(), 3, "each notification is sent once");
 
     // The page shows the result of the first message to a new address.
     let operator = Browser::admin(&node).await;
@@ -71,7 +71,7 @@ async fn admin_is_notified_when_the_node_needs_attention() {
         Ok(health["findings"].as_array().into_iter().flatten().any(|finding| of(&finding)))
     };
     node.until("the health page shows it, too", unheard).await.unwrap();
-    heard.lock().clear();
+    received.lock().clear();
     broken.store(false, Ordering::Relaxed);
     let page = form("notify", format!("{address}/later")).await;
     assert!(page.contains("Test notification sent to json://"), "{page}");

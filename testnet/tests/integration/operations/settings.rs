@@ -13,8 +13,8 @@ use crate::support::{client::Browser, html::ReadHtml};
 
 /// Whether all changed settings apply. A restarting node does not answer for a moment.
 async fn nothing_waits(node: &Node) -> bool {
-    let told = node.get_as_admin("/api/v1/settings").await.unwrap_or_default();
-    told["items"].as_array().is_some_and(|items| items.iter().all(|item| item["waiting"] == false))
+    let response = node.get_as_admin("/api/v1/settings").await.unwrap_or_default();
+    response["items"].as_array().is_some_and(|items| items.iter().all(|item| item["waiting"] == false))
 }
 
 #[tokio::test]
@@ -31,8 +31,8 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     let before = file();
     for (key, value) in [("name", "mine"), ("http", "1.2.3.4:5"), ("keep_free_mb", "much"), ("data_dir", "/")]
     {
-        let (status, said) = set(json!({ key: value })).await;
-        assert_eq!((status, &said["code"]), (400, &json!("bad-setting")), "{key}: {said}");
+        let (status, body) = set(json!({ key: value })).await;
+        assert_eq!((status, &body["code"]), (400, &json!("bad-setting")), "{key}: {body}");
     }
     assert_eq!(file(), before, "a mistake changes nothing");
     assert_eq!(set(json!({ "av1": "false", "proxy": null })).await.1["changed"], false);
@@ -171,8 +171,8 @@ async fn admins_edit_the_info_pages_and_their_html_is_escaped() {
     assert_eq!(refused.status(), StatusCode::UNAUTHORIZED);
     let back = admin.send(Method::PUT, "/api/v1/pages/terms", &json!({ "text": "" })).await;
     assert_eq!(back.status(), StatusCode::NO_CONTENT);
-    let said: Value = stranger.get("/api/v1/pages/terms").await.json().await.unwrap();
-    assert_eq!(said["usual"], true);
+    let response: Value = stranger.get("/api/v1/pages/terms").await.json().await.unwrap();
+    assert_eq!(response["usual"], true);
     assert_eq!(stranger.get("/pages/else").await.status(), StatusCode::NOT_FOUND);
 }
 
@@ -224,8 +224,8 @@ async fn a_new_node_is_set_up_in_the_browser() {
     assert_eq!(node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"], 500_000_000);
     let me: Value = Browser::with(&node, cookie).get("/api/v1/account").await.json().await.unwrap();
     assert_eq!((&me["name"], &me["rank"]), (&json!("豆狸"), &json!("admin")));
-    let house = node.get_as_admin("/api/v1/house").await.unwrap();
-    assert_eq!((&house["sign_up"], &house["visitors"]), (&json!("open"), &json!(true)));
+    let access_policy = node.get_as_admin("/api/v1/house").await.unwrap();
+    assert_eq!((&access_policy["sign_up"], &access_policy["visitors"]), (&json!("open"), &json!(true)));
     let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
     assert!(groups.as_array().unwrap().iter().any(|group| group["name"] == "夜の音MAD"), "{groups}");
     let again = Browser::admin(&node).await.get("/setup").await;

@@ -32,16 +32,16 @@ async fn fails(start: &mut Command, dir: &Path, options: &[&str]) -> (i32, Strin
     }
     start.args(options).env("HORAHORA_LOG", "error").stdin(Stdio::null()).kill_on_drop(true);
     let done = start.output().await.unwrap();
-    let said = String::from_utf8(done.stderr).unwrap();
-    assert!(done.stdout.is_empty() && !said.contains("os error"), "{said}");
-    (done.status.code().unwrap(), said)
+    let output = String::from_utf8(done.stderr).unwrap();
+    assert!(done.stdout.is_empty() && !output.contains("os error"), "{output}");
+    (done.status.code().unwrap(), output)
 }
 
 /// Checks that the message is one line with these parts.
-fn tells((status, said): (i32, String), expected: i32, parts: &[&str]) {
-    assert_eq!((said.trim_end().lines().count(), status), (1, expected), "{said}");
+fn tells((status, output): (i32, String), expected: i32, parts: &[&str]) {
+    assert_eq!((output.trim_end().lines().count(), status), (1, expected), "{output}");
     for part in parts {
-        assert!(said.contains(part), "{part}: {said}");
+        assert!(output.contains(part), "{part}: {output}");
     }
 }
 
@@ -106,8 +106,8 @@ async fn wrong_addresses_are_explained() {
     tells(foreign, CONFIG, &["does not have the address 192.0.2.1", "--listen"]);
     let name = fails(&mut program(), dir.path(), &["--listen", "/dns4/attic.example/tcp/4150"]).await;
     tells(name, CONFIG, &["/dns4/attic.example/tcp/4150", "/ip4/0.0.0.0/tcp/4150"]);
-    let (status, said) = fails(&mut program(), dir.path(), &["--listen", "127.0.0.1:4150"]).await;
-    assert!(status == 2 && said.contains("/ip4/0.0.0.0/tcp/4150"), "{said}");
+    let (status, output) = fails(&mut program(), dir.path(), &["--listen", "127.0.0.1:4150"]).await;
+    assert!(status == 2 && output.contains("/ip4/0.0.0.0/tcp/4150"), "{output}");
     let first = fs::read_to_string("/proc/sys/net/ipv4/ip_unprivileged_port_start").unwrap();
     if let Some(port) = first.trim().parse::<u16>().unwrap().checked_sub(1) {
         let low = fails(&mut without_rights(), dir.path(), &["--http", &format!("127.0.0.1:{port}")]).await;

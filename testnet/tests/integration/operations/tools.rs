@@ -69,8 +69,8 @@ async fn update_that_breaks_downloads_is_rolled_back() {
     let (dir, python) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
     let wheels = make_wheels(&python, &["2097.1.1", "2098.1.1", "2099.1.1"]).await;
-    let (went, said) = update(dir.path(), wheels.path()).await;
-    assert!(went && said.contains("2099.1.1"), "its check does not notice: {said}");
+    let (went, output) = update(dir.path(), wheels.path()).await;
+    assert!(went && output.contains("2099.1.1"), "its check does not notice: {output}");
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let tools_dir = dir.path().to_str().unwrap();
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--tools-dir", tools_dir];
@@ -86,8 +86,8 @@ async fn update_that_breaks_downloads_is_rolled_back() {
     let note = seen["tools_status"][0]["message"].as_str().unwrap();
     assert!(note.contains("2099.1.1 failed where"), "{note}");
     // The rejected version is not installed again.
-    let (went, said) = update(dir.path(), wheels.path()).await;
-    assert!(went && said.contains(&pinned) && said.contains("2099.1.1 failed where"), "{said}");
+    let (went, output) = update(dir.path(), wheels.path()).await;
+    assert!(went && output.contains(&pinned) && output.contains("2099.1.1 failed where"), "{output}");
 }
 
 #[tokio::test]
@@ -96,15 +96,15 @@ async fn a_newer_yt_dlp_is_used_once_it_passed_its_check() {
     let (dir, python) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
     let wheels = make_wheels(&python, &["2098.1.1", "2099.1.1"]).await;
-    let (went, said) = update(dir.path(), wheels.path()).await;
-    assert!(!went && said.contains("yt-dlp 2099.1.1 did not pass its test"), "{said}");
-    assert!(said.contains("changed"), "it says why: {said}");
+    let (went, output) = update(dir.path(), wheels.path()).await;
+    assert!(!went && output.contains("yt-dlp 2099.1.1 did not pass its test"), "{output}");
+    assert!(output.contains("changed"), "it says why: {output}");
     assert_eq!(horahora_system::tools::find(dir.path()).unwrap().versions["yt-dlp"], pinned);
     for name in ["yt_dlp", "yt_dlp_ejs"] {
         std::fs::remove_file(wheels.path().join(format!("{name}-2099.1.1-py3-none-any.whl"))).unwrap();
     }
-    let (went, said) = update(dir.path(), wheels.path()).await;
-    assert!(went && said.contains("2098.1.1"), "{said}");
+    let (went, output) = update(dir.path(), wheels.path()).await;
+    assert!(went && output.contains("2098.1.1"), "{output}");
     // A node uses the new version, and names it in new manifests.
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let tools_dir = dir.path().to_str().unwrap();

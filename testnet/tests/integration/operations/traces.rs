@@ -11,9 +11,9 @@ use tokio::{net::TcpListener, task::JoinSet};
 #[tokio::test]
 async fn otlp_collector_receives_the_spans_of_jobs_and_requests() {
     fixture().await.unwrap();
-    let heard = Arc::<Mutex<Vec<u8>>>::default();
+    let received = Arc::<Mutex<Vec<u8>>>::default();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, into) = (format!("http://{}", listener.local_addr().unwrap()), Arc::clone(&heard));
+    let (url, into) = (format!("http://{}", listener.local_addr().unwrap()), Arc::clone(&received));
     let take = post(async move |body: Bytes| into.lock().extend(body));
     let mut collector = JoinSet::new();
     collector.spawn(axum::serve(listener, Router::new().route("/v1/traces", take)).into_future());
@@ -25,10 +25,10 @@ async fn otlp_collector_receives_the_spans_of_jobs_and_requests() {
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
     node.stop().await.unwrap();
 
-    let heard = heard.lock();
+    let received = received.lock();
     let names = ["horahora", "attic", "job", "capture/", "package", "publish", "request", "/api/v1/requests"];
     for name in names {
-        assert!(heard.windows(name.len()).any(|part| part == name.as_bytes()), "nothing of {name}");
+        assert!(received.windows(name.len()).any(|part| part == name.as_bytes()), "nothing of {name}");
     }
     let log = node.log();
     let lines: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).unwrap()).collect();

@@ -107,6 +107,6 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     node.stop().await.unwrap();
     node.set_options(&[]);
     let forgotten = node.cli(&["run", "--http", "127.0.0.1:0", "--no-mdns"]).await.unwrap();
-    let said = String::from_utf8_lossy(&forgotten.stderr);
-    assert!(!forgotten.status.success() && said.contains("s3://archive"), "{said}");
+    let output = String::from_utf8_lossy(&forgotten.stderr);
+    assert!(!forgotten.status.success() && output.contains("s3://archive"), "{output}");
 }

@@ -22,8 +22,8 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 async fn output(node: &Node, args: &[&str]) -> String {
-    let said = node.cli(args).await.unwrap();
-    String::from_utf8_lossy(&[said.stdout, said.stderr].concat()).into_owned()
+    let output = node.cli(args).await.unwrap();
+    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
 }
 
 async fn set(node: &Node, new: Value) {
@@ -98,8 +98,8 @@ async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at
     let operator = Browser::admin(&node).await;
     let full = async || Ok(operator.get("/settings").await.html().await.contains("The limit is reached"));
     node.until("the page shows the limit", full).await.unwrap();
-    let asked = json!({ "url": format!("{}/fixtube/user/u1", fixture.site()), "follow": true });
-    let made: Value = node.post("/api/v1/requests", &asked).await.unwrap().json().await.unwrap();
+    let body = json!({ "url": format!("{}/fixtube/user/u1", fixture.site()), "follow": true });
+    let made: Value = node.post("/api/v1/requests", &body).await.unwrap().json().await.unwrap();
     let request = made["id"].as_str().unwrap().to_owned();
     let path = format!("/api/v1/requests/{request}");
     let waits = async || {

@@ -100,7 +100,7 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
     assert_clean(&mut node).await;
 
     let raw = |data: &Path| journals(data).contains("bafkr4i");
-    let manifests = |data: &Path, least: usize| journals(data).matches("bafyr4i").count() >= least;
+    let manifests = |data: &Path, min: usize| journals(data).matches("bafyr4i").count() >= min;
     // Two moments. While packaging, the first segments are stored without a manifest. While publishing, the manifest is
     // about to be written. The start record is the first structured blob.
     for (stage, moment) in [

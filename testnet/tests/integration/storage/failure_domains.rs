@@ -147,8 +147,8 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
         |user: &BTreeSet<usize>| user.iter().map(|node| node % HOUSES).collect::<BTreeSet<_>>().len();
     assert!(before.values().all(|user| houses(user) == HOUSES), "each house has one: {before:?}");
     let archive: u64 = {
-        let held = join_all(all.iter().map(|node| node.get_as_admin("/api/v1/scrub"))).await;
-        held.iter().map(|node| node.as_ref().unwrap()["of_bytes"].as_u64().unwrap()).sum()
+        let stored = join_all(all.iter().map(|node| node.get_as_admin("/api/v1/scrub"))).await;
+        stored.iter().map(|node| node.as_ref().unwrap()["of_bytes"].as_u64().unwrap()).sum()
     };
 
     let gone: Vec<_> = (0..NODES).filter(|number| number % HOUSES == 0).collect();

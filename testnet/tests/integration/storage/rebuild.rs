@@ -31,8 +31,9 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let kept = nodes[1].cli(&["keep", "niconico:sm3", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
     let ada = Browser::invited(&nodes[1], "ada", "viewer").await;
-    let said = ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "It boils." })).await;
-    assert!(said.status().is_success());
+    let response =
+        ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "It boils." })).await;
+    assert!(response.status().is_success());
     drop(ada);
     let settled = async || {
         let mut idle = true;
@@ -93,8 +94,8 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let later = tempfile::tempdir().unwrap();
     write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
-    let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm4").await.is_ok());
-    attic.until("the other node lists the newly archived video", heard).await.unwrap();
+    let has_arrived = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm4").await.is_ok());
+    attic.until("the other node lists the newly archived video", has_arrived).await.unwrap();
 
     // If the old database is readable, accounts and deletions are copied from it.
     drop(Browser::invited(barn, "bob", "viewer").await);

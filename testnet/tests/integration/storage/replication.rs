@@ -153,16 +153,16 @@ async fn blobs_from_a_shared_folder_become_independent_copies() {
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     let made = nodes[0].get_as_admin(VIDEO).await.unwrap();
     nodes[1].lists(&made).await.unwrap();
-    let asked = nodes[1].post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
-    assert_eq!(asked.status(), StatusCode::ACCEPTED);
+    let response = nodes[1].post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
+    assert_eq!(response.status(), StatusCode::ACCEPTED);
     let whole = async || Ok(storage_state(&nodes[1], VIDEO).await == "whole");
     nodes[1].until("the video has arrived", whole).await.unwrap();
     let from = nodes[1].get_as_admin("/api/v1/nodes").await.unwrap();
     assert_eq!(from["items"][0]["bytes_in"], 0, "nothing was fetched: {from}");
     // This is an independent copy, so the other node can delete its own.
     let let_go = async || {
-        let asked = nodes[0].http_request(Method::DELETE, VIDEO).bearer_auth(nodes[0].token());
-        Ok(asked.json(&json!({ "reason": "no room" })).send().await?.status().is_success())
+        let response = nodes[0].http_request(Method::DELETE, VIDEO).bearer_auth(nodes[0].token());
+        Ok(response.json(&json!({ "reason": "no room" })).send().await?.status().is_success())
     };
     nodes[0].until("the other node proves that it has a copy", let_go).await.unwrap();
     nodes[0].stop().await.unwrap();
@@ -194,10 +194,10 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
     let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [3]);
     nodes[1].until("all members keep the other one", there).await.unwrap();
 
-    let said = Browser::invited(&nodes[0], "ada", "viewer").await;
+    let response = Browser::invited(&nodes[0], "ada", "viewer").await;
     let comment = json!({ "text": "see you on the other side" });
     let path = format!("{VIDEO}/comments");
-    assert_eq!(said.send(Method::POST, &path, &comment).await.status(), StatusCode::CREATED);
+    assert_eq!(response.send(Method::POST, &path, &comment).await.status(), StatusCode::CREATED);
     let folder = tempfile::tempdir().unwrap();
     let backup = folder.path().join("attic.tar.gz");
     nodes[0].cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
@@ -255,11 +255,11 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     let count = |outlook: &Value| -> u64 {
         outlook["fetched"].as_array().unwrap().iter().map(|part| part["videos"].as_u64().unwrap()).sum()
     };
-    let told = async || {
+    let is_announced = async || {
         let all = outlook(2).await;
         Ok((count(&all), &all["lacking"], &all["videos"]) == (8, &json!(0), &json!(4)))
     };
-    nodes[0].until("two members would fetch all four", told).await.unwrap();
+    nodes[0].until("two members would fetch all four", is_announced).await.unwrap();
     assert_eq!((count(&outlook(1).await), count(&outlook(0).await)), (4, 0));
     assert_eq!(outlook(5).await["lacking"], 4, "there are three nodes");
     let operator = Browser::admin(&nodes[0]).await;

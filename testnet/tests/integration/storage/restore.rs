@@ -27,8 +27,9 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let kept = attic.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
     let ada = Browser::invited(barn, "ada", "viewer").await;
-    let said = ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "It boils." })).await;
-    assert!(said.status().is_success());
+    let response =
+        ada.send(Method::POST, &format!("{VIDEO}/comments"), &json!({ "text": "It boils." })).await;
+    assert!(response.status().is_success());
     drop(ada);
     let settled = async || {
         let idle = barn.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty);
@@ -43,7 +44,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let (id, before, comments) =
         (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
     let people = barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
-    let words = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
+    let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
     let left = barn.cli_json(&["backup"]).await.unwrap();
     assert_eq!(left["with"], json!([attic.id().await.unwrap()]));
 
@@ -57,17 +58,17 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     barn.restart().await.unwrap();
     let followed = barn.post("/api/v1/nodes", &json!({ "address": from })).await.unwrap();
     assert!(followed.status().is_success());
-    let told = async || Ok(barn.log().contains("a member has an earlier backup of this node"));
-    barn.until_within(Duration::from_secs(150), "the member reports the backup", told).await.unwrap();
+    let is_announced = async || Ok(barn.log().contains("a member has an earlier backup of this node"));
+    barn.until_within(Duration::from_secs(150), "the member reports the backup", is_announced).await.unwrap();
     barn.stop().await.unwrap();
     fs::remove_dir_all(barn.data()).unwrap();
     fs::create_dir(barn.data()).unwrap();
-    let (done, said) = restore_from_peer(barn, &from, &words.replacen(' ', " zoo ", 1)).await;
-    assert!(!done && said.contains("recovery phrase"), "{said}");
-    let (done, said) = restore_from_peer(barn, &from, &words).await;
-    assert!(done, "{said}");
-    let (again, said) = restore_from_peer(barn, &from, &words).await;
-    assert!(!again && said.contains("already contains a node"), "{said}");
+    let (done, response) = restore_from_peer(barn, &from, &phrase.replacen(' ', " zoo ", 1)).await;
+    assert!(!done && response.contains("recovery phrase"), "{response}");
+    let (done, response) = restore_from_peer(barn, &from, &phrase).await;
+    assert!(done, "{response}");
+    let (again, response) = restore_from_peer(barn, &from, &phrase).await;
+    assert!(!again && response.contains("already contains a node"), "{response}");
 
     barn.restart().await.unwrap();
     assert_eq!(barn.id().await.unwrap(), id);
@@ -75,8 +76,8 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
         Ok(storage_state(barn, VIDEO).await == "whole" && restorable_videos(barn).await == before)
     };
     barn.until("the restored node lists its video unchanged", async || back(barn).await).await.unwrap();
-    let heard = async || Ok(comments_of(barn, VIDEO).await == comments);
-    barn.until("the comments are shown again", heard).await.unwrap();
+    let has_arrived = async || Ok(comments_of(barn, VIDEO).await == comments);
+    barn.until("the comments are shown again", has_arrived).await.unwrap();
     assert_eq!(barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len(), people);
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
@@ -98,6 +99,6 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let later = tempfile::tempdir().unwrap();
     write_audio_folder(later.path(), &[("sm2", "Kettle Finale", &["YTPMV"])]).await;
     import_folder(barn, later.path(), Some(GROUP)).await;
-    let heard = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm2").await.is_ok());
-    attic.until("the other node lists the newly archived video", heard).await.unwrap();
+    let has_arrived = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm2").await.is_ok());
+    attic.until("the other node lists the newly archived video", has_arrived).await.unwrap();
 }

@@ -88,8 +88,8 @@ async fn damaged_blobs_are_repaired_as_soon_as_a_peer_has_them() {
         "the damaged copy is not reported as complete"
     );
     let doctor = node.cli(&["doctor"]).await.unwrap();
-    let said = String::from_utf8(doctor.stdout).unwrap();
-    assert!(!doctor.status.success() && said.contains("Kettle Symphony"), "{said}");
+    let output = String::from_utf8(doctor.stdout).unwrap();
+    assert!(!doctor.status.success() && output.contains("Kettle Symphony"), "{output}");
     other.restart().await.unwrap();
     let back = async || Ok(node.get_as_admin(VIDEO).await?["held"] == "whole");
     node.until("the blob is repaired automatically", back).await.unwrap();

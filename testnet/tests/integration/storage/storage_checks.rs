@@ -72,10 +72,10 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
         let counts = async || Ok(holder(&nodes[0], video, &barn).await["counts"] == true);
         nodes[0].until("barn is listed as a holder", counts).await.unwrap();
     }
-    let mut said = Value::Null;
+    let mut response = Value::Null;
     let proves = async || {
-        said = audit(&nodes[0], &barn).await;
-        Ok(said["asked"].as_u64() > Some(4) && said["proven"] == said["asked"])
+        response = audit(&nodes[0], &barn).await;
+        Ok(response["asked"].as_u64() > Some(4) && response["proven"] == response["asked"])
     };
     nodes[0].until("barn passes the check for all blobs", proves).await.unwrap();
     let known = async || Ok(holder(&nodes[2], "sm1", &barn).await["audited_at"].is_u64());
@@ -86,10 +86,10 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     let lost: Vec<_> = files.iter().skip(1).step_by(20).collect();
     lost.iter().for_each(|file| fs::remove_file(file).unwrap());
     fs::write(&files[0], b"something else").unwrap();
-    let said = audit(&nodes[0], &barn).await;
-    let missing = said["asked"].as_u64().unwrap() - said["proven"].as_u64().unwrap();
+    let response = audit(&nodes[0], &barn).await;
+    let missing = response["asked"].as_u64().unwrap() - response["proven"].as_u64().unwrap();
     // Blobs that belong to both videos are checked twice.
-    assert!(missing > lost.len() as u64 && said["failing_since"].is_u64(), "{said}");
+    assert!(missing > lost.len() as u64 && response["failing_since"].is_u64(), "{response}");
     assert_eq!(holder(&nodes[0], "sm2", &barn).await["counts"], false, "nothing that it says counts");
 
     let whole = || files.iter().all(|file| file.exists());
@@ -112,8 +112,8 @@ async fn let_in(peer: &Hostile, node: &Node) -> Cid {
     let ticket: Ticket = made["ticket"].as_str().unwrap().parse().unwrap();
     let redemption = ByteBuf::from(ticket.redeem(peer.key(), 1).unwrap().block().1);
     let join = Request::Join { invite: ticket.invite.clone(), redemption };
-    let said = peer.question(&id, &join).await.unwrap();
-    assert!(matches!(said, Response::Joined { .. }), "{said:?}");
+    let response = peer.question(&id, &join).await.unwrap();
+    assert!(matches!(response, Response::Joined { .. }), "{response:?}");
     ticket.invite().unwrap().group
 }
 
@@ -159,8 +159,8 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let read = Manifest::decode(&fs::read(blob_path(barn, &manifest)).unwrap()).unwrap();
     let blob = read.original[0].chunks[0].cid;
     liar.fetch(&from, blob, manifest).await.unwrap();
-    let said = audit(attic, &id).await;
-    assert!(said["asked"].as_u64() > Some(4) && said["proven"] == 0, "{said}");
+    let response = audit(attic, &id).await;
+    assert!(response["asked"].as_u64() > Some(4) && response["proven"] == 0, "{response}");
     liar.fetch(&from, blob, manifest).await.unwrap();
     let replaced = async || {
         Ok(storage_state(cellar, &path("sm2")).await == "whole"

@@ -22,8 +22,8 @@ impl<'a> Browser<'a> {
     }
 
     /// Creates an account with an invitation for this role.
-    pub(crate) async fn invited(node: &'a Node, name: &str, rank: &str) -> Self {
-        let made = node.post("/api/v1/invitations", &json!({ "rank": rank })).await.unwrap();
+    pub(crate) async fn invited(node: &'a Node, name: &str, role: &str) -> Self {
+        let made = node.post("/api/v1/invitations", &json!({ "rank": role })).await.unwrap();
         let code = made.json::<Value>().await.unwrap()["code"].as_str().unwrap().to_owned();
         let body = json!({ "name": name, "password": PASSWORD, "code": code });
         let response = Self { node, cookie: String::new() }.send(Method::POST, "/api/v1/people", &body).await;

@@ -142,7 +142,7 @@ pub(crate) const RIGHTS: [(&str, &str); 133] = [
 
 /// The minimum role for a route.
 pub(crate) fn minimum_role(route: &str) -> &'static str {
-    let named = RIGHTS.iter().find(|(named, _)| *named == route).map(|(_, rank)| *rank);
+    let named = RIGHTS.iter().find(|(named, _)| *named == route).map(|(_, role)| *role);
     named.unwrap_or(if route.starts_with("GET ") { "nobody" } else { "admin" })
 }
 

@@ -68,7 +68,7 @@ pub(crate) async fn comments_of(node: &Node, video: &str) -> Value {
 }
 
 /// Restores the node with these words into a folder. Returns whether this succeeded, and the output.
-pub(crate) async fn restore_from_peer(node: &Node, from: &str, words: &str) -> (bool, String) {
+pub(crate) async fn restore_from_peer(node: &Node, from: &str, phrase: &str) -> (bool, String) {
     let mut child = Command::new(binary().unwrap())
         .args(["restore", "--from", from, "--data-dir"])
         .arg(node.data())
@@ -77,7 +77,7 @@ pub(crate) async fn restore_from_peer(node: &Node, from: &str, words: &str) -> (
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    child.stdin.take().unwrap().write_all(format!("{words}\n").as_bytes()).await.unwrap();
+    child.stdin.take().unwrap().write_all(format!("{phrase}\n").as_bytes()).await.unwrap();
     let done = child.wait_with_output().await.unwrap();
     (done.status.success(), String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned())
 }

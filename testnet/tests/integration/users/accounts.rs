@@ -79,8 +79,8 @@ async fn users_sign_up_change_their_password_and_delete_their_account() {
     // A lock applies immediately and shows the reason. It also ends all sessions.
     let path = format!("/api/v1/people/{}", mine["id"].as_str().unwrap());
     tanuki.send(Method::POST, &path, &json!({ "locked": "spam" })).await;
-    let said = here.send(Method::POST, "/api/v1/requests", &json!({ "url": "x" })).await;
-    assert_eq!(code(said).await, (403, "locked".to_owned()));
+    let response = here.send(Method::POST, "/api/v1/requests", &json!({ "url": "x" })).await;
+    assert_eq!(code(response).await, (403, "locked".to_owned()));
     tanuki.send(Method::POST, &path, &json!({ "locked": false })).await;
     assert_eq!(
         code_of(&here, Method::DELETE, "/api/v1/account", json!({ "password": "wrong" })).await.0,
@@ -136,7 +136,7 @@ async fn each_role_reaches_exactly_its_routes() {
     for (named, _) in RIGHTS {
         assert!(routes.iter().any(|route| route == named), "{named} is no route");
     }
-    for (at, rank) in ranks.into_iter().enumerate() {
+    for (at, role) in ranks.into_iter().enumerate() {
         let mut browser = Browser::visitor(&node);
         for route in &routes {
             // Some of these routes end the session or delete the account.
@@ -146,8 +146,8 @@ async fn each_role_reaches_exactly_its_routes() {
             {
                 browser = Browser::invited(
                     &node,
-                    &format!("{rank} {}", horahora_system::identity::token().get(..8).unwrap()),
-                    rank,
+                    &format!("{role} {}", horahora_system::identity::token().get(..8).unwrap()),
+                    role,
                 )
                 .await;
             }
@@ -157,7 +157,7 @@ async fn each_role_reaches_exactly_its_routes() {
                 continue;
             }
             let needed = minimum_role(route);
-            let may = at >= ranks.iter().position(|rank| *rank == needed).unwrap();
+            let may = at >= ranks.iter().position(|role| *role == needed).unwrap();
             let path: Vec<_> =
                 path.split('/').map(|part| if part.starts_with('{') { "x" } else { part }).collect();
             let response = browser.send(method.parse().unwrap(), &path.join("/"), &json!({})).await;
@@ -170,8 +170,8 @@ async fn each_role_reaches_exactly_its_routes() {
             let refused = to_login
                 || ["login-needed", "rank-needed"].contains(&code.as_str())
                 || (method == "HEAD" && [401, 403].contains(&status.as_u16()));
-            assert_eq!(!refused, may, "{route} by {rank}: {status} {code}");
-            assert!(!status.is_server_error() || code == "no-holder", "{route} by {rank}: {status} {code}");
+            assert_eq!(!refused, may, "{route} by {role}: {status} {code}");
+            assert!(!status.is_server_error() || code == "no-holder", "{route} by {role}: {status} {code}");
         }
     }
 }

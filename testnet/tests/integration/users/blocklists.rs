@@ -51,9 +51,9 @@ async fn becomes(node: &Node, path: &str, wanted: StatusCode) {
 }
 
 async fn shown(node: &Node) -> Vec<String> {
-    let said: Value =
+    let response: Value =
         Browser::visitor(node).get(&format!("{OTHER}/comments")).await.json().await.unwrap_or_default();
-    let texts = said["items"].as_array().into_iter().flatten().filter_map(|item| item["text"].as_str());
+    let texts = response["items"].as_array().into_iter().flatten().filter_map(|item| item["text"].as_str());
     texts.map(str::to_owned).collect()
 }
 
@@ -84,11 +84,11 @@ async fn three() -> [Node; 3] {
     .await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
     for node in &nodes[1..] {
-        let heard = async || {
+        let has_arrived = async || {
             Ok(node.get_as_admin(VIDEO).await?["manifest"].is_string()
                 && node.get_as_admin(OTHER).await?["manifest"].is_string())
         };
-        node.until("both videos are listed", heard).await.unwrap();
+        node.until("both videos are listed", has_arrived).await.unwrap();
     }
     nodes
 }
@@ -139,9 +139,9 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     let kept = attic.post(&format!("{VIDEO}/keep"), &json!({})).await.unwrap();
     assert_eq!(kept.status(), StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS);
     let disk = tempfile::tempdir().unwrap();
-    let told = attic.cli(&["export", disk.path().join("archive.car").to_str().unwrap()]).await.unwrap();
-    let told = String::from_utf8_lossy(&told.stdout).into_owned();
-    assert!(told.contains("archive.car: 1 video,"), "the other one alone: {told}");
+    let output = attic.cli(&["export", disk.path().join("archive.car").to_str().unwrap()]).await.unwrap();
+    let output = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.contains("archive.car: 1 video,"), "the other one alone: {output}");
     // Its data is not available to users who know its addresses, either.
     let stranger = Browser::visitor(attic);
     let read = std::fs::read(blob_path(attic, &manifest.parse().unwrap())).unwrap();
@@ -320,8 +320,8 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     assert!(moderator.send(Method::POST, "/api/v1/tags", &tags).await.status().is_success());
     drop(moderator);
     weigh(barn, attic, 2).await;
-    let mut house = barn.get_as_admin("/api/v1/house").await.unwrap();
-    house["uploads"] = json!("nobody");
+    let mut access_policy = barn.get_as_admin("/api/v1/house").await.unwrap();
+    access_policy["uploads"] = json!("nobody");
     let put = async |path: &str, body: Value| {
         let asked =
             barn.http_request(Method::PUT, path).bearer_auth(barn.token()).json(&body).send().await.unwrap();
@@ -329,7 +329,7 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     };
     put("/api/v1/measures/threshold", json!({ "threshold": 3 })).await;
     put("/api/v1/pages/about", json!({ "text": "Kettles only." })).await;
-    assert!(barn.post("/api/v1/house", &house).await.unwrap().status().is_success());
+    assert!(barn.post("/api/v1/house", &access_policy).await.unwrap().status().is_success());
     // Imports wait in the meantime.
     assert!(barn.post("/api/v1/rest", &json!({})).await.unwrap().status().is_success());
     let later = tempfile::tempdir().unwrap();
@@ -359,12 +359,12 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     barn.restart().await.unwrap();
     holds(barn, &before, "so does a backup").await;
 
-    let words = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
+    let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
     let kept = async || Ok(barn.cli_json(&["backup"]).await.is_ok());
     barn.until("a member keeps a backup", kept).await.unwrap();
     lose_everything(barn).await;
-    let (done, said) = restore_from_peer(barn, &attic.address().await.unwrap(), &words).await;
-    assert!(done, "{said}");
+    let (done, output) = restore_from_peer(barn, &attic.address().await.unwrap(), &phrase).await;
+    assert!(done, "{output}");
     barn.restart().await.unwrap();
     holds(barn, &before, "so does what members keep").await;
 }

@@ -19,8 +19,8 @@ async fn comments(node: &Node) -> Value {
 }
 
 /// Visible comments, newest first, each as `name: text`.
-fn texts(said: &Value) -> Vec<String> {
-    let items = said["items"].as_array().into_iter().flatten().filter(|item| item["text"].is_string());
+fn texts(response: &Value) -> Vec<String> {
+    let items = response["items"].as_array().into_iter().flatten().filter(|item| item["text"].is_string());
     items
         .map(|item| format!("{}: {}", item["name"].as_str().unwrap(), item["text"].as_str().unwrap()))
         .collect()
@@ -147,9 +147,12 @@ async fn comments_from_the_original_site_appear_below_local_comments() {
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     let replies = node.get("/api/v1/videos/fixtube%3Afx1/replies").await.unwrap();
-    let said = replies["items"].as_array().unwrap();
-    assert_eq!((&said[0]["author"], &said[0]["likes"]), (&json!("月影"), &json!(3)), "{replies}");
-    assert_eq!((&said[1]["parent"], &said[1]["text"]), (&json!("1"), &json!("A reply <i>with marks</i>")));
+    let response = replies["items"].as_array().unwrap();
+    assert_eq!((&response[0]["author"], &response[0]["likes"]), (&json!("月影"), &json!(3)), "{replies}");
+    assert_eq!(
+        (&response[1]["parent"], &response[1]["text"]),
+        (&json!("1"), &json!("A reply <i>with marks</i>"))
+    );
     for path in ["/watch/fixtube%3Afx1", "/watch/fixtube%3Afx1?replies=all"] {
         let page = Browser::visitor(&node).get(path).await.html().await;
         assert!(page.contains("Comments on fixtube") && page.contains("すばらしい"), "{page}");

@@ -18,8 +18,8 @@ const FAVOURITES: &str = "/api/v1/account/favourites";
 const HISTORY: &str = "/api/v1/account/history";
 
 async fn on(browser: &Browser<'_>, list: &str) -> Vec<String> {
-    let said: Value = browser.get(list).await.json().await.unwrap();
-    let items = said["items"].as_array().unwrap();
+    let response: Value = browser.get(list).await.json().await.unwrap();
+    let items = response["items"].as_array().unwrap();
     items.iter().map(|item| item["video"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -63,8 +63,8 @@ async fn favourites_and_history_are_private_to_each_user() {
     watches(&ada, "sm2").await;
     assert_eq!(on(&ada, HISTORY).await, ["niconico:sm1"], "it rests");
     for far in ["18446744073709551615", "48"] {
-        let said: Value = ada.get(&format!("{HISTORY}?from={far}")).await.json().await.unwrap();
-        assert_eq!((said["total"].clone(), said["next"].clone()), (json!(1), Value::Null), "{far}");
+        let response: Value = ada.get(&format!("{HISTORY}?from={far}")).await.json().await.unwrap();
+        assert_eq!((response["total"].clone(), response["next"].clone()), (json!(1), Value::Null), "{far}");
     }
     let page = ada.get("/library?of=history").await.html().await;
     assert!(page.contains("Resume watch history") && page.contains("真夜中の自動販売機"), "{page}");
@@ -83,8 +83,8 @@ async fn favourites_and_history_are_private_to_each_user() {
     let followed: Value = ada.get(list).await.json().await.unwrap();
     assert_eq!(followed["items"][0]["search"], "q=tag%3AYTPMV");
     let new = async |user: &Browser<'_>| {
-        let said: Value = user.get("/api/v1/account/following/videos").await.json().await.unwrap();
-        said["items"].as_array().unwrap().len()
+        let response: Value = user.get("/api/v1/account/following/videos").await.json().await.unwrap();
+        response["items"].as_array().unwrap().len()
     };
     assert_eq!((new(&ada).await, new(&bob).await), (0, 0));
     let later = tempfile::tempdir().unwrap();
@@ -131,8 +131,8 @@ async fn positions_belong_to_the_account_and_move_with_it() {
     };
     let played = |position: u64| json!({ "position_ms": position, "duration_ms": 100_000 });
 
-    let (status, said) = report("sm1", played(40_000)).await;
-    assert_eq!((status, &said["position_ms"], &said["watched"]), (200, &json!(40_000), &json!(false)));
+    let (status, reply) = report("sm1", played(40_000)).await;
+    assert_eq!((status, &reply["position_ms"], &reply["watched"]), (200, &json!(40_000), &json!(false)));
     assert_eq!(report("sm2", played(95_000)).await.1["watched"], true);
     let old = json!({ "position_ms": 70_000, "duration_ms": 100_000, "at": 5 });
     assert_eq!(report("sm1", old).await.1["position_ms"], 40_000, "the newest change wins");

@@ -106,9 +106,9 @@ async fn moderator_resolves_the_reports_of_users() {
     assert_eq!(done.headers()[header::LOCATION], "/watch/niconico%3Asm1?reported=1");
     let thanks = ada.get("/watch/niconico%3Asm1?reported=1").await.html().await;
     assert!(thanks.contains("Thank you for your report."), "{thanks}");
-    let said = json!({ "text": "buy this" });
-    let said = bob.send(Method::POST, "/api/v1/videos/niconico%3Asm1/comments", &said).await;
-    let act = said.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let response = json!({ "text": "buy this" });
+    let response = bob.send(Method::POST, "/api/v1/videos/niconico%3Asm1/comments", &response).await;
+    let act = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     assert_eq!(report(json!({ "kind": "spam", "comment": act })).await, StatusCode::CREATED);
 
     let open = json_of(&moderator, "/api/v1/reports?state=open").await;

@@ -64,11 +64,11 @@ async fn hidden_content_is_visible_only_to_moderators_and_is_logged() {
     assert_eq!(moderator.get(&mpd).await.status(), StatusCode::OK);
 
     // A comment by another user is also hidden, and a user is locked.
-    let said = trusted
+    let response = trusted
         .send(Method::POST, "/api/v1/videos/niconico%3Asm2/comments", &json!({ "text": "buy this" }))
         .await;
-    let said = said.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
-    let form = [("do", "remove"), ("target", said.as_str()), ("reason", "spam")];
+    let response = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let form = [("do", "remove"), ("target", response.as_str()), ("reason", "spam")];
     let removed = moderator.form("/watch/niconico%3Asm2/say", &form).await;
     assert_eq!(removed.status(), StatusCode::SEE_OTHER);
     let shown = moderator.send(Method::DELETE, &format!("{VIDEO}/hidden"), &json!({})).await;

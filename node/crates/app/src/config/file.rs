@@ -242,8 +242,8 @@ mod tests {
             ("hardware = \"fast\"", ["line 1", "auto, never, nvenc, qsv, vaapi"]),
             ("http = [8081]", ["line 1", "without [ and ]"]),
         ] {
-            let said = mistake(text);
-            assert!(parts.iter().all(|part| said.contains(part)), "{text}: {said}");
+            let message = mistake(text);
+            assert!(parts.iter().all(|part| message.contains(part)), "{text}: {message}");
         }
     }
 

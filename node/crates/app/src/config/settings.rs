@@ -435,8 +435,8 @@ mod tests {
         );
         let config = Config::load(dir.path(), given.clone()).unwrap();
         assert_eq!((config.name.as_str(), config.hosts.len(), config.mdns), ("倉", 2, false));
-        let told = read(dir.path()).unwrap();
-        assert_eq!((told["hosts"].as_str(), told["no_mdns"].as_str()), ("a.local\nb.local\n", "true"));
+        let values = read(dir.path()).unwrap();
+        assert_eq!((values["hosts"].as_str(), values["no_mdns"].as_str()), ("a.local\nb.local\n", "true"));
         assert!(change(dir.path(), &given, &new(&[("hosts", ""), ("no_mdns", "true")])).unwrap());
         assert!(!fs::read_to_string(&file).unwrap().contains("hosts"));
     }

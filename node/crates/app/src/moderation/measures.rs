@@ -93,11 +93,11 @@ impl Measures {
 
     /// Starts applying the measures that other nodes send.
     pub fn start(&self, tasks: &Tasks) {
-        let (measures, mut told) = (self.clone(), self.feeds.applied());
+        let (measures, mut changes) = (self.clone(), self.feeds.applied());
         tasks.spawn("measures", async move {
             loop {
-                match told.recv().await {
-                    Ok(said) if !matches!(*said.body, Body::Measure(_)) => continue,
+                match changes.recv().await {
+                    Ok(record) if !matches!(*record.body, Body::Measure(_)) => continue,
                     Ok(_) | Err(RecvError::Lagged(_)) => {}
                     Err(RecvError::Closed) => return,
                 }

@@ -201,8 +201,8 @@ impl Correction<'_> {
             Ok(())
         })?;
         let correct = |video: &mut VideoRow| {
-            let said = video.origin_said.as_mut().is_some_and(|(at, _)| self.correct(at, 0));
-            video.gone.as_mut().is_some_and(|at| self.correct(at, 0)) | said
+            let stamp = video.origin_said.as_mut().is_some_and(|(at, _)| self.correct(at, 0));
+            video.gone.as_mut().is_some_and(|at| self.correct(at, 0)) | stamp
         };
         self.rows_with(&VIDEOS, correct, |tx, _, video| tx.put_video(video))?;
         self.rows(&CAPTURES, |capture| self.correct(&mut capture.started, 0))?;

@@ -25,8 +25,8 @@ pub struct Viewer(pub Option<Rank>);
 
 impl Viewer {
     /// Whether the viewer has at least this role.
-    pub fn is(self, rank: Rank) -> bool {
-        self.0 >= Some(rank)
+    pub fn is(self, role: Rank) -> bool {
+        self.0 >= Some(role)
     }
 
     /// Whether the viewer sees private groups.
@@ -141,8 +141,8 @@ impl VisibilityRules {
 
     /// The reason why a video is hidden from most viewers, if it is.
     pub fn held_back(&self, video: &VideoRow) -> Result<Option<HiddenReason>, StoreError> {
-        let standing = self.catalogue.measures().of_video(video)?.map(HiddenReason::Hidden);
-        if let Some(back) = standing.or_else(|| video.unseen.clone().map(HiddenReason::Unseen)) {
+        let measure = self.catalogue.measures().of_video(video)?.map(HiddenReason::Hidden);
+        if let Some(back) = measure.or_else(|| video.unseen.clone().map(HiddenReason::Unseen)) {
             return Ok(Some(back));
         }
         // A capture that is still being made also needs approval if its group shows videos only after one.

@@ -77,8 +77,8 @@ impl VisibleComments {
     /// Votes, views and numbers of comments, without those that are switched off.
     pub fn tally(&self, video: &VideoRow) -> Result<Tally, StoreError> {
         let mut tally = self.community.tally(&video.id)?;
-        for talk in self.disabled_features(video)? {
-            match talk {
+        for feature in self.disabled_features(video)? {
+            match feature {
                 Feature::Comments => tally.comments = 0,
                 Feature::Danmaku => tally.danmaku = 0,
                 Feature::Votes => (tally.up, tally.down) = (0, 0),
@@ -91,9 +91,9 @@ impl VisibleComments {
     /// The functions that are switched off for a video.
     pub fn disabled_features(&self, video: &VideoRow) -> Result<Vec<Feature>, StoreError> {
         let mut off = Vec::new();
-        for talk in Feature::ALL {
-            if !self.community.lets(video, talk)? {
-                off.push(talk);
+        for feature in Feature::ALL {
+            if !self.community.lets(video, feature)? {
+                off.push(feature);
             }
         }
         Ok(off)
@@ -105,7 +105,7 @@ impl VisibleComments {
 
     /// Whether the viewer sees a group with this entry, and the group has not switched off entries of this type.
     fn may_see(&self, viewer: Viewer, row: &PostRow) -> bool {
-        let lets = |group| row.what.talk().is_none_or(|talk| self.groups.lets_talk(group, talk));
+        let lets = |group| row.what.talk().is_none_or(|feature| self.groups.lets_talk(group, feature));
         row.groups.iter().any(|group| self.visibility.shows_group(viewer, group) && lets(group))
     }
 }

@@ -22,11 +22,11 @@ impl Uploads {
     ///
     /// # Errors
     /// If the details are invalid, or a moderator has already decided.
-    pub async fn describe(&self, id: &str, words: UploadMetadata) -> Result<Upload, UploadError> {
-        let words = check(words)?;
+    pub async fn describe(&self, id: &str, metadata: UploadMetadata) -> Result<Upload, UploadError> {
+        let metadata = check(metadata)?;
         self.open_details(id)?;
         remove(&self.folder(id).join(FROM_FILE))?;
-        self.set_words(id, words)?;
+        self.set_words(id, metadata)?;
         self.0.store.durable().await?;
         if self.has_changed(id) {
             self.publish_details(id).await?;
@@ -46,9 +46,9 @@ impl Uploads {
         name: &str,
         group: Option<GroupId>,
     ) -> Result<(), UploadError> {
-        let words = check(UploadMetadata { title: title_of(name), group, ..UploadMetadata::default() })?;
+        let metadata = check(UploadMetadata { title: title_of(name), group, ..UploadMetadata::default() })?;
         fs::write(self.folder(id).join(FROM_FILE), "")?;
-        self.set_words(id, words)?;
+        self.set_words(id, metadata)?;
         self.read_tags(id).await?;
         self.0.store.durable().await?;
         self.settle(id)
@@ -63,18 +63,18 @@ impl Uploads {
         let (title, description) = self.0.jobs.embedded_details(&self.file(&upload)).await;
         // The user may have entered a title meanwhile.
         if remove(&mark)?
-            && let Some(words) = upload.row.words
+            && let Some(metadata) = upload.row.words
         {
-            let title = if title.trim().is_empty() { words.title.clone() } else { title };
-            self.set_words(id, check(UploadMetadata { title, description, ..words })?)?;
+            let title = if title.trim().is_empty() { metadata.title.clone() } else { title };
+            self.set_words(id, check(UploadMetadata { title, description, ..metadata })?)?;
         }
         Ok(())
     }
 
-    fn set_words(&self, id: &str, words: UploadMetadata) -> Result<(), UploadError> {
+    fn set_words(&self, id: &str, metadata: UploadMetadata) -> Result<(), UploadError> {
         self.touch(id, |row| {
-            let group = words.group.or_else(|| row.words.as_ref()?.group);
-            row.words = Some(UploadMetadata { group, ..words });
+            let group = metadata.group.or_else(|| row.words.as_ref()?.group);
+            row.words = Some(UploadMetadata { group, ..metadata });
             Ok(())
         })
     }
@@ -117,12 +117,12 @@ impl Uploads {
     pub(super) async fn publish_details(&self, id: &str) -> Result<(), UploadError> {
         let Some(_busy) = self.busy(id) else { return Ok(()) };
         let row = self.get(id)?.row;
-        let (UploadStatus::Taken(video), Some(words)) = (&row.stand, &row.words) else { return Ok(()) };
+        let (UploadStatus::Taken(video), Some(metadata)) = (&row.stand, &row.words) else { return Ok(()) };
         if !self.has_changed(id) || self.0.jobs.is_capturing(video)? {
             return Ok(());
         }
         let dir = self.folder(id);
-        let published = self.0.jobs.describe(video, words, thumbnail(&dir).as_deref()).await;
+        let published = self.0.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
         published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;
         // A later change is published next time.
         if self.get(id)?.row == row {

@@ -22,11 +22,11 @@ const NAME_BYTES: usize = 168;
 pub(super) const THUMBNAIL: &str = "thumbnail";
 
 /// The details in the format of yt-dlp's `info.json`.
-pub(super) fn info_of(row: &UploadRow, words: &UploadMetadata) -> serde_json::Value {
+pub(super) fn info_of(row: &UploadRow, metadata: &UploadMetadata) -> serde_json::Value {
     json!({
-        "title": words.title,
-        "description": words.description,
-        "tags": words.tags,
+        "title": metadata.title,
+        "description": metadata.description,
+        "tags": metadata.tags,
         "uploader": row.by_name,
         "uploader_id": row.by.map(|by| by.to_string()),
         "timestamp": row.at.0 / 1000,
@@ -34,13 +34,13 @@ pub(super) fn info_of(row: &UploadRow, words: &UploadMetadata) -> serde_json::Va
     })
 }
 
-pub(super) fn check(words: UploadMetadata) -> Result<UploadMetadata, UploadError> {
-    let title = cut(words.title.trim(), TITLE);
+pub(super) fn check(metadata: UploadMetadata) -> Result<UploadMetadata, UploadError> {
+    let title = cut(metadata.title.trim(), TITLE);
     if title.is_empty() {
         return Err(UploadError::InvalidMetadata("Enter a title.".to_owned()));
     }
     let mut tags: Vec<String> = Vec::new();
-    for tag in words.tags.iter().map(|tag| cut(tag.trim(), TAG)).filter(|tag| !tag.is_empty()) {
+    for tag in metadata.tags.iter().map(|tag| cut(tag.trim(), TAG)).filter(|tag| !tag.is_empty()) {
         if !tags.contains(&tag) {
             tags.push(tag);
         }
@@ -48,9 +48,9 @@ pub(super) fn check(words: UploadMetadata) -> Result<UploadMetadata, UploadError
     tags.truncate(TAGS);
     Ok(UploadMetadata {
         title,
-        description: cut(words.description.trim(), DESCRIPTION),
+        description: cut(metadata.description.trim(), DESCRIPTION),
         tags,
-        group: words.group,
+        group: metadata.group,
     })
 }
 
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn file_names_contain_no_path() {
-        for (said, name) in [
+        for (message, name) in [
             ("holiday.mp4", "holiday.mp4"),
             ("C:\\films\\夏祭り 2024.MOV", "夏祭り 2024.MOV"),
             ("../../etc/passwd", "passwd"),
@@ -109,7 +109,7 @@ mod tests {
             ("a\nb\u{202e}<x>.mp4", "a b＜x＞.mp4"),
             ("", "_"),
         ] {
-            assert_eq!(clean(said, 255), name, "{said}");
+            assert_eq!(clean(message, 255), name, "{message}");
         }
         assert!(clean(&format!("{}.mp4", "あ".repeat(300)), 143).len() <= 143);
         assert!(
@@ -133,15 +133,15 @@ mod tests {
 
     #[test]
     fn details_have_maximum_lengths() {
-        let words = |title: &str, tags: &[&str]| UploadMetadata {
+        let metadata = |title: &str, tags: &[&str]| UploadMetadata {
             title: title.to_owned(),
             tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
             ..UploadMetadata::default()
         };
-        assert!(check(words(" \n ", &[])).is_err());
-        let fine = check(words(" a\u{7}b ", &["x", " x", "", "y"])).unwrap();
+        assert!(check(metadata(" \n ", &[])).is_err());
+        let fine = check(metadata(" a\u{7}b ", &["x", " x", "", "y"])).unwrap();
         assert_eq!((fine.title.as_str(), fine.tags.len()), ("ab", 2));
-        assert_eq!(check(words(&"あ".repeat(1000), &[])).unwrap().title.chars().count(), TITLE);
+        assert_eq!(check(metadata(&"あ".repeat(1000), &[])).unwrap().title.chars().count(), TITLE);
     }
 
     #[test]

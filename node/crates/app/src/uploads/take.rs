@@ -52,34 +52,34 @@ impl Uploads {
     /// Whether the files of the user who sent this upload need no approval.
     pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
         let Some(by) = &row.by else { return Ok(true) };
-        let rank = self.0.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
-        Ok(rank >= Some(Rank::Trusted))
+        let role = self.0.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
+        Ok(role >= Some(Rank::Trusted))
     }
 
     pub(super) async fn take(&self, id: &str) -> Result<(), UploadError> {
         // If the upload is locked, the other request adds it.
         let Some(_busy) = self.busy(id) else { return Ok(()) };
         let upload = self.get(id)?;
-        let Some(words) =
+        let Some(metadata) =
             upload.row.words.clone().filter(|_| matches!(upload.state(), "waiting" | "reading"))
         else {
             return Ok(());
         };
         let (dir, media) = (self.folder(id), self.file(&upload));
         let info = dir.join("upload.info.json");
-        tokio::fs::write(&info, info_of(&upload.row, &words).to_string()).await?;
+        tokio::fs::write(&info, info_of(&upload.row, &metadata).to_string()).await?;
         let files = Fetched {
             media: vec![media],
             info: Some(info),
             thumbnail: thumbnail(&dir),
             ..Fetched::default()
         };
-        let stand = match self.0.jobs.take_file(&words.title, files, words.group).await {
+        let status = match self.0.jobs.take_file(&metadata.title, files, metadata.group).await {
             Ok(video) => UploadStatus::Taken(video),
             Err(failure) => UploadStatus::Failed(failure.reason),
         };
         self.touch(id, |row| {
-            row.stand = stand;
+            row.stand = status;
             Ok(())
         })?;
         Ok(self.0.store.durable().await?)

@@ -97,11 +97,11 @@ fn apply_delivery(
 pub(super) async fn apply_entry(
     deps: &Deps,
     machines: &mut Machines,
-    said: Result<AppliedEntry, broadcast::error::RecvError>,
+    applied: Result<AppliedEntry, broadcast::error::RecvError>,
 ) -> Result<bool, StoreError> {
     // If this task is too slow, it misses some entries. That is harmless: they are in the database, and the witnesses
     // know them.
-    let Ok(AppliedEntry { group, node, body }) = said else { return Ok(false) };
+    let Ok(AppliedEntry { group, node, body }) = applied else { return Ok(false) };
     let (me, now) = (deps.key.node_id(), clock::steady());
     let Some(claims) = machines.groups.get_mut(&group) else { return Ok(false) };
     match &*body {
@@ -113,8 +113,8 @@ pub(super) async fn apply_entry(
                 apply_delivery(machines, me, now, &group, job, node)?;
             }
         }
-        Body::Rendition(said) => {
-            let key = JobKey::Rendition { capture: said.capture, rung: said.id.clone() };
+        Body::Rendition(applied) => {
+            let key = JobKey::Rendition { capture: applied.capture, rung: applied.id.clone() };
             let Some(job) = claims.number(&key.text()) else { return Ok(false) };
             apply_delivery(machines, me, now, &group, job, node)?;
         }
@@ -123,15 +123,15 @@ pub(super) async fn apply_entry(
             let Some(job) = claims.number(&text) else { return Ok(false) };
             apply_delivery(machines, me, now, &group, job, node)?;
         }
-        Body::Confirmation(said) if node != me || said.good => {
-            let text = JobKey::Capture { video: said.video.clone() }.text();
+        Body::Confirmation(applied) if node != me || applied.good => {
+            let text = JobKey::Capture { video: applied.video.clone() }.text();
             let Some(job) = claims.number(&text) else { return Ok(false) };
             // Members cannot confirm their own results.
-            let made = deps.catalogue.captures.manifest(&said.manifest)?;
-            if said.good && made.is_some_and(|made| made.by == node) {
+            let made = deps.catalogue.captures.manifest(&applied.manifest)?;
+            if applied.good && made.is_some_and(|made| made.by == node) {
                 return Ok(false);
             }
-            let fact = if said.good { Fact::Confirmed { job } } else { Fact::Refuted { job, by: node } };
+            let fact = if applied.good { Fact::Confirmed { job } } else { Fact::Refuted { job, by: node } };
             claims.apply_fact(now, fact);
             machines.saved.forget_if_over(&group, claims, job)?;
         }

@@ -193,7 +193,7 @@ impl GroupClaims {
         let checked = known.map(|known| &known.said).filter(|known| {
             claim.told && known.epoch == claim.epoch && known.standing == Standing::Witnessed
         });
-        let said = match checked {
+        let state = match checked {
             Some(known) => ClaimState {
                 beat: claim.beat,
                 remaining_ms: claim.remaining_ms.saturating_sub(held_ms),
@@ -210,7 +210,7 @@ impl GroupClaims {
         });
         if later {
             let at = Timestamp(now.0.saturating_sub(held_ms));
-            let signed = SignedClaim { block: claim.block().1, at, said: said.clone(), grants };
+            let signed = SignedClaim { block: claim.block().1, at, said: state.clone(), grants };
             self.signed.insert((job, claim.node), signed);
         }
         if claim.told
@@ -221,7 +221,7 @@ impl GroupClaims {
         {
             self.begun.insert(job, (claim.node, claim.epoch, now));
         }
-        Some(said)
+        Some(state)
     }
 
     /// The last signed claim of a claimant for a job, and its age in milliseconds.
@@ -241,18 +241,18 @@ impl GroupClaims {
     }
 
     /// Stores a claim that this node signed.
-    pub(super) fn remember_own(&mut self, now: Timestamp, said: &ClaimState, claim: &Verified<Claim>) {
+    pub(super) fn remember_own(&mut self, now: Timestamp, state: &ClaimState, claim: &Verified<Claim>) {
         let signed =
-            SignedClaim { block: claim.block().1, at: now, said: said.clone(), grants: claim.grants.len() };
-        self.signed.insert((said.job, claim.node), signed);
+            SignedClaim { block: claim.block().1, at: now, said: state.clone(), grants: claim.grants.len() };
+        self.signed.insert((state.job, claim.node), signed);
     }
 
     /// Signed claims that are still valid, each with its age in milliseconds.
     pub(super) fn valid_claims(&self, now: Timestamp) -> Vec<(Vec<u8>, u64)> {
         let others = self.machine.leases().filter(|lease| lease.holds(now)).map(|lease| &lease.said);
         let others: Vec<_> =
-            others.filter_map(|said| self.signed_word(now, said.job, &said.claimant)).collect();
-        let own = self.machine.own().filter_map(|said| self.signed_word(now, said.job, &said.claimant));
+            others.filter_map(|state| self.signed_word(now, state.job, &state.claimant)).collect();
+        let own = self.machine.own().filter_map(|state| self.signed_word(now, state.job, &state.claimant));
         others.into_iter().chain(own).take(limits::CLAIMS).collect()
     }
 
@@ -305,8 +305,8 @@ impl GroupClaims {
     fn view(&self, now: Timestamp, me: NodeId, job: JobNo) -> Option<JobView> {
         let (place, lease) = self.machine.job(job)?;
         let known = self.jobs.get(job.0 as usize)?;
-        let own = self.machine.own().find(|said| said.job == job);
-        let said = own.as_ref().or(lease);
+        let own = self.machine.own().find(|state| state.job == job);
+        let state = own.as_ref().or(lease);
         let place = match place {
             Place::Open => "open",
             Place::Expired(_) => "expired",
@@ -323,12 +323,12 @@ impl GroupClaims {
             group: self.group,
             job: known.name.clone(),
             place,
-            claimant: said.map(|said| said.claimant).or((place == "mine").then_some(me)),
-            epoch: said.map_or(0, |said| said.epoch),
+            claimant: state.map(|state| state.claimant).or((place == "mine").then_some(me)),
+            epoch: state.map_or(0, |state| state.epoch),
             since_ms: self.begun.get(&job).map_or(0, |(.., since)| now.ms_since(*since)),
-            progress: said.map_or(0.0, |said| f64::from(said.progress) / 1000.0),
-            witnessed: said.is_some_and(|said| said.standing == Standing::Witnessed),
-            next: next.first().copied().filter(|_| said.is_none()),
+            progress: state.map_or(0.0, |state| f64::from(state.progress) / 1000.0),
+            witnessed: state.is_some_and(|state| state.standing == Standing::Witnessed),
+            next: next.first().copied().filter(|_| state.is_none()),
             failures: failures.map(|(node, (code, reason))| (*node, code.clone(), reason.clone())).collect(),
         })
     }
@@ -383,10 +383,10 @@ mod tests {
         };
         assert_eq!(claims.remember(now, &claim(&stranger), 0), None);
         assert!(claims.numbers.is_empty() && claims.signed.is_empty());
-        let said = claims.remember(now, &claim(&fellow), 250).expect("a member's claim counts");
-        assert_eq!((said.standing, said.remaining_ms), (Standing::Told, limits::LEASE_MS - 250));
+        let state = claims.remember(now, &claim(&fellow), 250).expect("a member's claim counts");
+        assert_eq!((state.standing, state.remaining_ms), (Standing::Told, limits::LEASE_MS - 250));
         assert_eq!(
-            claims.signed_word(now, said.job, &fellow.node_id()).map(|(_, held_ms)| held_ms),
+            claims.signed_word(now, state.job, &fellow.node_id()).map(|(_, held_ms)| held_ms),
             Some(250)
         );
         // This node does not know where to download the video, so it must not start the job.

@@ -95,29 +95,29 @@ impl Machines {
     }
 
     /// Stores a vote of this node with the signed claim that it is for.
-    async fn save_grant(&self, group: GroupId, said: &ClaimState) -> Result<(), StoreError> {
+    async fn save_grant(&self, group: GroupId, state: &ClaimState) -> Result<(), StoreError> {
         let claims = &self.groups[&group];
-        let known = claims.signed_word(clock::steady(), said.job, &said.claimant).map(|(block, _)| block);
-        let own = || (said.claimant == self.me).then(|| self.witness.sign(&group, claims, said).block().1);
+        let known = claims.signed_word(clock::steady(), state.job, &state.claimant).map(|(block, _)| block);
+        let own = || (state.claimant == self.me).then(|| self.witness.sign(&group, claims, state).block().1);
         let Some(block) = known.or_else(own) else { return Ok(()) };
-        self.saved.save_grant(group, claims.name(said.job), block).await
+        self.saved.save_grant(group, claims.name(state.job), block).await
     }
 
     /// Sends a claim of this node to the group.
-    fn publish_claim(&mut self, group: GroupId, said: &ClaimState) -> Result<(), StoreError> {
-        let claim = self.witness.sign(&group, &self.groups[&group], said);
+    fn publish_claim(&mut self, group: GroupId, state: &ClaimState) -> Result<(), StoreError> {
+        let claim = self.witness.sign(&group, &self.groups[&group], state);
         let block = claim.block().1;
         if let Some(claims) = self.groups.get_mut(&group) {
-            claims.remember_own(clock::steady(), said, &claim);
+            claims.remember_own(clock::steady(), state, &claim);
         }
-        if self.groups[&group].machine.claimed().any(|job| job == said.job) {
-            self.saved.save_own(group, self.groups[&group].name(said.job), Some(block.clone()))?;
+        if self.groups[&group].machine.claimed().any(|job| job == state.job) {
+            self.saved.save_own(group, self.groups[&group].name(state.job), Some(block.clone()))?;
         }
         let claims = vec![ByteBuf::from(block)];
         let gossip = Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims };
         debug_assert!(Gossip::decode(&gossip.encode()).is_ok());
         self.deps.sync.publish(group, gossip);
-        self.update_pages(&group, said.job);
+        self.update_pages(&group, state.job);
         Ok(())
     }
 
@@ -195,8 +195,8 @@ impl Machines {
         let (catalogue, fetch, feeds) =
             (self.deps.catalogue.clone(), self.deps.fetch.clone(), self.deps.feeds.clone());
         self.deps.tasks.spawn("claims-check", async move {
-            if let Some(said) = check::confirm(&check, &catalogue, &fetch, group, video, by).await
-                && let Err(error) = feeds.publish(&[group], Body::Confirmation(said), |_, _| ()).await
+            if let Some(state) = check::confirm(&check, &catalogue, &fetch, group, video, by).await
+                && let Err(error) = feeds.publish(&[group], Body::Confirmation(state), |_, _| ()).await
             {
                 tracing::warn!(%group, "could not publish the check of another member's result: {error}");
             }

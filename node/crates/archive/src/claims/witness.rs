@@ -35,10 +35,10 @@ impl Witness {
     }
 
     /// Asks a member to witness a claim of this node. The answer arrives as [`horahora_net::claims::Command::Voted`].
-    pub(super) fn ask_witness(&self, group: GroupId, claims: &GroupClaims, to: NodeId, said: &ClaimState) {
-        let claim = self.sign(&group, claims, said);
+    pub(super) fn ask_witness(&self, group: GroupId, claims: &GroupClaims, to: NodeId, state: &ClaimState) {
+        let claim = self.sign(&group, claims, state);
         let (sync, handle) = (self.sync.clone(), self.handle.clone());
-        let (job, epoch, block) = (said.job, said.epoch, claim.block().1);
+        let (job, epoch, block) = (state.job, state.epoch, claim.block().1);
         self.tasks.spawn("claims-ask", async move {
             let vote = sync.ask_witness(&to, block).await;
             handle.voted(group, to, job, epoch, vote).await;
@@ -101,9 +101,9 @@ impl Witness {
             claim::Vote::Granted => {
                 Vote::Granted { grant: ByteBuf::from(self.grant(&group, claims.name(job), &to, epoch)) }
             }
-            claim::Vote::Held(said) => {
-                let known = claims.signed_word(clock::steady(), job, &said.claimant);
-                let own = || (said.claimant == self.me).then(|| self.sign(&group, claims, &said));
+            claim::Vote::Held(state) => {
+                let known = claims.signed_word(clock::steady(), job, &state.claimant);
+                let own = || (state.claimant == self.me).then(|| self.sign(&group, claims, &state));
                 match known.or_else(|| own().map(|claim| (claim.block().1, 0))) {
                     Some((claim, held_ms)) => Vote::Held { claim: ByteBuf::from(claim), held_ms },
                     None => Vote::Abstain,
@@ -120,15 +120,15 @@ impl Witness {
     }
 
     /// Signs a claim of this node, together with the votes it has received.
-    pub(super) fn sign(&self, group: &GroupId, claims: &GroupClaims, said: &ClaimState) -> Verified<Claim> {
-        let grants = claims.grants.get(&(said.job, said.epoch)).into_iter().flatten();
+    pub(super) fn sign(&self, group: &GroupId, claims: &GroupClaims, state: &ClaimState) -> Verified<Claim> {
+        let grants = claims.grants.get(&(state.job, state.epoch)).into_iter().flatten();
         let mut grants: Vec<_> = grants.map(|(_, grant)| ByteBuf::from(grant.clone())).collect();
-        if claims.machine.granted(said.job).contains(&self.me) {
+        if claims.machine.granted(state.job).contains(&self.me) {
             // This node is also a witness of its own claim.
-            grants.push(ByteBuf::from(self.grant(group, claims.name(said.job), &self.me, said.epoch)));
+            grants.push(ByteBuf::from(self.grant(group, claims.name(state.job), &self.me, state.epoch)));
         }
         grants.truncate(limits::PANEL);
-        self.key.sign(Claim::of(said, *group, claims.name(said.job).to_owned(), grants))
+        self.key.sign(Claim::of(state, *group, claims.name(state.job).to_owned(), grants))
     }
 
     fn grant(&self, group: &GroupId, job: &str, claimant: &NodeId, epoch: u32) -> Vec<u8> {

@@ -31,8 +31,8 @@ pub(super) async fn is_stored_by(
             continue;
         }
         let pieces = sample(gate, capture.manifest, &manifest);
-        for (node, held) in gate.fetch.current_holders(capture.manifest).await {
-            let is_complete = members.contains(&node) && held.blobs >= manifest.blobs().len() as u64;
+        for (node, stored) in gate.fetch.current_holders(capture.manifest).await {
+            let is_complete = members.contains(&node) && stored.blobs >= manifest.blobs().len() as u64;
             if is_complete
                 && !proven.contains(&node)
                 && gate.fetch.prove(&node, &pieces).await.is_some_and(|proofs| proofs.proven == proofs.asked)

@@ -85,7 +85,7 @@ impl Availability {
         }
         let Ok(named) = self.fetch.manifest(manifest).await else { return Ok(false) };
         let of = named.blobs().len() as u64;
-        Ok(self.fetch.holders(manifest).await.iter().any(|(_, held)| held.blobs >= of))
+        Ok(self.fetch.holders(manifest).await.iter().any(|(_, stored)| stored.blobs >= of))
     }
 
     /// Whether a request for an archived video needs a new download. Somebody who asks for a video does not want to wait for

@@ -166,10 +166,10 @@ impl ListingJob {
         // interrupted listing, unknown videos may follow the known ones.
         let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0;
         let known = |id: &VideoId| stops && is_listed(&self.catalogue, &request, id);
-        let most = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
+        let max = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
         // An interrupted listing continues slightly before the place where it stopped.
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
-        let range = ListRange { skip, most: most.saturating_sub(skip).max(1), since: options.since };
+        let range = ListRange { skip, most: max.saturating_sub(skip).max(1), since: options.since };
         let group = row.group.unwrap_or_else(|| self.feeds.home());
         let (mut parts, mut title) = (ListingParts::new(request, n), row.title.clone());
         let mut lister = self.ingest.list(&job.url, range).await?;

@@ -338,8 +338,8 @@ impl Publisher {
     async fn recount_earlier_captures(&self, video: &VideoRow) -> Result<(), Failure> {
         for (_, row) in self.catalogue.captures.own(video)? {
             let Some(last) = row.revisions.last() else { continue };
-            let held = self.catalogue.holdings.get(last)?;
-            if held.of_blobs > 0 && !held.is_whole() {
+            let stored = self.catalogue.holdings.get(last)?;
+            if stored.of_blobs > 0 && !stored.is_whole() {
                 // Unreadable manifests are handled by the next scrub.
                 let Ok(manifest) = last_manifest(&self.blobs, &row).await else { continue };
                 self.catalogue.holdings.count(*last, &manifest)?;

@@ -81,20 +81,20 @@ mod tests {
 
     #[test]
     fn descriptions_are_read_with_and_without_quotes() {
-        let said = device(
+        let parsed = device(
             r#"MediaBrowser Client="Jellyfin Web", Device="Ada%27s TV, left=1", DeviceId=a1, Version="10.11""#,
         );
         assert_eq!(
-            (said.app.as_str(), said.version.as_str(), said.id.as_str()),
+            (parsed.app.as_str(), parsed.version.as_str(), parsed.id.as_str()),
             ("Jellyfin Web", "10.11", "a1")
         );
-        assert_eq!(said.name, "Ada's TV, left=1");
+        assert_eq!(parsed.name, "Ada's TV, left=1");
         assert_eq!(device("Emby Device=居間").name, "居間");
         let long = format!("{}1", "a".repeat(300));
         assert_eq!(device(&format!("MediaBrowser DeviceId={long}")).id, long);
         for text in ["", "MediaBrowser", "Bearer x=y", "MediaBrowser ,,=\",\"=", "Basic a=b"] {
-            let said = device(text);
-            assert_eq!((said.app.as_str(), said.id.as_str()), ("Jellyfin app", "q"), "{text}");
+            let parsed = device(text);
+            assert_eq!((parsed.app.as_str(), parsed.id.as_str()), ("Jellyfin app", "q"), "{text}");
         }
     }
 }

@@ -58,11 +58,11 @@ impl QuickConnect {
     }
 
     /// Logs the user in on the device that shows this code. Returns the names of the app and the device.
-    pub fn allow(&self, code: &str, person: &NodeId) -> Option<String> {
+    pub fn allow(&self, code: &str, user: &NodeId) -> Option<String> {
         let code: String = code.chars().filter(char::is_ascii_digit).collect();
         let mut waiting = self.waiting();
         let request = waiting.iter_mut().find(|request| request.code == code && request.by.is_none())?;
-        request.by = Some(*person);
+        request.by = Some(*user);
         Some(request.device.to_string())
     }
 

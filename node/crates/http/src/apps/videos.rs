@@ -8,7 +8,7 @@ use crate::{apps::ids::ItemId, error::ApiError, state::AppState};
 
 /// Limits the rights of a viewer, so that hidden videos never appear in apps, not even for moderators.
 pub fn limited(viewer: Viewer) -> Viewer {
-    Viewer(viewer.0.map(|rank| rank.min(Rank::Trusted)))
+    Viewer(viewer.0.map(|role| role.min(Rank::Trusted)))
 }
 
 /// An item that does not exist, or that the user may not see.

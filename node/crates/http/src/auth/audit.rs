@@ -39,8 +39,8 @@ pub fn actor(stored: &str) -> String {
 pub struct ActionText(pub BTreeMap<String, String>);
 
 impl ActionText {
-    pub fn new(words: impl Fn() -> Text) -> Self {
-        Self(Lang::ALL.map(|lang| (lang.code().to_owned(), scope(lang, || words().to_string()))).into())
+    pub fn new(action: impl Fn() -> Text) -> Self {
+        Self(Lang::ALL.map(|lang| (lang.code().to_owned(), scope(lang, || action().to_string()))).into())
     }
 }
 
@@ -63,9 +63,9 @@ pub async fn record(State(state): Shared, request: Request, next: Next) -> Respo
     let of_rank = request.extensions().get::<Need>() >= Some(&Need::Moderator);
     let response = next.run(request).await;
     let status = response.status();
-    let told = response.extensions().get::<ActionText>().cloned();
-    if (status.is_success() || status.is_redirection()) && (of_rank || told.is_some()) {
-        let ActionText(what) = told.unwrap_or_else(|| default_text(&state, &method, &path));
+    let action = response.extensions().get::<ActionText>().cloned();
+    if (status.is_success() || status.is_redirection()) && (of_rank || action.is_some()) {
+        let ActionText(what) = action.unwrap_or_else(|| default_text(&state, &method, &path));
         if let Err(error) = state.moderation.note(&who, what) {
             tracing::error!("could not write the moderation log: {method} {path} by {who}: {error}");
         }

@@ -11,8 +11,11 @@ pub(crate) const PREFIX: &str = "x-forwarded-prefix";
 /// The client's IP address. Local proxies name the client in a header, so that it does not count as local.
 pub fn client(from: IpAddr, headers: &HeaderMap) -> IpAddr {
     match headers.get_all(FORWARDED).iter().next_back() {
-        Some(said) if from.is_loopback() => {
-            let last = said.to_str().ok().and_then(|said| said.rsplit(',').next()?.trim().parse().ok());
+        Some(forwarded) if from.is_loopback() => {
+            let last = forwarded
+                .to_str()
+                .ok()
+                .and_then(|forwarded| forwarded.rsplit(',').next()?.trim().parse().ok());
             last.filter(|ip: &IpAddr| !ip.is_loopback()).unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
         }
         _ => from,
@@ -52,9 +55,9 @@ mod tests {
 
     #[test]
     fn clients_behind_a_proxy_are_not_local() {
-        let at = |from: &str, said: Option<&str>| {
+        let at = |from: &str, forwarded: Option<&str>| {
             let mut headers = HeaderMap::new();
-            said.map(|said| headers.insert(FORWARDED, HeaderValue::from_str(said).unwrap()));
+            forwarded.map(|forwarded| headers.insert(FORWARDED, HeaderValue::from_str(forwarded).unwrap()));
             client(from.parse().unwrap(), &headers).to_string()
         };
         assert_eq!(at("127.0.0.1", None), "127.0.0.1");

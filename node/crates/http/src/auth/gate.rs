@@ -146,7 +146,7 @@ pub async fn gate(State(state): Shared, request: Request, next: Next) -> Respons
 fn may_look(state: &AppState, request: &Request, back: &HiddenReason) -> bool {
     let path = request.uri().path();
     let bytes = ["/media/", "/blobs/", "/ipfs/"].iter().any(|part| path.starts_with(part));
-    let taken_down = matches!(back, HiddenReason::Hidden(standing) if standing.action == Action::TakeDown);
+    let taken_down = matches!(back, HiddenReason::Hidden(measure) if measure.action == Action::TakeDown);
     state.auth.viewer(request.headers()).is(Rank::Moderator) && !(bytes && taken_down)
 }
 

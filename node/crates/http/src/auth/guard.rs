@@ -187,13 +187,12 @@ fn changes_nothing(path: &str) -> bool {
 
 fn refusal(who: &Who, need: Need) -> ApiError {
     match (&who.person, need.role()) {
-        (Some(person), _) if person.banned.is_some() => {
-            let reason = person.banned.as_deref().unwrap_or_default();
+        (Some(user), _) if user.banned.is_some() => {
+            let reason = user.banned.as_deref().unwrap_or_default();
             ApiError::new(StatusCode::FORBIDDEN, "locked", format!("This account is locked: {reason}"))
         }
-        (Some(person), Some(rank)) => {
-            let message =
-                format!("This needs the role {}. Your role is {}.", rank.name(), person.rank.name());
+        (Some(user), Some(role)) => {
+            let message = format!("This needs the role {}. Your role is {}.", role.name(), user.rank.name());
             ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message)
         }
         _ => ApiError::new(

@@ -59,12 +59,12 @@ fn login_page(state: &AppState, headers: &HeaderMap, next: &str) -> Response {
 }
 
 fn login_view(state: &AppState, headers: &HeaderMap, next: &str) -> LoginPage {
-    let house = state.accounts.access_policy().unwrap_or_default();
+    let access_policy = state.accounts.access_policy().unwrap_or_default();
     LoginPage {
         frame: page_frame(state, headers),
         next: local(Some(next)).to_owned(),
-        sign_up: house.sign_up.name().to_owned(),
-        visitors: house.visitors,
+        sign_up: access_policy.sign_up.name().to_owned(),
+        visitors: access_policy.visitors,
         ..LoginPage::default()
     }
 }

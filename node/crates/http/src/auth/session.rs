@@ -27,9 +27,9 @@ mod tests {
 
     #[test]
     fn sessions_started_over_tls_are_limited_to_tls() {
-        let is_secure = |name: &'static str, said: &'static str| {
+        let is_secure = |name: &'static str, message: &'static str| {
             let headers =
-                HeaderMap::from_iter([(HeaderName::from_static(name), HeaderValue::from_static(said))]);
+                HeaderMap::from_iter([(HeaderName::from_static(name), HeaderValue::from_static(message))]);
             session_cookie("secret", &headers).ends_with("; Secure")
         };
         // Opening a login link sends no `Origin` header, so either header must be enough.

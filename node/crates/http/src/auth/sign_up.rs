@@ -89,8 +89,8 @@ async fn signed_up(state: &AppState, typed: Credentials, headers: &HeaderMap) ->
         Ok((_, cookie)) => Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response()),
         Err(error) => {
             let (name, code, moving) = (typed.name, typed.code, typed.account.is_some());
-            let said = Some(error.said());
-            let page = SignUpPage { name, code, moving, error: said, ..sign_up_view(state, headers)? };
+            let message = Some(error.said());
+            let page = SignUpPage { name, code, moving, error: message, ..sign_up_view(state, headers)? };
             Ok((error.status, Html(horahora_web::sign_up(&page))).into_response())
         }
     }

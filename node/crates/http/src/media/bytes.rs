@@ -48,11 +48,11 @@ pub(crate) async fn answer(
     blobs: &Blobs,
     fetch: &Fetch,
     mut content: Content,
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
 ) -> Result<Response, ApiError> {
     let total = content.parts.iter().map(|part| part.bytes).sum();
     let FileResponse { status, mut headers, range } =
-        FileResponse::new(asked, total, &content.tag, content.media_type.clone());
+        FileResponse::new(request_headers, total, &content.tag, content.media_type.clone());
     let mut response = match range {
         Some(range) => body(blobs, fetch, &mut content, range).await?,
         None => Response::default(),

@@ -46,19 +46,20 @@ pub(crate) async fn ipfs(
     State(state): Shared,
     Path(cid): Path<String>,
     Query(wanted): Query<BlockQuery>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let cid = address(&cid)?;
-    state.hidden_blobs.check(&cid, &asked).await?;
+    state.hidden_blobs.check(&cid, &request_headers).await?;
     let bytes = state.blobs.size(&cid)?;
-    let accepted = asked.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let accepted =
+        request_headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut response = match wanted.format.as_deref() {
-        Some("car") => dag(&state, cid, &wanted, &asked).await?,
-        None if accepted.contains(car::MEDIA_TYPE) => dag(&state, cid, &wanted, &asked).await?,
+        Some("car") => dag(&state, cid, &wanted, &request_headers).await?,
+        None if accepted.contains(car::MEDIA_TYPE) => dag(&state, cid, &wanted, &request_headers).await?,
         // Raw blobs are the same with and without a format.
-        Some("raw") => block(&state, Blob { cid, bytes }, &asked).await?,
+        Some("raw") => block(&state, Blob { cid, bytes }, &request_headers).await?,
         None if accepted.contains(RAW) || cid.codec() == Codec::Raw => {
-            block(&state, Blob { cid, bytes }, &asked).await?
+            block(&state, Blob { cid, bytes }, &request_headers).await?
         }
         _ => {
             let message = "This gateway returns blocks that can be verified. Add ?format=raw or ?format=car.";
@@ -70,7 +71,7 @@ pub(crate) async fn ipfs(
     Ok(response)
 }
 
-async fn block(state: &AppState, blob: Blob, asked: &HeaderMap) -> Result<Response, ApiError> {
+async fn block(state: &AppState, blob: Blob, request_headers: &HeaderMap) -> Result<Response, ApiError> {
     let content = Content {
         parts: vec![blob],
         tag: format!("{}.raw", blob.cid),
@@ -79,14 +80,14 @@ async fn block(state: &AppState, blob: Blob, asked: &HeaderMap) -> Result<Respon
         source: Source::default(),
         found: None,
     };
-    answer(&state.blobs, &state.fetch, content, asked).await
+    answer(&state.blobs, &state.fetch, content, request_headers).await
 }
 
 async fn dag(
     state: &AppState,
     cid: Cid,
     wanted: &BlockQuery,
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
 ) -> Result<Response, ApiError> {
     let follow = match wanted.dag_scope.as_deref() {
         None | Some("all") => Follow::All,
@@ -96,7 +97,12 @@ async fn dag(
     };
     Ok(file(
         &format!("{cid}.car"),
-        write(state.blobs.clone(), vec![cid], follow, state.hidden_blobs.withheld_from(asked).await?),
+        write(
+            state.blobs.clone(),
+            vec![cid],
+            follow,
+            state.hidden_blobs.withheld_from(request_headers).await?,
+        ),
     ))
 }
 

@@ -32,13 +32,13 @@ pub(crate) async fn danmaku(
     State(state): Shared,
     Path((manifest, number)): Path<(String, usize)>,
     Query(DanmakuQuery { form }): Query<DanmakuQuery>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
     let manifest = state.media.manifest(&manifest).await?;
     let track: Option<&TextTrack> = manifest.all_danmaku().nth(number).map(|(_, track)| track);
     let Some(file) = track.map(|track| &track.file).filter(|_| form == "plain") else {
-        return state.media.file(track.map(|track| &track.file), source, None, &asked).await;
+        return state.media.file(track.map(|track| &track.file), source, None, &request_headers).await;
     };
     // An unknown format is stored as an empty result, so that it is not searched again.
     let convert = |contents: Vec<Vec<u8>>| {

@@ -49,10 +49,10 @@ pub(crate) fn is_direct(method: &Method, path: &str) -> bool {
 pub(crate) fn find(
     state: &AppState,
     from: IpAddr,
-    (method, path, asked): (&Method, &str, &HeaderMap),
+    (method, path, request_headers): (&Method, &str, &HeaderMap),
 ) -> Option<OpenFile> {
     let wanted = wanted(method, path)?;
-    check(&state.auth, FILE_DATA, client(from, asked), method, path, asked).ok()?;
+    check(&state.auth, FILE_DATA, client(from, request_headers), method, path, request_headers).ok()?;
     if state.visibility.may_hold_back() || visibility_of(state, path).ok()? != Visibility::Public {
         return None;
     }

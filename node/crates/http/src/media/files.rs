@@ -19,17 +19,21 @@ use crate::{
 };
 
 /// `GET /media/{manifest}/poster.jpg`
-pub async fn poster(State(state): Shared, Path(manifest): Path<String>, asked: HeaderMap) -> MediaResult {
+pub async fn poster(
+    State(state): Shared,
+    Path(manifest): Path<String>,
+    request_headers: HeaderMap,
+) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
-    state.media.file(manifest.poster.as_ref(), source, None, &asked).await
+    state.media.file(manifest.poster.as_ref(), source, None, &request_headers).await
 }
 
 /// `GET /media/live/{capture}/poster.jpg`
 pub(crate) async fn live_poster(
     State(state): Shared,
     Path(capture): Path<String>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let cid = address(&capture)?;
     if let Some(elsewhere) = state.in_progress.elsewhere(&cid) {
@@ -40,22 +44,22 @@ pub(crate) async fn live_poster(
             chunks: vec![blob],
         });
         let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
-        return state.media.file(poster.as_ref(), source, None, &asked).await;
+        return state.media.file(poster.as_ref(), source, None, &request_headers).await;
     }
     let draft = state.media.draft(&capture).await?;
-    state.media.file(draft.poster.as_ref(), Source::default(), None, &asked).await
+    state.media.file(draft.poster.as_ref(), Source::default(), None, &request_headers).await
 }
 
 /// `GET /media/live/{capture}/subtitles/{number}`
 pub(crate) async fn live_subtitles(
     State(state): Shared,
     Path((capture, number)): Path<(String, usize)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let draft = state.media.draft(&capture).await?;
     state
         .media
-        .file(draft.subtitles.get(number).map(|track| &track.file), Source::default(), None, &asked)
+        .file(draft.subtitles.get(number).map(|track| &track.file), Source::default(), None, &request_headers)
         .await
 }
 
@@ -63,41 +67,48 @@ pub(crate) async fn live_subtitles(
 pub(crate) async fn info(
     State(state): Shared,
     Path(manifest): Path<String>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
-    state.media.file(manifest.last_info(), source, Some("info.json".to_owned()), &asked).await
+    state.media.file(manifest.last_info(), source, Some("info.json".to_owned()), &request_headers).await
 }
 
 /// `GET /media/{manifest}/subtitles/{number}`
 pub async fn subtitles(
     State(state): Shared,
     Path((manifest, number)): Path<(String, usize)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
-    state.media.file(manifest.subtitles.get(number).map(|track| &track.file), source, None, &asked).await
+    state
+        .media
+        .file(manifest.subtitles.get(number).map(|track| &track.file), source, None, &request_headers)
+        .await
 }
 
 /// `GET /media/{manifest}/original/{number}`
 pub async fn original(
     State(state): Shared,
     Path((manifest, number)): Path<(String, usize)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
     let file = manifest.original.get(number);
     let name = file.map(|file| format!("{}-{}", manifest.video.as_str().replace([':', '/'], "-"), file.name));
-    state.media.file(file, source, name, &asked).await
+    state.media.file(file, source, name, &request_headers).await
 }
 
 /// `GET /blobs/{cid}`
-pub(crate) async fn blob(State(state): Shared, Path(cid): Path<String>, asked: HeaderMap) -> MediaResult {
+pub(crate) async fn blob(
+    State(state): Shared,
+    Path(cid): Path<String>,
+    request_headers: HeaderMap,
+) -> MediaResult {
     let cid = address(&cid)?;
-    state.hidden_blobs.check(&cid, &asked).await?;
+    state.hidden_blobs.check(&cid, &request_headers).await?;
     let found = state.blobs.find(cid)?;
     let parts = vec![Blob { cid, bytes: found.bytes }];
     let media_type = match cid.codec() {
@@ -107,5 +118,5 @@ pub(crate) async fn blob(State(state): Shared, Path(cid): Path<String>, asked: H
     let tag = cid.to_string();
     let content =
         Content { parts, tag, media_type, save_as: None, source: Source::default(), found: Some(found) };
-    answer(&state.blobs, &state.fetch, content, &asked).await
+    answer(&state.blobs, &state.fetch, content, &request_headers).await
 }

@@ -19,16 +19,16 @@ use crate::{
 pub(crate) async fn segment(
     State(state): Shared,
     Path(path): Path<(String, String, String)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
-    send(&state, path, &asked, "").await
+    send(&state, path, &request_headers, "").await
 }
 
 /// Sends a segment or the playlist of a rendition. `query` ends each URL in the playlist.
 pub async fn send(
     state: &AppState,
     (manifest, rendition, file): (String, String, String),
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
     query: &str,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
@@ -37,21 +37,22 @@ pub async fn send(
         let (rendition, target) = (find(&manifest.renditions, &rendition)?, target(&manifest.renditions));
         return Ok(for_ever(m3u8(hls::media(rendition, target, Presentation::Static, query))));
     }
-    state.media.segment(&manifest.renditions, source, (&rendition, &file), asked).await
+    state.media.segment(&manifest.renditions, source, (&rendition, &file), request_headers).await
 }
 
 /// `GET /media/live/{capture}/{rendition}/{file}`
 pub(crate) async fn live_segment(
     State(state): Shared,
     Path((capture, rendition, file)): Path<(String, String, String)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let PlayableCapture { renditions, presentation, source } = state.media.playable(&capture).await?;
     if file == PLAYLIST {
         let target = planned_target(&renditions);
         return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation, "")));
     }
-    let mut response = state.media.segment(&renditions, source, (&rendition, &file), &asked).await?;
+    let mut response =
+        state.media.segment(&renditions, source, (&rendition, &file), &request_headers).await?;
     // A capture that restarts after a crash can write other bytes here.
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(response)

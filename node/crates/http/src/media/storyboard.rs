@@ -49,7 +49,7 @@ pub(crate) async fn storyboard(State(state): Shared, Path(manifest): Path<String
 pub async fn sheet(
     State(state): Shared,
     Path((manifest, sheet)): Path<(String, String)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let source = state.media.source(&manifest)?;
     let manifest = state.media.manifest(&manifest).await?;
@@ -62,7 +62,7 @@ pub async fn sheet(
         bytes: blob.bytes,
         chunks: vec![blob],
     });
-    Ok(for_ever(state.media.file(file.as_ref(), source, None, &asked).await?))
+    Ok(for_ever(state.media.file(file.as_ref(), source, None, &request_headers).await?))
 }
 
 const NO_STORYBOARD: &str = "The video has no preview images, or they are still being created.";

@@ -47,7 +47,7 @@ pub async fn small(
     State(state): Shared,
     Extension(turns): Extension<Turns>,
     Parts((manifest, file)): Parts<(String, String)>,
-    asked: HeaderMap,
+    request_headers: HeaderMap,
 ) -> MediaResult {
     let width = THUMBNAIL_WIDTHS.into_iter().find(|width| file == format!("{width}.avif"));
     let width = width.ok_or_else(|| {
@@ -74,7 +74,7 @@ pub async fn small(
         }
     }
     // The original is better than nothing. A later request may succeed: the computer may be busy, or ffmpeg not installed yet.
-    let mut response = state.media.file(Some(poster), source, None, &asked).await?;
+    let mut response = state.media.file(Some(poster), source, None, &request_headers).await?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(response)
 }
@@ -88,7 +88,7 @@ async fn shrink(state: &AppState, jpeg: &[u8], width: u32, place: &Path) -> anyh
     fs::write(&poster, jpeg)?;
     thumbnail(&tools, poster.path(), width, image.reopen()?).await?;
     let bytes = fs::read(&image)?;
-    if state.blobs.room().is_none_or(|room| room.free > room.keep_free) {
+    if state.blobs.room().is_none_or(|disk_space| disk_space.free > disk_space.keep_free) {
         free_disk_space(folder);
         image.persist(place)?;
     }

@@ -34,7 +34,7 @@ pub struct SearchQuery {
 
 impl SearchQuery {
     pub fn read(raw: Option<&str>) -> Result<Self, ApiError> {
-        let mut asked = Self { page: 1, limit: CARDS, ..Self::default() };
+        let mut query = Self { page: 1, limit: CARDS, ..Self::default() };
         for (name, value) in form_urlencoded::parse(raw.unwrap_or_default().as_bytes()) {
             let value = value.trim();
             match &*name {
@@ -42,31 +42,31 @@ impl SearchQuery {
                 "q" if value.chars().count() > MAX_QUERY_CHARS => {
                     return Err(bad("q", "at most 256 letters"));
                 }
-                "q" => value.clone_into(&mut asked.text),
-                "site" if asked.sites.len() >= SITES => {}
-                "site" if !asked.sites.iter().any(|site| site == value) => asked.sites.push(value.to_owned()),
+                "q" => value.clone_into(&mut query.text),
+                "site" if query.sites.len() >= SITES => {}
+                "site" if !query.sites.iter().any(|site| site == value) => query.sites.push(value.to_owned()),
                 "by" => {
                     let parts = value.split_once('/').map(|(site, id)| (site.to_owned(), id.to_owned()));
-                    asked.by = Some(
+                    query.by = Some(
                         parts.ok_or_else(|| bad("by", "a site, a slash and the creator's id on the site"))?,
                     );
                 }
-                "group" => asked.group = Some(value.to_owned()),
+                "group" => query.group = Some(value.to_owned()),
                 "length" if value == "any" => {}
-                "length" => asked.length = Some(named("length", value, &Length::ALL)?),
-                "from" => asked.from = Some(year("from", value)?),
-                "to" => asked.to = Some(year("to", value)?),
-                "gone" => asked.gone = matches!(value, "1" | "true"),
-                "sort" => asked.sort = named("sort", value, &Sort::ALL)?,
-                "page" => asked.page = number("page", value)?,
-                "limit" => asked.limit = number("limit", value)?.min(LARGEST_PAGE),
+                "length" => query.length = Some(named("length", value, &Length::ALL)?),
+                "from" => query.from = Some(year("from", value)?),
+                "to" => query.to = Some(year("to", value)?),
+                "gone" => query.gone = matches!(value, "1" | "true"),
+                "sort" => query.sort = named("sort", value, &Sort::ALL)?,
+                "page" => query.page = number("page", value)?,
+                "limit" => query.limit = number("limit", value)?.min(LARGEST_PAGE),
                 _ => {}
             }
         }
-        if asked.page.saturating_sub(1).saturating_mul(asked.limit) >= DEEPEST {
+        if query.page.saturating_sub(1).saturating_mul(query.limit) >= DEEPEST {
             return Err(bad("page", "smaller: only the first 10,000 results are available"));
         }
-        Ok(asked)
+        Ok(query)
     }
 
     /// Returns an error for a group that the viewer may not see. Search results would reveal its videos.
@@ -215,9 +215,9 @@ mod tests {
     #[test]
     fn searches_survive_a_round_trip_through_their_address() {
         let address = "/search?q=%E9%9F%B3MAD+-piano&site=niconico&site=bilibili&by=niconico%2F12&group=bafy&length=short&from=2008&gone=1&sort=newest&page=3";
-        let asked = SearchQuery::read(address.split_once('?').map(|(_, raw)| raw)).unwrap();
-        assert_eq!(asked.href(), address);
-        assert_eq!((asked.filters(), asked.window().skip), (7, 40));
+        let query = SearchQuery::read(address.split_once('?').map(|(_, raw)| raw)).unwrap();
+        assert_eq!(query.href(), address);
+        assert_eq!((query.filters(), query.window().skip), (7, 40));
         for wrong in
             ["length=huge", "from=12", "to=abc", "sort=luck", "page=0", "page=501", "by=niconico", "limit=-1"]
         {

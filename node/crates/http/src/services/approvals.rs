@@ -90,23 +90,27 @@ impl Approvals {
         Self { requests: parts.requests.clone(), names: names.clone() }
     }
 
-    pub async fn judge(&self, group: &GroupId, said: Judgement) -> Result<(usize, ActionText), ApiError> {
-        let Some(ruling) = ruling(&said.ruling) else {
+    pub async fn judge(
+        &self,
+        group: &GroupId,
+        judgement: Judgement,
+    ) -> Result<(usize, ActionText), ApiError> {
+        let Some(ruling) = ruling(&judgement.ruling) else {
             return Err(ApiError::bad("bad-verdict", "`ruling` must be approved, refused or open."));
         };
         let mut subjects = Vec::new();
-        for id in &said.videos {
+        for id in &judgement.videos {
             let id = id
                 .parse()
                 .map_err(|error| ApiError::bad("bad-verdict", format!("{id} is not a video ID: {error}.")))?;
             subjects.push(Subject::Video(id));
         }
         let creators =
-            said.creators.into_iter().map(|CreatorName { site, id }| Subject::Creator { site, id });
+            judgement.creators.into_iter().map(|CreatorName { site, id }| Subject::Creator { site, id });
         subjects.extend(creators);
-        subjects.extend(said.tags.iter().map(|tag| Subject::tag(tag)));
+        subjects.extend(judgement.tags.iter().map(|tag| Subject::tag(tag)));
         let count = subjects.len();
-        let (reason, step) = (said.reason.trim().to_owned(), step(&said.step)?);
+        let (reason, step) = (judgement.reason.trim().to_owned(), step(&judgement.step)?);
         let key = match ruling {
             Ruling::Approved => "did-approve",
             Ruling::Refused => "did-refuse",

@@ -64,12 +64,12 @@ impl Archiving {
         &self,
         text: &str,
         group: Option<GroupId>,
-        wish: impl Fn(Options) -> Result<Options, ApiError>,
+        change_options: impl Fn(Options) -> Result<Options, ApiError>,
     ) -> Result<Cid, ApiError> {
         let links = pasted(text)?;
         let (mut requested, mut refused) = (Vec::new(), None);
         for link in &links {
-            match self.requests.submit(link, group, &wish).await {
+            match self.requests.submit(link, group, &change_options).await {
                 Ok(id) => requested.push(id),
                 Err(error) => refused = refused.or(Some((link, error))),
             }
@@ -179,11 +179,11 @@ pub fn apply_options(wanted: &Value, mut options: Options) -> Result<Options, Ap
                 }
             }
             "title" => {
-                let words = value.as_str().map(str::trim);
-                if words.is_none() && !value.is_null() {
+                let content = value.as_str().map(str::trim);
+                if content.is_none() && !value.is_null() {
                     return Err(bad(key, "text or null"));
                 }
-                options.title = words.filter(|words| !words.is_empty()).map(str::to_owned);
+                options.title = content.filter(|content| !content.is_empty()).map(str::to_owned);
             }
             _ => return Err(ApiError::bad("bad-option", format!("There is no option `{key}`."))),
         }

@@ -138,19 +138,19 @@ impl Cleaner {
         &self,
         row: &VideoRow,
         headers: &HeaderMap,
-        asked: &Deletion,
+        deletion: &Deletion,
     ) -> Result<(u64, ActionText), ApiError> {
         let by = self.auth.sender_name(headers);
-        let named = asked.versions.iter().filter_map(|version| version.parse().ok());
-        let versions = named.chain(row.capture.filter(|_| asked.last)).collect();
-        let cause = Cause::Admin { versions, wanted: asked.wanted || asked.last };
-        let freed = self.jobs.delete(&row.id, cause, &by, &asked.reason).await?;
+        let named = deletion.versions.iter().filter_map(|version| version.parse().ok());
+        let versions = named.chain(row.capture.filter(|_| deletion.last)).collect();
+        let cause = Cause::Admin { versions, wanted: deletion.wanted || deletion.last };
+        let freed = self.jobs.delete(&row.id, cause, &by, &deletion.reason).await?;
         self.delete_unwanted_files();
         if let Some(manifest) = &row.manifest {
             self.delete_thumbnails(manifest);
         }
-        let words = || tr("did-delete").with("title", &row.title).with("size", size(freed));
-        let done = ActionText::new(|| words().with("why", why(asked.reason.trim())));
+        let action = || tr("did-delete").with("title", &row.title).with("size", size(freed));
+        let done = ActionText::new(|| action().with("why", why(deletion.reason.trim())));
         Ok((freed, done))
     }
 
@@ -216,8 +216,8 @@ impl Cleaner {
             };
             deleted += 1;
             tracing::info!(video = %video.id, freed, reason, "deleted a video according to the clean-up rules");
-            let words = || tr("did-delete").with("title", &video.title).with("size", size(freed));
-            let done = ActionText::new(|| words().with("why", why(&cleanup_reason(&because).to_string())));
+            let action = || tr("did-delete").with("title", &video.title).with("size", size(freed));
+            let done = ActionText::new(|| action().with("why", why(&cleanup_reason(&because).to_string())));
             self.moderation.note(CLEANUP, done.0)?;
         }
         Ok(())

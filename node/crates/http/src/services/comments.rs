@@ -100,11 +100,11 @@ impl Comments {
         let who = self.auth.who(headers);
         let row = self.community.said(target)?.ok_or(CommunityError::Unknown)?;
         let video = self.videos.get(row.video.as_str())?;
-        let mine = who.person.as_ref().is_some_and(|person| person.id == row.who);
+        let mine = who.person.as_ref().is_some_and(|user| user.id == row.who);
         if !mine && who.rank >= Some(Rank::Moderator) {
             self.community.remove(target, reason).await?;
-            let words = || tr("did-hide-said").with("name", &row.name).with("title", &video.title);
-            return Ok(Some(ActionText::new(|| words().with("why", why(reason)))));
+            let action = || tr("did-hide-said").with("name", &row.name).with("title", &video.title);
+            return Ok(Some(ActionText::new(|| action().with("why", why(reason)))));
         }
         self.post(headers, &video, PostContent::Erase { target: *target }).await?;
         Ok(None)
@@ -113,7 +113,7 @@ impl Comments {
     /// The reason why a comment is hidden, if it is.
     pub fn why_hidden(&self, row: &PostRow) -> Option<String> {
         let hidden = || self.catalogue.measures().of_post(row);
-        row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|standing| self.videos.why_hidden(&standing)))
+        row.gone.as_ref().map(why_gone).or_else(|| hidden().map(|measure| self.videos.why_hidden(&measure)))
     }
 
     /// The danmaku comments that the viewer may see, in the form that players read.

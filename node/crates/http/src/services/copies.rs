@@ -94,19 +94,19 @@ impl Copies {
     ) -> Result<Vec<Holder>, ApiError> {
         let me = self.key.node_id();
         let (Some(cid), Some(manifest)) = (row.manifest, manifest) else { return Ok(Vec::new()) };
-        let held = self.catalogue.holdings.get(&cid)?;
+        let stored = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
-        let here = Holder { node: me, name: self.name.clone(), here: true, blobs: held.blobs, of };
+        let here = Holder { node: me, name: self.name.clone(), here: true, blobs: stored.blobs, of };
         let others =
             tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await.unwrap_or_default();
-        let others = others.into_iter().map(|(node, held)| Holder {
+        let others = others.into_iter().map(|(node, stored)| Holder {
             node,
             name: self.names.node(&node),
             here: false,
-            blobs: held.blobs,
+            blobs: stored.blobs,
             of,
         });
-        let mut all: Vec<_> = (held.blobs > 0).then_some(here).into_iter().chain(others).collect();
+        let mut all: Vec<_> = (stored.blobs > 0).then_some(here).into_iter().chain(others).collect();
         all.sort_by_key(|holder| (!holder.here, !holder.is_whole(), holder.name.clone()));
         Ok(all)
     }

@@ -151,14 +151,14 @@ impl Creators {
             Some(request) => request.group.parse().ok().filter(|group| *group != self.feeds.home()),
             None => self.memberships.joined_groups().await.first().map(|view| view.id),
         };
-        let wish = |known: Options| {
+        let change_options = |known: Options| {
             Ok::<_, ApiError>(match (&request, existing) {
                 (None, _) => Options { since, newest: since.map(|_| NEWEST), ..default_options() },
                 (Some(_), true) => Options { follow: true, since: None, newest: None, ..known },
                 (Some(_), false) => Options { follow: true, ..known },
             })
         };
-        self.requests.submit(source, group, wish).await?;
+        self.requests.submit(source, group, change_options).await?;
         Ok(())
     }
 }

@@ -47,24 +47,24 @@ impl Following {
         follows: bool,
     ) -> Result<SearchQuery, ApiError> {
         let me = self.auth.me(headers)?.id;
-        let asked = SearchQuery::read(Some(search))?.whole();
+        let query = SearchQuery::read(Some(search))?.whole();
         if follows {
-            asked.check_group(&self.visibility, self.auth.viewer(headers))?;
+            query.check_group(&self.visibility, self.auth.viewer(headers))?;
         }
-        let Some(search) = asked.followable() else {
+        let Some(search) = query.followable() else {
             return Err(ApiError::bad("bad-search", "Enter keywords or choose a filter to follow a search."));
         };
         self.accounts.lists.set_followed(&me, &search, follows)?;
-        Ok(asked)
+        Ok(query)
     }
 
     /// The latest videos from all searches that a user follows.
-    pub async fn new_videos(&self, person: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
+    pub async fn new_videos(&self, user: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
         let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
-        for (search, _) in self.accounts.lists.followed(person)? {
-            let mut asked = SearchQuery::read(Some(&search))?;
-            asked.sort = Sort::Added;
-            let found = self.search.find(asked.query(viewer), Page { skip: 0, limit: SHOWN }).await?;
+        for (search, _) in self.accounts.lists.followed(user)? {
+            let mut query = SearchQuery::read(Some(&search))?;
+            query.sort = Sort::Added;
+            let found = self.search.find(query.query(viewer), Page { skip: 0, limit: SHOWN }).await?;
             let fresh = self.videos.found_rows(viewer, &found)?.into_iter();
             rows.extend(fresh.filter(|row| seen.insert(row.id.clone())));
         }

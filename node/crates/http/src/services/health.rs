@@ -132,8 +132,8 @@ impl Health {
         findings.extend(machine::permissions(&self.config.data_dir));
         findings.extend(self.check_data_limit());
         findings.extend(self.check_cookies());
-        let told = !self.config.settings.now().notify.is_empty();
-        findings.extend(self.notify.trouble().filter(|_| told).map(unsent_notifications));
+        let notifies = !self.config.settings.now().notify.is_empty();
+        findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
         findings.extend(self.check_requests()?);
         findings.extend(self.check_followed()?);
         findings.extend(self.blobs.bucket().map(bucket));
@@ -143,24 +143,28 @@ impl Health {
 
     fn check_disk(&self) -> Finding {
         if let Some(folder) = self.config.space.missing() {
-            let said = tr("health-disk-missing").with("folder", folder.display().to_string());
-            return finding(Bad, "health-disk", said, Some(tr("health-disk-missing-do")));
+            let message = tr("health-disk-missing").with("folder", folder.display().to_string());
+            return finding(Bad, "health-disk", message, Some(tr("health-disk-missing-do")));
         }
-        let Some(room) = self.blobs.room() else {
+        let Some(disk_space) = self.blobs.room() else {
             return finding(Warning, "health-disk", tr("health-disk-unknown"), None);
         };
-        let said = tr("health-disk-said").with("free", size(room.free)).with("kept", size(room.keep_free));
-        match room.free {
-            free if free < room.keep_free => finding(Bad, "health-disk", said, Some(tr("health-disk-full"))),
-            free if free < room.keep_free.saturating_add(SCARCE) => {
-                finding(Warning, "health-disk", said, Some(tr("health-disk-scarce")))
+        let message = tr("health-disk-said")
+            .with("free", size(disk_space.free))
+            .with("kept", size(disk_space.keep_free));
+        match disk_space.free {
+            free if free < disk_space.keep_free => {
+                finding(Bad, "health-disk", message, Some(tr("health-disk-full")))
+            }
+            free if free < disk_space.keep_free.saturating_add(SCARCE) => {
+                finding(Warning, "health-disk", message, Some(tr("health-disk-scarce")))
             }
             _ => match self.config.space.usage().filter(|limit| limit.left() == 0) {
                 Some(limit) => {
                     let full = tr("settings-usage-full").with("used", size(limit.used));
                     finding(Warning, "health-disk", full.with("most", size(limit.most)), None)
                 }
-                None => finding(Good, "health-disk", said, None),
+                None => finding(Good, "health-disk", message, None),
             },
         }
     }
@@ -172,23 +176,23 @@ impl Health {
         let Some(round) = self.scrub.round()?.filter(read) else {
             return Ok(finding(Good, "health-bytes", tr("health-bytes-new"), None));
         };
-        let said = match round.ended {
+        let message = match round.ended {
             Some(ended) => tr("health-bytes-read").with("date", date(ended.0)),
             None => tr("health-bytes-reads").with("date", date(round.begun.0)),
         };
-        let said = said.with("size", size(round.bytes));
-        let said = if round.lost.is_empty() {
-            said.with("healed", round.healed)
+        let message = message.with("size", size(round.bytes));
+        let message = if round.lost.is_empty() {
+            message.with("healed", round.healed)
         } else {
-            said.with("healed", "lost")
+            message.with("healed", "lost")
         };
         if let Some(video) = round.lost.keys().next() {
             let named =
                 tr("health-bytes-lost").with("n", round.lost.len()).with("title", self.names.video(video));
-            return Ok(finding(Bad, "health-bytes", said, Some(named)));
+            return Ok(finding(Bad, "health-bytes", message, Some(named)));
         }
         let healed = (round.healed > 0).then(|| tr("health-bytes-healed"));
-        Ok(finding(if round.healed > 0 { Warning } else { Good }, "health-bytes", said, healed))
+        Ok(finding(if round.healed > 0 { Warning } else { Good }, "health-bytes", message, healed))
     }
 
     fn check_peers(&self) -> Finding {
@@ -208,14 +212,14 @@ impl Health {
         } else {
             tr("health-reach-do").with("port", port.to_string())
         };
-        let (severity, said) = match (reach.is_open, reach.relays) {
+        let (severity, message) = match (reach.is_open, reach.relays) {
             (Some(true), _) if reach.port_changes => (Warning, tr("health-reach-open")),
             (Some(true), _) => return finding(Good, "health-reach", tr("health-reach-open"), None),
             (_, n) if n > 0 => (Good, tr("health-reach-through").with("n", n)),
             (Some(false), _) => (Warning, tr("health-reach-closed")),
             (None, _) => (Good, tr("health-reach-unknown")),
         };
-        finding(severity, "health-reach", said, Some(todo))
+        finding(severity, "health-reach", message, Some(todo))
     }
 
     /// Checks whether another computer uses this node's key.
@@ -226,11 +230,11 @@ impl Health {
 
     /// Checks the monthly data limit, if there is one.
     fn check_data_limit(&self) -> Option<Finding> {
-        let (used, most) = self.quiet_hours.month()?;
-        let said = tr("health-month-said").with("used", size(used)).with("most", size(most));
+        let (used, max) = self.quiet_hours.month()?;
+        let message = tr("health-month-said").with("used", size(used)).with("most", size(max));
         Some(match self.quiet_hours.is_spent() {
-            true => finding(Warning, "health-month", said, Some(tr("health-month-do"))),
-            false => finding(Good, "health-month", said, None),
+            true => finding(Warning, "health-month", message, Some(tr("health-month-do"))),
+            false => finding(Good, "health-month", message, None),
         })
     }
 
@@ -255,32 +259,34 @@ impl Health {
     fn check_requests(&self) -> Result<Option<Finding>, ApiError> {
         let (latest, _) = self.requests.page(None, ROWS)?;
         let waiting = latest.iter().filter(|request| request.state == JobState::NeedsOperator).count();
-        let said = || tr("health-requests-said").with("n", waiting);
-        Ok((waiting > 0).then(|| finding(Warning, "health-requests", said(), Some(tr("health-requests-do")))))
+        let message = || tr("health-requests-said").with("n", waiting);
+        Ok((waiting > 0)
+            .then(|| finding(Warning, "health-requests", message(), Some(tr("health-requests-do")))))
     }
 
     /// Checks for followed sources that have stopped working. The link of a source can be secret, so only its host is named.
     fn check_followed(&self) -> Result<Option<Finding>, ApiError> {
         let failing = self.requests.failing_sources()?.into_iter().take(ROWS);
         let names: Vec<_> = failing.map(|row| row.title.unwrap_or_else(|| host(&row.url))).collect();
-        let said = tr("health-followed-said").with("sources", names.join(", "));
+        let message = tr("health-followed-said").with("sources", names.join(", "));
         Ok((!names.is_empty())
-            .then(|| finding(Warning, "health-followed", said, Some(tr("health-followed-do")))))
+            .then(|| finding(Warning, "health-followed", message, Some(tr("health-followed-do")))))
     }
 
     /// Compares the clock with the median of other nodes.
     fn check_clock(&self) -> Finding {
         let (now, me) = (clock::now().0, self.key.node_id());
         let peers = self.net.peers();
-        let said = peers.keys().filter(|node| **node != me).filter_map(|node| self.sync.presence(node));
-        let mut apart: Vec<i128> = said.map(|presence| i128::from(presence.at.0) - i128::from(now)).collect();
+        let message = peers.keys().filter(|node| **node != me).filter_map(|node| self.sync.presence(node));
+        let mut apart: Vec<i128> =
+            message.map(|presence| i128::from(presence.at.0) - i128::from(now)).collect();
         apart.sort_unstable();
         match apart.get(apart.len() / 2) {
             None => finding(Good, "health-clock", tr("health-clock-alone"), None),
             Some(apart) if apart.unsigned_abs() > u128::from(CLOCK_MS) => {
                 let minutes = u64::try_from(apart.unsigned_abs() / 60_000).unwrap_or(u64::MAX);
-                let said = tr("health-clock-off").with("n", minutes);
-                finding(Bad, "health-clock", said, Some(tr("health-clock-do")))
+                let message = tr("health-clock-off").with("n", minutes);
+                finding(Bad, "health-clock", message, Some(tr("health-clock-do")))
             }
             Some(_) => finding(Good, "health-clock", tr("health-clock-said"), None),
         }
@@ -289,64 +295,64 @@ impl Health {
 
 /// Reports database tables with unreadable records. Their data is missing until it is rebuilt.
 fn damaged(tables: &[&str]) -> Option<Finding> {
-    let said = tr("health-database-damaged").with("tables", tables.join(", "));
-    (!tables.is_empty()).then(|| finding(Bad, "health-database", said, Some(tr("health-database-do"))))
+    let message = tr("health-database-damaged").with("tables", tables.join(", "));
+    (!tables.is_empty()).then(|| finding(Bad, "health-database", message, Some(tr("health-database-do"))))
 }
 
 /// Reports notification addresses that do not work.
 fn unsent_notifications(why: String) -> Finding {
-    let said = tr("health-notices-said").with("why", translated(&why));
-    finding(Warning, "health-notices", said, Some(tr("health-notices-do")))
+    let message = tr("health-notices-said").with("why", translated(&why));
+    finding(Warning, "health-notices", message, Some(tr("health-notices-do")))
 }
 
-fn bucket(standing: Standing) -> Finding {
-    let said = tr("health-bucket-said").with("url", standing.url).with("n", standing.waiting);
-    match standing.trouble {
-        None => finding(Good, "health-bucket", said, None),
-        Some(trouble) => finding(
+fn bucket(status: Standing) -> Finding {
+    let message = tr("health-bucket-said").with("url", status.url).with("n", status.waiting);
+    match status.trouble {
+        None => finding(Good, "health-bucket", message, None),
+        Some(problem) => finding(
             Bad,
             "health-bucket",
-            said,
-            Some(tr("health-bucket-away").with("why", translated(&trouble))),
+            message,
+            Some(tr("health-bucket-away").with("why", translated(&problem))),
         ),
     }
 }
 
 fn copies(summary: &Summary) -> Finding {
     let [lost, last, few, safe] = SafetyState::ALL.map(|state| summary.count(state));
-    let said = tr("health-copies-said").with("n", safe).with("all", summary.total());
+    let message = tr("health-copies-said").with("n", safe).with("all", summary.total());
     let todo = tr("health-copies-do").with("lost", lost).with("last", last).with("few", few);
     match lost + last + few {
-        0 => finding(Good, "health-copies", said, None),
-        _ => finding(Warning, "health-copies", said, Some(todo)),
+        0 => finding(Good, "health-copies", message, None),
+        _ => finding(Warning, "health-copies", message, Some(todo)),
     }
 }
 
 fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
-        let said = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
-        return finding(Good, "health-backup", said, Some(tr("health-backup-words")));
+        let message = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
+        return finding(Good, "health-backup", message, Some(tr("health-backup-words")));
     }
     let age = last.map(|at| (at, now.ms_since(at)));
     match age {
         None => finding(Warning, "health-backup", tr("health-backup-never"), Some(tr("health-backup-do"))),
         Some((at, age)) => {
-            let said = tr("health-backup-said").with("date", date(at.0));
+            let message = tr("health-backup-said").with("date", date(at.0));
             match age > OLD_MS {
-                true => finding(Warning, "health-backup", said, Some(tr("health-backup-do"))),
-                false => finding(Good, "health-backup", said, None),
+                true => finding(Warning, "health-backup", message, Some(tr("health-backup-do"))),
+                false => finding(Good, "health-backup", message, None),
             }
         }
     }
 }
 
-fn finding(severity: Severity, title: &'static str, said: Text, todo: Option<Text>) -> Finding {
+fn finding(severity: Severity, title: &'static str, text: Text, todo: Option<Text>) -> Finding {
     Finding {
         name: name_of(title),
         severity,
         title: tr(title).into(),
-        message: said.into(),
+        message: text.into(),
         todo: todo.map(Into::into),
     }
 }

@@ -63,7 +63,7 @@ impl JobStatus {
             format!("{}: {}", name(node), translated(&without_folders(reason)))
         };
         let failed: Vec<_> = view.failures.iter().map(failed).collect();
-        let said = match (view.claimant, view.place) {
+        let message = match (view.claimant, view.place) {
             (Some(node), _) if node == self.key.node_id() => None,
             (Some(node), _) => {
                 Some(tr("job-does").with("name", name(&node)).with("far", progress_text(view)).into())
@@ -75,7 +75,7 @@ impl JobStatus {
             }
             (None, _) => view.next.map(|node| tr("job-suits").with("name", name(&node)).into()),
         };
-        let all: Vec<_> = said.into_iter().chain(failed).collect();
+        let all: Vec<_> = message.into_iter().chain(failed).collect();
         (!all.is_empty()).then(|| all.join(" "))
     }
 }

@@ -68,24 +68,24 @@ impl Logins {
             if operates { AccountSource::Operator(Rank::Admin) } else { AccountSource::SignUp(&typed.code) };
         let luggage =
             typed.account.as_ref().map(|account| AccountExport::read(account.to_string().as_bytes()));
-        let person = match (luggage.transpose()?, door) {
+        let user = match (luggage.transpose()?, door) {
             (Some(luggage), door) => {
                 luggage.import(&self.accounts, &typed.name, &typed.password, door).await?
             }
-            (None, AccountSource::Operator(rank)) => {
-                self.accounts.make(&typed.name, &typed.password, rank).await?
+            (None, AccountSource::Operator(role)) => {
+                self.accounts.make(&typed.name, &typed.password, role).await?
             }
             (None, AccountSource::SignUp(code)) => {
                 self.accounts.sign_up(&typed.name, &typed.password, code).await?
             }
         };
-        let cookie = self.start_session(&person, headers).await?;
-        Ok((person, cookie))
+        let cookie = self.start_session(&user, headers).await?;
+        Ok((user, cookie))
     }
 
-    pub async fn remove(&self, person: &UserRow, password: &str, from: &str) -> Result<(), AccountError> {
-        self.accounts.log_in(&person.name, password, from).await?;
-        self.accounts.remove(&person.id).await
+    pub async fn remove(&self, user: &UserRow, password: &str, from: &str) -> Result<(), AccountError> {
+        self.accounts.log_in(&user.name, password, from).await?;
+        self.accounts.remove(&user.id).await
     }
 
     pub async fn log_in(
@@ -94,27 +94,27 @@ impl Logins {
         from: &SocketAddr,
         headers: &HeaderMap,
     ) -> Result<(UserRow, String), ApiError> {
-        let person = self
+        let user = self
             .accounts
             .log_in(&typed.name, &typed.password, &client::client(from.ip(), headers).to_string())
             .await?;
-        let cookie = self.start_session(&person, headers).await?;
-        Ok((person, cookie))
+        let cookie = self.start_session(&user, headers).await?;
+        Ok((user, cookie))
     }
 
     /// Starts a session and ends the previous one, so that an old cookie cannot be taken over.
-    async fn start_session(&self, person: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
+    async fn start_session(&self, user: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
         if let Some(old) = auth::cookie(headers, auth::COOKIE) {
             self.accounts.sessions.end(old).await?;
         }
-        let secret = self.accounts.sessions.open(Some(person), agent(headers)).await?;
+        let secret = self.accounts.sessions.open(Some(user), agent(headers)).await?;
         Ok(session_cookie(&secret, headers))
     }
 
     /// Starts a new session for a person who just changed their password.
-    pub async fn restart_session(&self, person: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
-        let person = self.accounts.get(&person.id)?.ok_or(AccountError::Unknown)?;
-        self.start_session(&person, headers).await
+    pub async fn restart_session(&self, user: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
+        let user = self.accounts.get(&user.id)?.ok_or(AccountError::Unknown)?;
+        self.start_session(&user, headers).await
     }
 
     /// Ends the session and returns the cookie that removes it from the browser.
@@ -128,15 +128,15 @@ impl Logins {
     pub async fn invite(
         &self,
         headers: &HeaderMap,
-        rank: &str,
+        role: &str,
         uses: u32,
         days: u64,
     ) -> Result<String, ApiError> {
         if !(1..=MAX_INVITATION_USES).contains(&uses) || !(1..=MAX_INVITATION_DAYS).contains(&days) {
             return Err(bad_invitation());
         }
-        let by = self.auth.who(headers).person.map(|person| person.id);
-        let code = self.accounts.invitations.create(read_rank(rank)?, uses, days, by)?;
+        let by = self.auth.who(headers).person.map(|user| user.id);
+        let code = self.accounts.invitations.create(read_rank(role)?, uses, days, by)?;
         self.store.durable().await?;
         Ok(code)
     }
@@ -145,11 +145,11 @@ impl Logins {
         let me = self.auth.in_person(headers)?;
         let scope = match wanted.may.as_str() {
             "read" => Scope { rank: me.rank, reads: true },
-            rank => {
-                let rank = Rank::of(rank).ok_or_else(|| {
+            role => {
+                let role = Rank::of(role).ok_or_else(|| {
                     ApiError::bad("bad-token", "`may` must be read, viewer, trusted, moderator or admin.")
                 })?;
-                Scope { rank: rank.min(me.rank), reads: false }
+                Scope { rank: role.min(me.rank), reads: false }
             }
         };
         Ok(self

@@ -120,12 +120,12 @@ impl MediaFiles {
         renditions: &[Rendition],
         source: Source,
         piece: (&str, &str),
-        asked: &HeaderMap,
+        request_headers: &HeaderMap,
     ) -> MediaResult {
         let (blob, media_type) = piece_of(renditions, piece)?;
         let tag = blob.cid.to_string();
         let content = Content { parts: vec![blob], tag, media_type, save_as: None, source, found: None };
-        answer(&self.blobs, &self.fetch, content, asked).await
+        answer(&self.blobs, &self.fetch, content, request_headers).await
     }
 
     /// Reads a whole file, unless it is too large.
@@ -150,7 +150,7 @@ impl MediaFiles {
         file: Option<&File>,
         source: Source,
         save_as: Option<String>,
-        asked: &HeaderMap,
+        request_headers: &HeaderMap,
     ) -> MediaResult {
         let file =
             file.ok_or_else(|| ApiError::not_found("unknown-file", "The video does not have this file."))?;
@@ -161,6 +161,6 @@ impl MediaFiles {
         let media_type = HeaderValue::try_from(format!("{}{charset}", file.media_type));
         let media_type = media_type.unwrap_or(bytes::ANY_DATA);
         let content = Content { parts: file.chunks.clone(), tag, media_type, save_as, source, found: None };
-        answer(&self.blobs, &self.fetch, content, asked).await
+        answer(&self.blobs, &self.fetch, content, request_headers).await
     }
 }

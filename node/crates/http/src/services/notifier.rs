@@ -148,9 +148,9 @@ impl Notifier {
             paragraphs.push(tr("notice-hello").with("name", &self.name).to_string());
         }
         for finding in findings.iter().filter(|finding| news.begun.iter().any(|name| name == finding.name)) {
-            let Finding { title, message: said, todo, .. } = finding;
+            let Finding { title, message: text, todo, .. } = finding;
             paragraphs.push(
-                format!("{title}: {said} {}", todo.as_deref().unwrap_or_default()).trim_end().to_owned(),
+                format!("{title}: {text} {}", todo.as_deref().unwrap_or_default()).trim_end().to_owned(),
             );
         }
         let ended = |name: &String| tr("notice-ended").with("title", title_of(name)).to_string();

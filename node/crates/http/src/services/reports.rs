@@ -101,14 +101,14 @@ impl Reports {
     ) -> Result<(ReportRow, ActionText), ApiError> {
         let row = self.moderation.answer(id, &self.auth.sender_name(headers), text).await?;
         self.events.emit(Event::Report(id.to_owned()));
-        let words = || tr("did-answer").with("name", &row.by_name).with("video", row.video.as_str());
-        let done = ActionText::new(|| words().with("why", why(text.trim())));
+        let action = || tr("did-answer").with("name", &row.by_name).with("video", row.video.as_str());
+        let done = ActionText::new(|| action().with("why", why(text.trim())));
         Ok((row, done))
     }
 
-    pub fn of_user(&self, person: &UserRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
+    pub fn of_user(&self, user: &UserRow) -> Result<Vec<(String, ReportRow)>, ApiError> {
         let mut all = self.moderation.reports()?;
-        all.retain(|(_, row)| row.by == person.id);
+        all.retain(|(_, row)| row.by == user.id);
         Ok(all)
     }
 }

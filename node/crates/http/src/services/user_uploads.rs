@@ -41,8 +41,8 @@ impl UserUploads {
             .rank
             .ok_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, "login-needed", "Log in first."))?;
         // The admin may not have an account yet. The videos then belong to the node.
-        let name = who.person.as_ref().map_or_else(|| self.name.clone(), |person| person.name.clone());
-        Ok(Sender { id: who.person.map(|person| person.id), name, rank })
+        let name = who.person.as_ref().map_or_else(|| self.name.clone(), |user| user.name.clone());
+        Ok(Sender { id: who.person.map(|user| user.id), name, rank })
     }
 
     pub fn own(&self, headers: &HeaderMap) -> Result<Vec<Upload>, ApiError> {
@@ -58,9 +58,9 @@ impl UserUploads {
         Err(UploadError::Unknown.into())
     }
 
-    pub fn in_group(&self, words: UploadMetadata, group: &str) -> Result<UploadMetadata, ApiError> {
+    pub fn in_group(&self, metadata: UploadMetadata, group: &str) -> Result<UploadMetadata, ApiError> {
         let group = self.memberships.destination(group)?;
-        Ok(UploadMetadata { group, ..words })
+        Ok(UploadMetadata { group, ..metadata })
     }
 
     pub async fn judge(
@@ -77,10 +77,10 @@ impl UserUploads {
             ));
         }
         let upload = self.uploads.judge(id, (!approved).then_some(reason)).await?;
-        let title = upload.row.words.as_ref().map_or("", |words| words.title.as_str());
+        let title = upload.row.words.as_ref().map_or("", |metadata| metadata.title.as_str());
         let key = if approved { "did-upload-take" } else { "did-upload-refuse" };
-        let words = || tr(key).with("title", title).with("name", &upload.row.by_name);
-        let done = ActionText::new(|| words().with("why", why(reason)));
+        let metadata = || tr(key).with("title", title).with("name", &upload.row.by_name);
+        let done = ActionText::new(|| metadata().with("why", why(reason)));
         Ok((upload, done))
     }
 }

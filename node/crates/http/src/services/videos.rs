@@ -206,26 +206,26 @@ impl Videos {
     /// Returns an error if the video was taken down. Such videos must not be copied or passed on.
     pub fn check_taken_down(&self, video: &VideoRow) -> Result<(), ApiError> {
         match self.visibility.held_back(video)? {
-            Some(HiddenReason::Hidden(standing)) if standing.action == Action::TakeDown => {
+            Some(HiddenReason::Hidden(measure)) if measure.action == Action::TakeDown => {
                 let status = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
-                Err(ApiError::new(status, "taken-down", self.why_hidden(&standing)))
+                Err(ApiError::new(status, "taken-down", self.why_hidden(&measure)))
             }
             _ => Ok(()),
         }
     }
 
     /// The explanation that viewers see for a hidden video.
-    pub fn why_hidden(&self, standing: &EffectiveMeasure) -> String {
-        if standing.nodes == [self.key.node_id()] {
-            return tr("message-hidden-why").with("reason", &standing.reason).to_string();
+    pub fn why_hidden(&self, measure: &EffectiveMeasure) -> String {
+        if measure.nodes == [self.key.node_id()] {
+            return tr("message-hidden-why").with("reason", &measure.reason).to_string();
         }
-        let names = self.deciding_nodes(standing);
-        tr("message-hidden-lists").with("names", names).with("reason", &standing.reason).to_string()
+        let names = self.deciding_nodes(measure);
+        tr("message-hidden-lists").with("names", names).with("reason", &measure.reason).to_string()
     }
 
     /// Joins the names of nodes: `a`, `a and b`, or `a, b and c`.
-    pub fn deciding_nodes(&self, standing: &EffectiveMeasure) -> String {
-        let names: Vec<_> = standing.nodes.iter().map(|node| self.names.node(node)).collect();
+    pub fn deciding_nodes(&self, measure: &EffectiveMeasure) -> String {
+        let names: Vec<_> = measure.nodes.iter().map(|node| self.names.node(node)).collect();
         match names.as_slice() {
             [] => String::new(),
             [one] => one.clone(),

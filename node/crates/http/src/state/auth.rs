@@ -51,7 +51,7 @@ impl Who {
     /// None if the sender has no rights.
     pub fn owner(&self) -> Option<Owner> {
         let rights = self.rank?;
-        Some(Owner { login: self.login?, role: self.person.as_ref().map_or(rights, |person| person.rank) })
+        Some(Owner { login: self.login?, role: self.person.as_ref().map_or(rights, |user| user.rank) })
     }
 
     /// The account, if the request comes from a browser session. Some actions are too dangerous for a stolen token.
@@ -118,10 +118,10 @@ impl Auth {
             Login::Session(row) => (row.person, None),
         };
         let person = account.and_then(|account| self.accounts.get(&account).ok().flatten());
-        let rank =
+        let role =
             if account.is_some() { person.as_ref().and_then(UserRow::allowed) } else { Some(Rank::Admin) };
         Who {
-            rank: rank.map(|rank| scope.map_or(rank, |scope| rank.min(scope.rank))),
+            rank: role.map(|role| scope.map_or(role, |scope| role.min(scope.rank))),
             person,
             by_token: scope.is_some(),
             reads: scope.is_some_and(|scope| scope.reads),
@@ -168,7 +168,7 @@ impl Auth {
 
     /// The name of the sender in the moderation log.
     pub fn sender_name(&self, headers: &HeaderMap) -> String {
-        self.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |person| person.name)
+        self.who(headers).person.map_or_else(|| OPERATOR.to_owned(), |user| user.name)
     }
 }
 

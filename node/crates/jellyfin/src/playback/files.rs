@@ -72,12 +72,12 @@ pub(super) async fn download(
     let (access, film) = requested_video(&state, &id, request.headers(), request.uri()).await?;
     let ending = container(&film.manifest, &[]).unwrap_or_default();
     let name = attachment(&format!("{}.{ending}", film.row.title));
-    let mut answer = original(state, turn, access, film, request).await?;
+    let mut response = original(state, turn, access, film, request).await?;
     // Merged files have their name already.
     if let Ok(name) = HeaderValue::try_from(name) {
-        answer.headers_mut().entry(header::CONTENT_DISPOSITION).or_insert(name);
+        response.headers_mut().entry(header::CONTENT_DISPOSITION).or_insert(name);
     }
-    Ok(answer)
+    Ok(response)
 }
 
 /// The original file. A merged one has a name for downloads.
@@ -94,9 +94,9 @@ async fn original(
         return Ok(access.guard(state, merged));
     }
     let headers = request.headers().clone();
-    let mut answer = files::original(shared, Path((cid.to_string(), 0)), headers).await?;
-    answer.headers_mut().remove(header::CONTENT_DISPOSITION);
-    Ok(access.guard(state, answer))
+    let mut response = files::original(shared, Path((cid.to_string(), 0)), headers).await?;
+    response.headers_mut().remove(header::CONTENT_DISPOSITION);
+    Ok(access.guard(state, response))
 }
 
 async fn requested_video(

@@ -96,8 +96,8 @@ impl StreamOptions {
             let name = codecs::read(&one.codecs).map(|codec| codec.name);
             codecs.is_empty() || name.is_some_and(|name| codecs.iter().any(|codec| codec == name))
         };
-        let sound = self.sound(manifest, &supports);
-        let left = self.bits.map(|bits| bits.saturating_sub(sound.map_or(0, average)));
+        let audio = self.sound(manifest, &supports);
+        let left = self.bits.map(|bits| bits.saturating_sub(audio.map_or(0, average)));
         let mut known: Vec<_> = pictures(manifest).filter(|one| supports(&self.video_codecs, one)).collect();
         if known.is_empty() {
             known = pictures(manifest).collect();
@@ -111,7 +111,7 @@ impl StreamOptions {
         if chosen.is_empty() {
             chosen.extend(known.into_iter().min_by_key(|one| average(one)));
         }
-        chosen.into_iter().chain(sound).cloned().collect()
+        chosen.into_iter().chain(audio).cloned().collect()
     }
 
     fn sound<'a>(
@@ -123,27 +123,27 @@ impl StreamOptions {
         let asked = self.audio.and_then(|index| index.checked_sub(first_sound(manifest))).unwrap_or_default();
         let number = if (asked as usize) < tracks.len() { asked as usize } else { 0 };
         let track = (!tracks.is_empty()).then(|| tracks.swap_remove(number))?;
-        let most = self.channels.unwrap_or(STEREO);
-        let full = track.surround.filter(|one| one.channels <= most && supports(&self.audio_codecs, one));
+        let max = self.channels.unwrap_or(STEREO);
+        let full = track.surround.filter(|one| one.channels <= max && supports(&self.audio_codecs, one));
         Some(full.unwrap_or(track.stereo))
     }
 }
 
 /// The main playlist. `pass` is the part of a query that lets a player load the files, because players send no headers.
-fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, wish: &StreamOptions, pass: &str) -> String {
+fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, options: &StreamOptions, pass: &str) -> String {
     let track = |(index, text): (u32, Text)| {
         let Text::Subtitles(number) = text else { return None };
         Some(Subtitles {
             number,
             lang: &manifest.subtitles[number].lang,
-            is_default: i64::from(index) == wish.subtitles?,
+            is_default: i64::from(index) == options.subtitles?,
             url: format!("{id}/subtitles/{index}/subtitles.m3u8?{pass}"),
         })
     };
     let subtitles: Vec<_> = texts(manifest, false).into_iter().filter_map(track).collect();
     let additions =
         Additions { folder: &format!("hls1/{cid}/"), query: &format!("?{pass}"), subtitles: &subtitles };
-    multivariant(&wish.choose(manifest), target(&manifest.renditions), &additions)
+    multivariant(&options.choose(manifest), target(&manifest.renditions), &additions)
 }
 
 /// The playlist of subtitles. They are one file, which players load once.
@@ -212,8 +212,8 @@ mod tests {
     use super::*;
     use crate::playback::tests::{film, picture, sound, subtitles};
 
-    fn ids(wish: &StreamOptions, manifest: &Manifest) -> Vec<String> {
-        wish.choose(manifest).into_iter().map(|one| one.id).collect()
+    fn ids(options: &StreamOptions, manifest: &Manifest) -> Vec<String> {
+        options.choose(manifest).into_iter().map(|one| one.id).collect()
     }
 
     #[test]
@@ -255,8 +255,8 @@ mod tests {
         manifest.subtitles =
             vec![subtitles("ja", "vtt"), subtitles("ja", "srt"), subtitles("a \"b\"", "vtt")];
         let cid = manifest.capture;
-        let wish = StreamOptions { subtitles: Some(2), ..StreamOptions::default() };
-        let list = main_playlist("0123", &cid, &manifest, &wish, "tag=x");
+        let options = StreamOptions { subtitles: Some(2), ..StreamOptions::default() };
+        let list = main_playlist("0123", &cid, &manifest, &options, "tag=x");
         let addresses = list.lines().filter(|line| !line.starts_with('#') || line.contains("URI="));
         let addresses: Vec<_> = addresses
             .map(|line| line.split_once("URI=\"").map_or(line, |(_, uri)| uri.trim_end_matches('"')))

@@ -103,8 +103,8 @@ pub(super) async fn info(
     body: Body,
 ) -> Result<Json<Info>, ApiError> {
     let row = app_video(&state, asker.viewer, &id).await?;
-    let asked = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
-    Ok(Json(playback_info(&state, &asker, row, &asked, &base(&headers)).await?))
+    let request = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
+    Ok(Json(playback_info(&state, &asker, row, &request, &base(&headers)).await?))
 }
 
 /// `POST /LiveStreams/Open`. No video needs it, but some apps always send it.
@@ -117,8 +117,8 @@ pub(super) async fn open(
 ) -> Result<Json<Opened>, ApiError> {
     let id = params.text("itemId").or(body.text("ItemId")).unwrap_or_default();
     let row = app_video(&state, asker.viewer, id).await?;
-    let asked = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
-    let info = playback_info(&state, &asker, row, &asked, &base(&headers)).await?;
+    let request = PlaybackRequest::read(&params, &body, asker.subtitles.clone());
+    let info = playback_info(&state, &asker, row, &request, &base(&headers)).await?;
     let none = || ApiError::not_found("unknown-file", "No node that can be reached has this video.");
     Ok(Json(Opened { media_source: info.media_sources.into_iter().next().ok_or_else(none)? }))
 }
@@ -138,7 +138,7 @@ async fn playback_info(
     state: &AppState,
     user: &AppUser,
     row: VideoRow,
-    asked: &PlaybackRequest,
+    request: &PlaybackRequest,
     base: &str,
 ) -> Result<Info, ApiError> {
     state.videos.check_taken_down(&row)?;
@@ -152,9 +152,9 @@ async fn playback_info(
         let has_danmaku = has_danmaku(state, &film.row, &film.manifest);
         let source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());
         let mut source = MediaSource { id: id.clone(), etag: Some(pass.clone()), ..source };
-        choose(&mut source, &film, asked, &format!("PlaySessionId={session}&{query}"));
-        deliver_texts(&mut source, asked, &pass);
-        if asked.profile.as_ref().is_some_and(Profile::lists_no_formats) {
+        choose(&mut source, &film, request, &format!("PlaySessionId={session}&{query}"));
+        deliver_texts(&mut source, request, &pass);
+        if request.profile.as_ref().is_some_and(Profile::lists_no_formats) {
             give_address(&mut source, base, &query);
         }
         if source.media_streams.iter().any(|stream| stream.kind == "Subtitle") {
@@ -183,30 +183,30 @@ fn give_address(source: &mut MediaSource, base: &str, query: &str) {
 }
 
 /// Decides how the device plays a video. `ends` is added to the query in the address of the playlist.
-fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, asked: &PlaybackRequest, ends: &str) {
-    let index = asked.audio.or(source.default_audio_stream_index);
+fn choose(source: &mut MediaSource, Film { manifest, .. }: &Film, request: &PlaybackRequest, ends: &str) {
+    let index = request.audio.or(source.default_audio_stream_index);
     let sounds = || source.media_streams.iter().filter(|stream| stream.kind == "Audio");
-    let sound = sounds().find(|stream| Some(stream.index) == index).or_else(|| sounds().next());
-    let too_fast = asked.bits.zip(source.bitrate).is_some_and(|(most, bits)| bits > most);
+    let audio = sounds().find(|stream| Some(stream.index) == index).or_else(|| sounds().next());
+    let too_fast = request.bits.zip(source.bitrate).is_some_and(|(max, bits)| bits > max);
     let has_hls = manifest.renditions.iter().any(|rendition| !rendition.segments.is_empty());
-    let reason = if manifest.original.is_empty() || !asked.direct {
+    let reason = if manifest.original.is_empty() || !request.direct {
         Some("DirectPlayError")
     } else if too_fast {
         Some("ContainerBitrateExceedsLimit")
     } else if has_hls && starts_sooner_over_hls(manifest) {
         Some("ContainerNotSupported")
     } else {
-        asked.profile.as_ref().and_then(|profile| {
-            let needs_hls = has_hls && asked.hls && shows_subtitles_only_over_hls(profile, source);
-            profile.refuses(source, sound).or(needs_hls.then_some("SubtitleCodecNotSupported"))
+        request.profile.as_ref().and_then(|profile| {
+            let needs_hls = has_hls && request.hls && shows_subtitles_only_over_hls(profile, source);
+            profile.refuses(source, audio).or(needs_hls.then_some("SubtitleCodecNotSupported"))
         })
     };
-    source.default_audio_stream_index = sound.map(|stream| stream.index);
+    source.default_audio_stream_index = audio.map(|stream| stream.index);
     source.supports_direct_play = reason.is_none();
     source.supports_direct_stream = reason.is_none();
-    source.supports_transcoding = has_hls && asked.hls;
+    source.supports_transcoding = has_hls && request.hls;
     let Some(reason) = reason.filter(|_| source.supports_transcoding) else { return };
-    let wish = wish(source, asked);
+    let wish = wish(source, request);
     let (id, query) = (&source.id, wish.query());
     source.transcoding_url =
         Some(format!("/videos/{id}/master.m3u8?MediaSourceId={id}&{query}&TranscodeReasons={reason}&{ends}"));
@@ -227,8 +227,8 @@ fn starts_sooner_over_hls(manifest: &Manifest) -> bool {
     manifest.original.len() > 1 && (pictures(manifest).any(is_copied) || bytes > MERGED_BYTES)
 }
 
-fn wish(source: &MediaSource, asked: &PlaybackRequest) -> StreamOptions {
-    let profile = asked.profile.as_ref();
+fn wish(source: &MediaSource, request: &PlaybackRequest) -> StreamOptions {
+    let profile = request.profile.as_ref();
     let codecs = |kind: &str| profile.map(|profile| profile.streamed(kind)).unwrap_or_default();
     let in_playlist = profile
         .and_then(|profile| profile.subtitles("vtt", true))
@@ -236,23 +236,23 @@ fn wish(source: &MediaSource, asked: &PlaybackRequest) -> StreamOptions {
     StreamOptions {
         video_codecs: codecs("VideoCodec"),
         audio_codecs: codecs("AudioCodec"),
-        bits: asked.bits,
-        channels: asked.channels.or_else(|| profile?.channels()),
+        bits: request.bits,
+        channels: request.channels.or_else(|| profile?.channels()),
         audio: source.default_audio_stream_index,
-        subtitles: in_playlist.then(|| asked.subtitles.unwrap_or(-1)),
+        subtitles: in_playlist.then(|| request.subtitles.unwrap_or(-1)),
         ..StreamOptions::default()
     }
 }
 
 /// Gives each subtitle track the address of a format that the device shows. Tracks that it cannot show are left out.
-fn deliver_texts(source: &mut MediaSource, asked: &PlaybackRequest, pass: &str) {
+fn deliver_texts(source: &mut MediaSource, request: &PlaybackRequest, pass: &str) {
     let (id, over_hls) = (source.id.clone(), source.transcoding_url.is_some());
     source.media_streams.retain_mut(|stream| {
         if stream.kind != "Subtitle" {
             return true;
         }
         let codec = stream.codec.clone().unwrap_or_default();
-        let delivery = match &asked.profile {
+        let delivery = match &request.profile {
             Some(profile) => profile.subtitles(&codec, over_hls),
             None => Some(Delivery { method: "External", format: codec }),
         };
@@ -277,9 +277,9 @@ fn deliver_texts(source: &mut MediaSource, asked: &PlaybackRequest, pass: &str) 
     let has = |index: &i64| {
         source.media_streams.iter().any(|one| one.kind == "Subtitle" && i64::from(one.index) == *index)
     };
-    source.default_subtitle_stream_index = match asked.subtitles {
+    source.default_subtitle_stream_index = match request.subtitles {
         Some(index) => Some(index).filter(has).and_then(|index| i32::try_from(index).ok()),
-        None => streams::usual_text(source, asked.language.as_deref()),
+        None => streams::usual_text(source, request.language.as_deref()),
     };
 }
 
@@ -324,13 +324,13 @@ mod tests {
     /// The source that an app gets for a request.
     fn source(manifest: Manifest, query: &str, body: &Value) -> MediaSource {
         let row = row(&manifest);
-        let film = Film { row, cid: manifest.capture, manifest: Arc::new(manifest) };
-        let mut source = streams::source(&film.row, &film.manifest, true, None);
+        let video = Film { row, cid: manifest.capture, manifest: Arc::new(manifest) };
+        let mut source = streams::source(&video.row, &video.manifest, true, None);
         "1f".clone_into(&mut source.id);
-        let asked =
+        let request =
             PlaybackRequest::read(&Params::read(Some(query)), &Body::of(body), Some("jpn".to_owned()));
-        choose(&mut source, &film, &asked, "PlaySessionId=y&tag=x");
-        deliver_texts(&mut source, &asked, "x");
+        choose(&mut source, &video, &request, "PlaySessionId=y&tag=x");
+        deliver_texts(&mut source, &request, "x");
         source
     }
 

@@ -28,7 +28,7 @@ pub(super) async fn probed(state: &AppState, film: &Film) -> Option<Probe> {
     let manifest = &film.manifest;
     let is_known = pictures(manifest).any(is_copied) || pictures(manifest).next().is_none();
     let is_heard =
-        sounds(manifest).iter().all(|sound| is_copied(sound.stereo) || sound.surround.is_some_and(is_copied));
+        sounds(manifest).iter().all(|audio| is_copied(audio.stereo) || audio.surround.is_some_and(is_copied));
     if (is_known && is_heard) || manifest.original.is_empty() {
         return None;
     }

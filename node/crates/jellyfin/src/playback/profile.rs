@@ -116,7 +116,7 @@ impl Profile {
         let videos = profiles.iter().filter(|one| is(one, "Type", "Video"));
         videos
             .filter_map(|one| one.number("MaxAudioChannels"))
-            .filter_map(|most| u32::try_from(most).ok())
+            .filter_map(|max| u32::try_from(max).ok())
             .max()
     }
 
@@ -235,7 +235,7 @@ mod tests {
 
     use super::*;
 
-    fn film(container: &str, codec: &str, sound: &str) -> MediaSource {
+    fn film(container: &str, codec: &str, audio: &str) -> MediaSource {
         let stream = |kind, index, codec: &str| MediaStream {
             kind,
             index,
@@ -247,7 +247,7 @@ mod tests {
         };
         MediaSource {
             container: Some(container.to_owned()),
-            media_streams: vec![stream("Video", 0, codec), stream("Audio", 1, sound)],
+            media_streams: vec![stream("Video", 0, codec), stream("Audio", 1, audio)],
             ..MediaSource::default()
         }
     }

@@ -100,9 +100,9 @@ pub(super) fn source(
     let sounds = sounds(manifest);
     let first = first_sound(manifest);
     let mut streams: Vec<_> = picture(manifest, bitrate, probed).into_iter().collect();
-    streams.extend(sounds.iter().enumerate().map(|(number, sound)| {
+    streams.extend(sounds.iter().enumerate().map(|(number, audio)| {
         let index = first + number as u32;
-        let stream = heard(sound, probed.and_then(|probed| probed.audio.get(number)));
+        let stream = heard(audio, probed.and_then(|probed| probed.audio.get(number)));
         MediaStream { index, is_default: number == 0, ..stream }
     }));
     let container = container(manifest, &streams);

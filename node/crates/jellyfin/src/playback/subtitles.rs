@@ -150,14 +150,14 @@ async fn text(
 async fn converted_danmaku(
     state: &Arc<AppState>,
     viewer: Viewer,
-    film: &Film,
+    video: &Film,
     format: Format,
     part: Part,
 ) -> Result<Converted, ApiError> {
     let posted: Vec<_> =
-        state.comments.danmaku_for_players(viewer, &film.row)?.into_iter().map(comment).collect();
-    let size = pictures(&film.manifest).next().map_or((0, 0), |best| (best.width, best.height));
-    let merged = MergedDanmaku::new(film.cid, &film.manifest);
+        state.comments.danmaku_for_players(viewer, &video.row)?.into_iter().map(comment).collect();
+    let size = pictures(&video.manifest).next().map_or((0, 0), |best| (best.width, best.height));
+    let merged = MergedDanmaku::new(video.cid, &video.manifest);
     // The comments of users depend on the viewer, so they are part of the key.
     let options = format!("danmaku {} {format:?} {part:?} {size:?} {posted:?}", merged.conversion.key());
     let archived = merged.json(state).await?;
@@ -173,25 +173,25 @@ async fn converted_danmaku(
         };
         Ok(text.into_bytes())
     };
-    Conversion { cid: film.cid, manifest: &film.manifest, files: Vec::new(), options }
+    Conversion { cid: video.cid, manifest: &video.manifest, files: Vec::new(), options }
         .run(state, convert)
         .await
 }
 
 /// A comment of a user in the form of the archived ones.
-fn comment(said: Danmaku) -> Comment {
+fn comment(danmaku: Danmaku) -> Comment {
     Comment {
-        t_ms: said.t_ms,
-        text: said.text,
-        colour: said.colour,
-        place: match said.place {
+        t_ms: danmaku.t_ms,
+        text: danmaku.text,
+        colour: danmaku.colour,
+        place: match danmaku.place {
             comments::Place::Scroll => Place::Scroll,
             comments::Place::Top => Place::Top,
             comments::Place::Bottom => Place::Bottom,
         },
         size: Size::Medium,
-        user: said.user,
-        sent_at: Some(said.sent_at),
+        user: danmaku.user,
+        sent_at: Some(danmaku.sent_at),
         commands: None,
         owner: false,
         is_script: false,

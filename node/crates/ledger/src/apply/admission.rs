@@ -49,8 +49,8 @@ pub fn change_request(
         }
     }
     let listing = list_job(row).key;
-    let stand = row.stand;
-    update_job(store, tx, &listing, stand, None)?;
+    let status = row.stand;
+    update_job(store, tx, &listing, status, None)?;
     let mut after: Option<Vec<u8>> = None;
     loop {
         let page = videos_of(store, &row.id, after.as_deref(), PAGE)?;
@@ -74,19 +74,19 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
     if !matches!(job.state, State::Queued | State::Waiting) {
         return Ok(job);
     }
-    let (mut stand, mut hold) = (None, None);
+    let (mut status, mut hold) = (None, None);
     match &job.key {
-        JobKey::List { request, .. } => stand = find(store, request)?.map(|(_, row)| row.stand),
+        JobKey::List { request, .. } => status = find(store, request)?.map(|(_, row)| row.stand),
         JobKey::Capture { video } => {
             let row: Option<VideoRow> = store.get(&VIDEOS, video.as_str().as_bytes())?;
             if let Some(row) = row.filter(|_| !is_local(&job.url)) {
-                stand = stand_of(store, &row.requests)?;
+                status = stand_of(store, &row.requests)?;
                 hold = approvals.hold(&Batch::default(), &row)?;
             }
         }
         JobKey::Rendition { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {}
     }
-    match stand {
+    match status {
         Some(RequestStatus::Paused) => pause(&mut job),
         Some(RequestStatus::Removed) => {
             (job.state, job.code, job.reason) = (
@@ -140,11 +140,11 @@ pub fn update_video(
     // The row of the given request may not be written yet.
     let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
     let others = stand_of(store, &others.collect::<Vec<_>>())?;
-    let stand = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
+    let status = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
     let hold = if is_local(&video.url) { None } else { approvals.hold(tx, &video)? };
     let key = JobKey::Capture { video: id.clone() };
-    let Some(job) = update_job(store, tx, &key, stand, hold)? else { return Ok(()) };
-    if stand == RequestStatus::Removed && video.all_captures().next().is_none() {
+    let Some(job) = update_job(store, tx, &key, status, hold)? else { return Ok(()) };
+    if status == RequestStatus::Removed && video.all_captures().next().is_none() {
         tx.remove_video(&video);
         return Ok(());
     }
@@ -160,7 +160,7 @@ fn update_job(
     store: &Store,
     batch: &mut Batch,
     key: &JobKey,
-    stand: RequestStatus,
+    status: RequestStatus,
     hold: Option<ApprovalHold>,
 ) -> Result<Option<JobRow>, StoreError> {
     let job: Option<JobRow> = store.get_after(batch, &JOBS, key.text().as_bytes())?;
@@ -168,7 +168,7 @@ fn update_job(
     let open = |job: &JobRow| (!job.state.ended() || refused(job)) && job.state != State::Running;
     let Some(mut job) = job.filter(open) else { return Ok(None) };
     let held = matches!(job.code, Some(Code::Paused | Code::Approval | Code::Disapproved));
-    match (stand, hold) {
+    match (status, hold) {
         (RequestStatus::Active, Some(hold))
             if job.code == Some(hold.code) && job.reason.as_ref() == Some(&hold.reason) =>
         {
@@ -199,11 +199,11 @@ pub fn apply_verdict(
     store: &Store,
     approvals: &Approvals,
     group: &GroupId,
-    said: (Timestamp, NodeId),
+    stamp: (Timestamp, NodeId),
     verdict: &Verdict,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    approvals.apply(group, said, verdict, tx)?;
+    approvals.apply(group, stamp, verdict, tx)?;
     for subject in &verdict.subjects {
         match (subject, verdict.step) {
             (Subject::Video(id), Step::Fetch) => update_video(store, approvals, tx, None, id)?,

@@ -50,8 +50,8 @@ struct ApplyEntry<'a> {
 }
 
 impl ApplyEntry<'_> {
-    fn said(&mut self, said: &UserPost) -> Result<Vec<VideoId>, StoreError> {
-        let Ok(act) = said.act.clone().verify() else {
+    fn said(&mut self, post: &UserPost) -> Result<Vec<VideoId>, StoreError> {
+        let Ok(act) = post.act.clone().verify() else {
             tracing::warn!(node = %self.source.node, "ignored a comment or vote with an invalid signature");
             return Ok(Vec::new());
         };
@@ -75,7 +75,7 @@ impl ApplyEntry<'_> {
             }
             return Ok(vec![row.video]);
         }
-        self.add(id, &act, &said.name)
+        self.add(id, &act, &post.name)
     }
 
     fn add(&mut self, id: Cid, act: &Verified<Act>, name: &str) -> Result<Vec<VideoId>, StoreError> {
@@ -224,16 +224,16 @@ mod tests {
         "niconico:sm9".parse().unwrap()
     }
 
-    fn said(person: u8, at: u64, what: PostContent) -> (Cid, Body) {
+    fn said(user: u8, at: u64, what: PostContent) -> (Cid, Body) {
         let act = Act {
             v: 1,
-            who: key(person).node_id(),
+            who: key(user).node_id(),
             home: key(7).node_id(),
             at: Timestamp(at),
             video: video(),
             what,
         };
-        let act = key(person).sign(act);
+        let act = key(user).sign(act);
         (act.block().0, Body::Said(UserPost { v: 1, name: "p".to_owned(), act: act.into_signed() }))
     }
 

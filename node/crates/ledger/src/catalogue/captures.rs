@@ -134,10 +134,10 @@ impl Captures {
         video: &mut VideoRow,
         capture: Cid,
         manifest: &Cid,
-        told: &ManifestSummary,
+        summary: &ManifestSummary,
         batch: &mut Batch,
     ) {
-        batch.put(&SUMMARIES, &summary_key(&capture, manifest), told);
+        batch.put(&SUMMARIES, &summary_key(&capture, manifest), summary);
         // A video with more captures than this is being abused.
         if !video.captures.contains(&capture) && video.captures.len() < limits::CAPTURES_SHOWN {
             video.captures.push(capture);
@@ -281,17 +281,22 @@ impl Captures {
         let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
         for (id, row) in self.without_clips(video)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
-            let told = self.store.get(&SUMMARIES, &summary_key(&id, &manifest))?;
-            let has_no_media = told.as_ref().is_some_and(|told| told.original.is_empty());
-            let told = told.unwrap_or_default();
-            let (author, bytes) = (row.by.unwrap_or(self.me), told.summary.bytes);
-            let capture =
-                StoredCapture { id, manifest, author, fetched_at: told.fetched_at.max(row.started), bytes };
+            let summary = self.store.get(&SUMMARIES, &summary_key(&id, &manifest))?;
+            let has_no_media = summary.as_ref().is_some_and(|summary| summary.original.is_empty());
+            let summary = summary.unwrap_or_default();
+            let (author, bytes) = (row.by.unwrap_or(self.me), summary.summary.bytes);
+            let capture = StoredCapture {
+                id,
+                manifest,
+                author,
+                fetched_at: summary.fetched_at.max(row.started),
+                bytes,
+            };
             // A file that was cut off has the same first blob as the complete one.
             let same = versions.iter_mut().find(|known| {
                 !known.original.is_empty()
-                    && known.original == told.original
-                    && is_same_length(known.duration_ms, told.summary.duration_ms)
+                    && known.original == summary.original
+                    && is_same_length(known.duration_ms, summary.summary.duration_ms)
             });
             if let Some(known) = same {
                 known.captures.push(capture);
@@ -304,11 +309,11 @@ impl Captures {
             let version = Version {
                 captures: vec![capture],
                 groups: row.groups,
-                duration_ms: told.summary.duration_ms,
-                height: told.summary.height.unwrap_or(0),
+                duration_ms: summary.summary.duration_ms,
+                height: summary.summary.height.unwrap_or(0),
                 bytes,
                 disputed: row.disputed,
-                original: told.original,
+                original: summary.original,
             };
             if has_no_media { only_details.push(version) } else { versions.push(version) }
         }
@@ -343,7 +348,7 @@ mod tests {
 
     /// Checks that every order of the candidates gives the same result, and returns it.
     fn chosen(among: &[Candidate]) -> Cid {
-        let answers: BTreeSet<Vec<u8>> = (0..among.len())
+        let responses: BTreeSet<Vec<u8>> = (0..among.len())
             .flat_map(|start| {
                 let mut turned = among.to_vec();
                 turned.rotate_left(start);
@@ -353,8 +358,8 @@ mod tests {
             })
             .map(|order| canonical(order).unwrap().capture.to_bytes())
             .collect();
-        assert_eq!(answers.len(), 1, "the order matters");
-        Cid::from_bytes(answers.first().unwrap()).unwrap()
+        assert_eq!(responses.len(), 1, "the order matters");
+        Cid::from_bytes(responses.first().unwrap()).unwrap()
     }
 
     #[test]

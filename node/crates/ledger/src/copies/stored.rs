@@ -40,10 +40,10 @@ impl StoredCaptures {
     }
 
     /// Adds or removes a capture. Returns whether anything changed.
-    pub(super) fn set(&mut self, capture: &Cid, held: bool) -> bool {
+    pub(super) fn set(&mut self, capture: &Cid, is_stored: bool) -> bool {
         let mark = mark(capture);
         let shelf = &mut self.0[shelf(mark)];
-        match (shelf.binary_search(&mark), held) {
+        match (shelf.binary_search(&mark), is_stored) {
             // Captures beyond the limit are not reported. The group then makes one copy more than necessary.
             (Err(_), true) if shelf.len() >= limits::SHELF_BYTES / PRINT => return false,
             (Err(place), true) => shelf.insert(place, mark),

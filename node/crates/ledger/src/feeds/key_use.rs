@@ -43,7 +43,7 @@ impl KeyUse {
     /// Whether another machine uses this node's key, or did until recently.
     #[must_use]
     pub fn is_shared(&self) -> bool {
-        self.0.lock().heard.is_some_and(|heard| clock::steady().ms_since(heard) < ACTIVE_MS)
+        self.0.lock().heard.is_some_and(|last_seen| clock::steady().ms_since(last_seen) < ACTIVE_MS)
     }
 
     /// Records the time of an own presence message.

@@ -70,14 +70,14 @@ impl Feeds {
         let own = self.own.lock().await.get(&id.group).map(|own| feed_id(&self.key, own));
         let view = self.groups.get(&id.group).filter(|_| own != Some(id)).ok_or(AcceptError::NotAllowed)?;
         let mut feed = Feed::new(id, self.head(&id)?);
-        let room = match view.group.limit(&id) {
+        let remaining = match view.group.limit(&id) {
             Limit::Open => usize::MAX,
             Limit::UpTo(last) => {
                 usize::try_from(last.saturating_add(1).saturating_sub(feed.next_seq())).unwrap_or(usize::MAX)
             }
             Limit::Nothing => return Err(AcceptError::NotAllowed),
         };
-        let blocks = &blocks[..blocks.len().min(room)];
+        let blocks = &blocks[..blocks.len().min(remaining)];
         let signed: Vec<&[u8]> = blocks.iter().map(|block| block.entry.as_slice()).collect();
         let known = feed.head();
         let (entries, failed) = feed.accept_all(&signed);
@@ -147,11 +147,11 @@ impl Feeds {
                 return Err(AcceptError::Body(entry.seq));
             }
             match Body::decode(&entry.kind, body) {
-                Ok(Body::Group(said)) => fact = Groups::note(entry, &said.change, body, tx),
-                Ok(said) => {
-                    self.catalogue.apply(view, entry, &said, tx)?;
+                Ok(Body::Group(record)) => fact = Groups::note(entry, &record.change, body, tx),
+                Ok(record) => {
+                    self.catalogue.apply(view, entry, &record, tx)?;
                     if view.group.counts(&entry.node) {
-                        applied.push(said);
+                        applied.push(record);
                     }
                 }
                 // Later versions of this program can read them.

@@ -91,20 +91,20 @@ mod tests {
 
     #[test]
     fn a_short_last_segment_does_not_raise_the_peak_bit_rate() {
-        let mut film = picture("v720", 720);
+        let mut video = picture("v720", 720);
         // 4 s with 1 Mbit/s, then a frame of 40 ms with 50 kB, which is 10 Mbit/s.
-        film.segments[0].bytes = 500_000;
-        (film.segments[1].bytes, film.segments[1].duration) = (50_000, 40);
-        assert_eq!((target(&[film.clone()]), peak(&film, 4)), (4, 1_089_109));
-        assert_eq!(average(&film), 1_089_109);
+        video.segments[0].bytes = 500_000;
+        (video.segments[1].bytes, video.segments[1].duration) = (50_000, 40);
+        assert_eq!((target(&[video.clone()]), peak(&video, 4)), (4, 1_089_109));
+        assert_eq!(average(&video), 1_089_109);
         // Short segments are measured together.
-        film.segments = vec![film.segments[0]; 3];
-        film.segments.iter_mut().for_each(|segment| segment.duration = 1_000);
-        (film.segments[0].bytes, film.segments[1].bytes, film.segments[2].bytes) =
+        video.segments = vec![video.segments[0]; 3];
+        video.segments.iter_mut().for_each(|segment| segment.duration = 1_000);
+        (video.segments[0].bytes, video.segments[1].bytes, video.segments[2].bytes) =
             (125_000, 375_000, 125_000);
-        assert_eq!(peak(&film, 4), 2_000_000);
-        film.segments.clear();
-        assert_eq!((target(&[film.clone()]), peak(&film, 4)), (1, 0));
+        assert_eq!(peak(&video, 4), 2_000_000);
+        video.segments.clear();
+        assert_eq!((target(&[video.clone()]), peak(&video, 4)), (1, 0));
     }
 
     #[test]

@@ -258,14 +258,14 @@ mod tests {
         (0..5_000).for_each(|key| store.add(record(flood, key), 2).unwrap());
         assert_eq!((store.by_key.len(), store.by_node.len()), (100, 100));
         (0..20).for_each(|key| store.add(record(stranger, key), 3).unwrap());
-        let held = |store: &Providers, peer| {
+        let stored = |store: &Providers, peer| {
             let keys = 0..5_000_u32;
             let of = |key: &u32| store.of(&RecordKey::new(&key.to_be_bytes()), 4);
             keys.filter(|key| of(key).iter().any(|record| record.provider == peer)).count()
         };
-        assert_eq!([me, member, flood, stranger].map(|peer| held(&store, peer)), [10, 40, 30, 20]);
+        assert_eq!([me, member, flood, stranger].map(|peer| stored(&store, peer)), [10, 40, 30, 20]);
         (40..1_000).for_each(|key| store.add(record(member, key), 4).unwrap());
-        assert_eq!([me, member, flood, stranger].map(|peer| held(&store, peer)), [10, 90, 0, 0]);
+        assert_eq!([me, member, flood, stranger].map(|peer| stored(&store, peer)), [10, 90, 0, 0]);
         assert!(store.add(record(stranger, 7), 4).is_err(), "all records belong to members");
         assert_eq!(store.nodes.len(), 2, "strangers without records are removed");
         assert_eq!(store.of(&RecordKey::new(&0_u32.to_be_bytes()), 4)[0].addresses.len(), ADDRESSES);

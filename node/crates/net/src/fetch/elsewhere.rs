@@ -22,8 +22,8 @@ pub async fn find_captures(fetch: &Fetch, video: &VideoId) -> Vec<(NodeId, Cid)>
     fetch.0.net.named(vec![names.video(video), names.shard(video)], LOOK_UP).await;
     let request = Request::Captures { video: video.clone() };
     let mut found = Vec::new();
-    for (node, answer) in fetch.0.net.ask_everyone(&request, RESPONSE_TIMEOUT).await {
-        if let Response::Captures(manifests) = answer {
+    for (node, response) in fetch.0.net.ask_everyone(&request, RESPONSE_TIMEOUT).await {
+        if let Response::Captures(manifests) = response {
             found.extend(manifests.into_iter().map(|manifest| (node, manifest)));
         }
     }

@@ -51,9 +51,9 @@ impl Fetch {
     pub async fn prove(&self, node: &NodeId, pieces: &[Piece]) -> Option<Proofs> {
         // A node answers only one such request of another node at a time.
         let _turn = self.0.proving.lock().await;
-        let (mut proofs, mut told) = (Some(Proofs::default()), BTreeSet::new());
+        let (mut proofs, mut announced) = (Some(Proofs::default()), BTreeSet::new());
         for batch in batches(pieces) {
-            told.extend(self.keep_back(node, batch).await);
+            announced.extend(self.keep_back(node, batch).await);
             let Some(all) = &mut proofs else { break };
             match self.prove_some(node, batch).await {
                 Some(some) => {
@@ -65,7 +65,7 @@ impl Fetch {
         }
         self.0.net.blob_provider().keep_back(self.0.net.me(), *node, Vec::new());
         let over = Request::KeepBack { from: *node, blobs: Vec::new() };
-        self.0.net.ask_all(told.into_iter().collect(), &over, WITHHOLD_LIMIT).await;
+        self.0.net.ask_all(announced.into_iter().collect(), &over, WITHHOLD_LIMIT).await;
         // Without a pause, many short requests could exceed the limit of the other nodes.
         sleep(PAUSE).await;
         proofs

@@ -66,10 +66,10 @@ impl Requests {
         swarm: &mut Swarm<Behaviour>,
         peer: PeerId,
         id: OutboundRequestId,
-        answer: Result<Response, AskError>,
+        response: Result<Response, AskError>,
     ) {
         let Some(reply) = self.sent.remove(&id) else { return };
-        let _ = reply.send(answer);
+        let _ = reply.send(response);
         if let Some(requests) = self.queues.get_mut(&peer) {
             requests.under_way = requests.under_way.saturating_sub(1);
         }

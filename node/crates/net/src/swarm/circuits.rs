@@ -36,9 +36,11 @@ impl Circuits {
         let [chance] = clock::random();
         let is_turn =
             times < FIRST_ATTEMPTS || times.is_power_of_two() || chance.is_multiple_of(RANDOM_SHARE);
-        let mut asked = BTreeSet::new();
+        let mut contacted = BTreeSet::new();
         let may_call = |address: &Multiaddr| match through(address) {
-            Some(relay) if is_connected(&relay) => is_turn && asked.insert(relay) && self.take(relay, now),
+            Some(relay) if is_connected(&relay) => {
+                is_turn && contacted.insert(relay) && self.take(relay, now)
+            }
             _ => true,
         };
         addresses.into_iter().filter(may_call).collect()

@@ -23,9 +23,9 @@ pub(super) struct Queries {
 
 impl Queries {
     pub(super) fn provide(&mut self, swarm: &mut Swarm<Behaviour>, key: &[u8], reply: oneshot::Sender<bool>) {
-        let room = self.providing.len() < QUERIES;
+        let has_capacity = self.providing.len() < QUERIES;
         match swarm.behaviour_mut().kad.start_providing(kad::RecordKey::new(&key)) {
-            Ok(query) if room => _ = self.providing.insert(query, reply),
+            Ok(query) if has_capacity => _ = self.providing.insert(query, reply),
             Ok(_) => _ = reply.send(false),
             Err(error) => {
                 tracing::debug!("could not announce a key in the DHT: {error}");

@@ -40,9 +40,9 @@ impl SwarmTask {
         let port = all.iter().filter(|address| !is_circuit(address)).find_map(port);
         let reach = Reach { is_open: self.is_open(), relays, port, port_changes: false };
         let place = Place { addresses: all, reach };
-        self.tell_place.send_if_modified(|told| {
-            let news = *told != place;
-            *told = place;
+        self.tell_place.send_if_modified(|current| {
+            let news = *current != place;
+            *current = place;
             news
         });
     }

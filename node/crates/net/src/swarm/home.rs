@@ -87,8 +87,8 @@ impl RelayState {
 
 impl SwarmTask {
     /// Handles the result of a reachability test.
-    pub(super) fn on_reachability_result(&mut self, answer: &OutboundProbeEvent) {
-        let reached = match answer {
+    pub(super) fn on_reachability_result(&mut self, response: &OutboundProbeEvent) {
+        let reached = match response {
             OutboundProbeEvent::Response { address, .. } => {
                 if !self.is_reachable() {
                     self.home.found.insert(address.clone());
@@ -259,15 +259,17 @@ mod tests {
 
     #[test]
     fn a_single_test_does_not_decide_about_reachability() {
-        let mut answers = Answers::default();
+        let mut responses = Answers::default();
         let changes: Vec<_> = [true, true, true, false, true, true, true, true, true]
             .into_iter()
-            .map(|reached| answers.add(reached))
+            .map(|reached| responses.add(reached))
             .collect();
         assert_eq!(changes, [false, false, false, false, false, false, false, true, false]);
-        assert_eq!(answers.believed, Some(true));
-        assert!(!answers.add(false) && !answers.add(false) && !answers.add(false) && answers.add(false));
-        assert_eq!(answers.believed, Some(false));
+        assert_eq!(responses.believed, Some(true));
+        assert!(
+            !responses.add(false) && !responses.add(false) && !responses.add(false) && responses.add(false)
+        );
+        assert_eq!(responses.believed, Some(false));
     }
 
     #[test]

@@ -35,16 +35,16 @@ pub(super) fn judge(
     message: &gossipsub::Message,
 ) -> Option<gossipsub::MessageAcceptance> {
     use gossipsub::MessageAcceptance::{Accept, Ignore};
-    let heard = read(task, from, message);
-    let (source, group, news) = match heard {
-        Ok(heard) => heard,
+    let received = read(task, from, message);
+    let (source, group, news) = match received {
+        Ok(received) => received,
         Err(verdict) => return Some(verdict),
     };
     let Some(node) = node_id(&from) else { return Some(Ignore) };
     let parcel = (!news.heads.is_empty()).then(|| Parcel { id: id.clone(), from });
     let waits = parcel.is_some();
-    let told = task.tell(NetEvent::Gossip { from: node, source, group, news, parcel });
-    (!waits || !told).then_some(Accept)
+    let sent = task.tell(NetEvent::Gossip { from: node, source, group, news, parcel });
+    (!waits || !sent).then_some(Accept)
 }
 
 fn read(

@@ -128,7 +128,7 @@ async fn admit(sync: &FeedSync, node: NodeId, invite: &[u8], redemption: &[u8]) 
             Response::Joined { genesis: ByteBuf::from(genesis) }
         }
         Err(refusal) => {
-            let (reason, said) = match refusal {
+            let (reason, message) = match refusal {
                 JoinRefusal::Expired => (Offence::StaleTicket, Refusal::Expired),
                 JoinRefusal::UsedUp => (Offence::StaleTicket, Refusal::UsedUp),
                 JoinRefusal::NotAllowed => (Offence::StaleTicket, Refusal::NotAllowed),
@@ -137,7 +137,7 @@ async fn admit(sync: &FeedSync, node: NodeId, invite: &[u8], redemption: &[u8]) 
                 JoinRefusal::Failed => return Response::Refused(Refusal::Busy),
             };
             net.refuse(&node, reason).await;
-            Response::Refused(said)
+            Response::Refused(message)
         }
     }
 }

@@ -78,8 +78,8 @@ impl FeedSync {
     pub(super) async fn compare_claims(&self, node: NodeId) {
         for group in self.shared_groups(&node) {
             let request = Request::Claims { group, claims: self.known_claims(group).await };
-            let asked = timeout(ANTI_ENTROPY, self.deps().net.ask(&node, request)).await;
-            if let Ok(Ok(Response::Claims(claims))) = asked {
+            let response = timeout(ANTI_ENTROPY, self.deps().net.ask(&node, request)).await;
+            if let Ok(Ok(Response::Claims(claims))) = response {
                 self.receive_claims(&node, &group, claims).await;
                 self.0.compared.send_if_modified(|compared| compared.insert(group));
             }
@@ -105,10 +105,10 @@ impl FeedSync {
 
     async fn known_claims(&self, group: GroupId) -> Vec<(ByteBuf, u64)> {
         let known = self.deps().claims.known(group).await.into_iter();
-        let mut room = COMPARED_BYTES;
+        let mut remaining = COMPARED_BYTES;
         let fits = known.take_while(|(block, _)| {
-            let left = room.checked_sub(block.len());
-            room = left.unwrap_or(0);
+            let left = remaining.checked_sub(block.len());
+            remaining = left.unwrap_or(0);
             left.is_some()
         });
         fits.map(|(block, held)| (ByteBuf::from(block), held)).collect()

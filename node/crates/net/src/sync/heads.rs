@@ -70,10 +70,10 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
     if !check_presence(sync, &node, &theirs.presence).await {
         return None;
     }
-    let asked: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
-    let mut ours = heads_for(sync, &node, &asked).await?;
+    let requested: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
+    let mut ours = heads_for(sync, &node, &requested).await?;
     // If the other node knows too many groups for one message, it requests the others later.
-    let has_all = asked.len() < MAX_REQUESTED_GROUPS;
+    let has_all = requested.len() < MAX_REQUESTED_GROUPS;
     let mut differ = false;
     for group in &mut ours.groups {
         let id = genesis_id(group);
@@ -82,7 +82,7 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
             group.feeds = None;
             group.forks = Vec::new();
         }
-        differ |= !same && (has_all || asked.contains(&id));
+        differ |= !same && (has_all || requested.contains(&id));
     }
     differ |= theirs.groups.iter().any(|(id, _)| ours.groups.iter().all(|group| genesis_id(group) != *id));
     if differ {
@@ -93,7 +93,7 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
 
 /// Heads that a node may read. If there are too many groups for one message, those in the request come first, and
 /// the others take turns.
-async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<Heads> {
+async fn heads_for(sync: &FeedSync, node: &NodeId, requested: &[GroupId]) -> Option<Heads> {
     let deps = sync.deps();
     let known = deps.feeds.heads(node).await;
     let known = known.inspect_err(|error| tracing::error!("could not read the feeds: {error}")).ok()?;
@@ -101,9 +101,9 @@ async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<
     let mut groups = Vec::new();
     let turn = usize::from(u16::from_le_bytes(clock::random()));
     // An answer has room for one more group: the own one of the answering node.
-    let most = if asked.is_empty() { MAX_REQUESTED_GROUPS } else { limits::GROUPS };
-    let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !asked.contains(id));
-    for (id, mut heads) in select_groups(known, place, turn, most) {
+    let max = if requested.is_empty() { MAX_REQUESTED_GROUPS } else { limits::GROUPS };
+    let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !requested.contains(id));
+    for (id, mut heads) in select_groups(known, place, turn, max) {
         heads.presences = presences_of(sync, &id);
         groups.push(heads);
     }
@@ -111,16 +111,16 @@ async fn heads_for(sync: &FeedSync, node: &NodeId, asked: &[GroupId]) -> Option<
 }
 
 fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
-    let mut said: Vec<_> = {
+    let mut known: Vec<_> = {
         let presences = sync.0.presences.lock();
         let first = (*group, NodeId::from_public_key([0; 32]));
         let last = (*group, NodeId::from_public_key([255; 32]));
-        presences.range(first..=last).map(|(_, said)| said.clone()).collect()
+        presences.range(first..=last).map(|(_, known)| known.clone()).collect()
     };
-    said.sort_by_key(|said| std::cmp::Reverse(said.presence.at));
+    known.sort_by_key(|known| std::cmp::Reverse(known.presence.at));
     let me = sync.deps().key.node_id();
     let own = sync.deps().groups.role(group).map(|_| own_presence(sync, *group));
-    let others = said.into_iter().filter(|said| said.presence.node != me).map(|said| said.block);
+    let others = known.into_iter().filter(|known| known.presence.node != me).map(|known| known.block);
     own.into_iter().chain(others).take(limits::PRESENCES).map(ByteBuf::from).collect()
 }
 
@@ -128,10 +128,10 @@ fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
 fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
     let deps = sync.deps();
     let (now, me) = (clock::now(), deps.key.node_id());
-    if let Some(said) = sync.0.presences.lock().get(&(group, me))
-        && now.ms_since(said.presence.at) < PRESENCE_MS
+    if let Some(known) = sync.0.presences.lock().get(&(group, me))
+        && now.ms_since(known.presence.at) < PRESENCE_MS
     {
-        return said.block.clone();
+        return known.block.clone();
     }
     let totals = deps.catalogue.holdings.totals_in(&group);
     let presence = deps.key.sign(Presence {
@@ -223,7 +223,7 @@ async fn vouched(sync: &FeedSync, group: &GroupId, theirs: Option<horahora_proto
 
 /// Checks that a presence was signed by the node that sent it.
 async fn check_presence(sync: &FeedSync, node: &NodeId, block: &[u8]) -> bool {
-    if sync.0.presences.lock().iter().any(|((_, of), said)| of == node && said.block == block) {
+    if sync.0.presences.lock().iter().any(|((_, of), known)| of == node && known.block == block) {
         return true;
     }
     let reason = match Presence::decode(block) {
@@ -271,7 +271,7 @@ fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
         presences.clear();
     }
     let key = (presence.group, presence.node);
-    let old = presences.get(&key).map(|said| said.presence.clone());
+    let old = presences.get(&key).map(|known| known.presence.clone());
     if old.as_ref().is_some_and(|old| old.at >= presence.at) {
         return;
     }
@@ -290,14 +290,14 @@ fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
     }
 }
 
-/// Limits groups to the size of a message. If there are too many, returns `most` of them: first those with the lowest
+/// Limits groups to the size of a message. If there are too many, returns `max` of them: first those with the lowest
 /// `place`, then a changing selection of the others.
-fn select_groups<T, K: Ord>(mut all: Vec<T>, place: impl Fn(&T) -> K, turn: usize, most: usize) -> Vec<T> {
+fn select_groups<T, K: Ord>(mut all: Vec<T>, place: impl Fn(&T) -> K, turn: usize, max: usize) -> Vec<T> {
     if all.len() > limits::GROUPS {
         let count = all.len();
         all.rotate_left(turn % count);
         all.sort_by_key(place);
-        all.truncate(most);
+        all.truncate(max);
     }
     all
 }
@@ -320,12 +320,12 @@ mod tests {
     fn groups_take_turns_if_there_are_too_many() {
         let few: Vec<usize> = (0..limits::GROUPS).collect();
         assert_eq!(select_groups(few.clone(), |group| *group != 5, 9, MAX_REQUESTED_GROUPS), few);
-        let mut told = BTreeSet::new();
+        let mut announced = BTreeSet::new();
         for turn in 0..300 {
             let groups = select_groups((0..300).collect(), |group| *group != 5, turn, MAX_REQUESTED_GROUPS);
             assert_eq!((groups.len(), groups[0]), (MAX_REQUESTED_GROUPS, 5));
-            told.extend(groups);
+            announced.extend(groups);
         }
-        assert_eq!(told.len(), 300);
+        assert_eq!(announced.len(), 300);
     }
 }

@@ -61,19 +61,21 @@ async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<
         return None;
     };
     let reason = match Holdings::decode(&record) {
-        Ok(said) if said.node == node && said.group == group => match copies.apply(&said, &shelves) {
-            Ok(CopiesUpdate::Forged) => Offence::Forged,
-            Ok(update) => {
-                if !shelves.is_empty() {
-                    deps.events.emit(Event::Copies(Some(node)));
+        Ok(holdings) if holdings.node == node && holdings.group == group => {
+            match copies.apply(&holdings, &shelves) {
+                Ok(CopiesUpdate::Forged) => Offence::Forged,
+                Ok(update) => {
+                    if !shelves.is_empty() {
+                        deps.events.emit(Event::Copies(Some(node)));
+                    }
+                    return Some(update == CopiesUpdate::Partial);
                 }
-                return Some(update == CopiesUpdate::Partial);
+                Err(error) => {
+                    tracing::error!("could not store the report of a node's copies: {error}");
+                    return None;
+                }
             }
-            Err(error) => {
-                tracing::error!("could not store the report of a node's copies: {error}");
-                return None;
-            }
-        },
+        }
         Ok(_) => Offence::Forged,
         Err(error) => of_message(&error),
     };
@@ -106,12 +108,18 @@ pub(super) fn answer_holdings(
 /// because only they place copies.
 fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
     let deps = sync.deps();
-    let held = deps.catalogue.holdings.totals().bytes;
-    let room = if deps.quiet_hours.is_spent() { 0 } else { deps.share.room(held) };
+    let stored_bytes = deps.catalogue.holdings.totals().bytes;
+    let room = if deps.quiet_hours.is_spent() { 0 } else { deps.share.room(stored_bytes) };
     let places = deps.groups.counts(group, asker);
     let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
     let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
     audits.retain(|word| deps.groups.counts(group, &word.node));
     audits.truncate(limits::STORAGE_CHECKS);
-    OwnStatus { capacity: deps.share.capacity(held), room, domain: deps.share.domain.clone(), never, audits }
+    OwnStatus {
+        capacity: deps.share.capacity(stored_bytes),
+        room,
+        domain: deps.share.domain.clone(),
+        never,
+        audits,
+    }
 }

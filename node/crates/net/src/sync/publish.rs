@@ -77,7 +77,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     let deps = sync.deps();
     let (mut gather, mut tick) = (interval(GATHER), interval(traffic::TICK));
     let mut moved = deps.feeds.moved();
-    let mut told = BTreeMap::new();
+    let mut announced = BTreeMap::new();
     let mut groups = BTreeSet::new();
     let mut compare_groups = None::<Timestamp>;
     let mut copies_changed = deps.catalogue.copies().own_changed();
@@ -86,7 +86,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     loop {
         tokio::select! {
             _ = gather.tick() => {
-                publish_news(sync, &mut told).await;
+                publish_news(sync, &mut announced).await;
                 let now = clock::steady();
                 if announce_copies.is_none_or(|at| at <= now) {
                     let changed = copies_changed.has_changed().unwrap_or(false);
@@ -118,7 +118,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     }
 }
 
-async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
+async fn publish_news(sync: &FeedSync, announced: &mut BTreeMap<FeedId, Head>) {
     let deps = sync.deps();
     let mut heads = deps.feeds.own_heads().await;
     let private: Vec<_> = deps.groups.all().into_iter().filter(|view| !view.group.public).collect();
@@ -127,7 +127,7 @@ async fn publish_news(sync: &FeedSync, told: &mut BTreeMap<FeedId, Head>) {
     }
     let mut news: BTreeMap<GroupId, Changes> = BTreeMap::new();
     for (feed, head) in heads {
-        if told.insert(feed, head) != Some(head) {
+        if announced.insert(feed, head) != Some(head) {
             news.entry(feed.group).or_default().heads.push((feed, head));
         }
     }

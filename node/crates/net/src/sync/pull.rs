@@ -73,10 +73,10 @@ impl FeedSync {
             let mut pause = FIRST_PAUSE;
             for _ in 0..ATTEMPTS {
                 let connected = self.deps().net.peers();
-                let asked = [source, from].into_iter().find(|node| connected.contains_key(node));
-                let Some(asked) = asked else { return };
-                if self.pull(asked, feed, head).await.is_enough()
-                    || (asked != from && self.pull(from, feed, head).await.is_enough())
+                let peer = [source, from].into_iter().find(|node| connected.contains_key(node));
+                let Some(peer) = peer else { return };
+                if self.pull(peer, feed, head).await.is_enough()
+                    || (peer != from && self.pull(from, feed, head).await.is_enough())
                 {
                     break;
                 }
@@ -213,15 +213,15 @@ impl FeedSync {
             for _ in 0..ROUNDS {
                 let AppliedRecord::Gap { run, have } = heard.clone() else { break };
                 let connected = inner.net.peers();
-                let asked = if connected.contains_key(&record.node) { record.node } else { from };
+                let peer = if connected.contains_key(&record.node) { record.node } else { from };
                 let capture = record.capture;
-                let answer = self.ask(&asked, Request::Growing { capture, run, have }).await;
-                let Some(Response::Growing(blocks)) = answer else { break };
+                let response = self.ask(&peer, Request::Growing { capture, run, have }).await;
+                let Some(Response::Growing(blocks)) = response else { break };
                 for block in &blocks {
                     match CaptureProgress::decode(block) {
                         Ok(earlier) if earlier.capture == capture => _ = inner.in_progress.apply(&earlier),
-                        Ok(_) => return inner.net.refuse(&asked, Offence::Forged).await,
-                        Err(error) => return inner.net.refuse(&asked, of_growing(&error)).await,
+                        Ok(_) => return inner.net.refuse(&peer, Offence::Forged).await,
+                        Err(error) => return inner.net.refuse(&peer, of_growing(&error)).await,
                     }
                 }
                 if blocks.is_empty() {

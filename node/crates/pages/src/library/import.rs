@@ -20,7 +20,7 @@ const MAX_WAIT: Duration = Duration::from_secs(120);
 /// Imports the files of a form. Returns the message for the user.
 pub(super) async fn import(
     state: &Arc<AppState>,
-    person: NodeId,
+    user: NodeId,
     request: Request,
 ) -> Result<String, ApiError> {
     let upload = Upload::new(request, state.sync.tasks().clone());
@@ -41,18 +41,17 @@ pub(super) async fn import(
         folder: folder.path().to_owned(),
     };
     let (shared, lang) = (Arc::clone(state), Lang::now());
-    let work = move || scope(lang, || add_files(&shared, person, files, &unpacker));
+    let work = move || scope(lang, || add_files(&shared, user, files, &unpacker));
     tokio::task::spawn_blocking(work).await.map_err(ApiError::ours)?
 }
 
 fn add_files(
     state: &AppState,
-    person: NodeId,
+    user: NodeId,
     files: Vec<File>,
     unpacker: &Unpacker,
 ) -> Result<String, ApiError> {
-    let (mut import, mut all) =
-        (HistoryImport::new(state.accounts.clone(), person)?, HistoryNotes::default());
+    let (mut import, mut all) = (HistoryImport::new(state.accounts.clone(), user)?, HistoryNotes::default());
     for file in files {
         let notes = import_history(file, unpacker, &mut |entry| {
             import.add(entry, |video| state.catalogue.video(video).is_ok_and(|row| row.is_some()))

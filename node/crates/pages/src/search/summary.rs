@@ -9,8 +9,8 @@ use horahora_search::{
 use horahora_web::{Lede, StateView, Term, tr};
 
 /// The first sentence of the page: "1,284 videos match 音MAD and piano, without 実況."
-pub(super) fn lede(asked: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
-    let parts = query::parse(&asked.text);
+pub(super) fn lede(query: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
+    let parts = query::parse(&query.text);
     let said = |not: bool| {
         let words: Vec<_> = parts.iter().filter(|part| part.not == not).map(term).collect();
         match words.split_last() {
@@ -20,7 +20,7 @@ pub(super) fn lede(asked: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
         }
     };
     let (with, without) = (said(false), said(true));
-    let rest: String = match (with.is_empty(), without.is_empty(), asked.filters()) {
+    let rest: String = match (with.is_empty(), without.is_empty(), query.filters()) {
         (true, true, 0) => tr("search-can"),
         (true, true, _) => tr("search-fits").with("n", found.total),
         (false, true, _) => tr("search-match").with("n", found.total).with("with", with),
@@ -56,31 +56,31 @@ fn term(part: &Part) -> String {
     tr(name).with("text", &part.text).into()
 }
 
-pub(super) fn terms(asked: &SearchQuery, creator: Option<&[NameRow]>) -> Vec<Term> {
-    let parts = query::parse(&asked.text);
+pub(super) fn terms(query: &SearchQuery, creator: Option<&[NameRow]>) -> Vec<Term> {
+    let parts = query::parse(&query.text);
     let one = |at: usize| {
         let mut rest = parts.clone();
         let part = rest.remove(at);
-        let without = SearchQuery { text: query::write(&rest), page: 1, ..asked.clone() };
+        let without = SearchQuery { text: query::write(&rest), page: 1, ..query.clone() };
         Term { not: part.not, text: term(&part), without: without.href() }
     };
-    let by = asked.by.as_ref().map(|(site, id)| Term {
+    let by = query.by.as_ref().map(|(site, id)| Term {
         not: false,
         text: tr("term-creator")
             .with("name", creator.and_then(<[_]>::first).map_or(id, |row| &row.name))
             .with("site", site)
             .into(),
-        without: SearchQuery { by: None, page: 1, ..asked.clone() }.href(),
+        without: SearchQuery { by: None, page: 1, ..query.clone() }.href(),
     });
     (0..parts.len()).map(one).chain(by).collect()
 }
 
 /// The search term of the selected group.
-pub(super) fn group_term(state: &AppState, asked: &SearchQuery) -> Option<Term> {
-    let id = asked.group.as_ref()?;
+pub(super) fn group_term(state: &AppState, query: &SearchQuery) -> Option<Term> {
+    let id = query.group.as_ref()?;
     let view = id.parse().ok().and_then(|group| state.groups.get(&group));
     let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
-    let without = SearchQuery { group: None, page: 1, ..asked.clone() }.href();
+    let without = SearchQuery { group: None, page: 1, ..query.clone() }.href();
     Some(Term { not: false, text: tr("term-group").with("name", name).into(), without })
 }
 
@@ -90,15 +90,15 @@ mod tests {
 
     #[test]
     fn each_term_links_to_the_search_without_it() {
-        let asked = SearchQuery::read(Some("q=%E9%9F%B3MAD+-piano&site=niconico&page=3")).unwrap();
-        assert_eq!(terms(&asked, None)[0].without, "/search?q=-piano&site=niconico");
+        let query = SearchQuery::read(Some("q=%E9%9F%B3MAD+-piano&site=niconico&page=3")).unwrap();
+        assert_eq!(terms(&query, None)[0].without, "/search?q=-piano&site=niconico");
     }
 
     #[test]
     fn the_first_sentence_has_the_number_of_results() {
         let said = |text: &str, total| {
-            let asked = SearchQuery { text: text.to_owned(), ..SearchQuery::default() };
-            let lede = lede(&asked, &Found { total, ..Found::default() }, 4);
+            let query = SearchQuery { text: text.to_owned(), ..SearchQuery::default() };
+            let lede = lede(&query, &Found { total, ..Found::default() }, 4);
             format!("{} {}", lede.lead, lede.rest)
         };
         assert_eq!(

@@ -25,8 +25,8 @@ pub(super) fn chosen_copy(
     else {
         return Ok(None);
     };
-    let told = state.store.get(&SUMMARIES, &summary_key(&capture, &manifest))?;
-    let duration_ms = told.map_or(video.duration_ms, |told| told.summary.duration_ms);
+    let summary = state.store.get(&SUMMARIES, &summary_key(&capture, &manifest))?;
+    let duration_ms = summary.map_or(video.duration_ms, |summary| summary.summary.duration_ms);
     Ok(Some(VideoRow { capture: Some(capture), manifest: Some(manifest), duration_ms, ..video.clone() }))
 }
 

@@ -15,8 +15,8 @@ const USED: f64 = 0.95;
 /// The segments to load first, and the connection speed at which the player chooses the same renditions. `folder` is the path of
 /// the video's files.
 pub(super) fn first(folder: &str, manifest: &Manifest, from_start: bool) -> Option<First> {
-    let sound = manifest.renditions.iter().find(|rendition| rendition.kind == MediaKind::Audio);
-    let sound_rate = sound.map_or(0, rate);
+    let audio = manifest.renditions.iter().find(|rendition| rendition.kind == MediaKind::Audio);
+    let sound_rate = audio.map_or(0, rate);
     let pictures = || manifest.renditions.iter().filter(|rendition| rendition.kind == MediaKind::Video);
     let fits = |r: &&Rendition| r.width.min(r.height) <= LINES && rate(r) + sound_rate <= RATE;
     // Every browser plays H.264.
@@ -26,7 +26,7 @@ pub(super) fn first(folder: &str, manifest: &Manifest, from_start: bool) -> Opti
         .filter(fits)
         .max_by_key(|r| rate(r))
         .or_else(|| pictures().min_by_key(|r| rate(r)));
-    let chosen: Vec<_> = sound.into_iter().chain(picture).collect();
+    let chosen: Vec<_> = audio.into_iter().chain(picture).collect();
     if chosen.is_empty() {
         return None;
     }

@@ -62,8 +62,8 @@ impl Snapshot {
     /// Members that refuse to store a video.
     pub(super) fn refused(&self, group: &GroupId, video: &VideoRow) -> Vec<NodeId> {
         let captures: Vec<_> = video.all_captures().collect();
-        let said = self.said.get(group).into_iter().flatten();
-        said.filter(|(_, row)| row.refuses(&captures)).map(|(node, _)| *node).collect()
+        let reports = self.said.get(group).into_iter().flatten();
+        reports.filter(|(_, row)| row.refuses(&captures)).map(|(node, _)| *node).collect()
     }
 }
 

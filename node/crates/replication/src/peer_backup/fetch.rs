@@ -67,15 +67,15 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
 }
 
 async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
-    let (begun, mut asked, mut best) = (clock::steady(), Vec::new(), None);
+    let (begun, mut contacted, mut best) = (clock::steady(), Vec::new(), None);
     let mut until = SEARCH_MS;
     while clock::steady().ms_since(begun) < until {
         let peers = net.peers();
         for node in peers.iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| *node) {
-            if asked.contains(&node) {
+            if contacted.contains(&node) {
                 continue;
             }
-            asked.push(node);
+            contacted.push(node);
             match withdraw(net, &node).await.and_then(|(at, sealed)| Ok((at, unseal(key, &sealed)?))) {
                 Ok(found) => {
                     until = until.min(clock::steady().ms_since(begun) + OTHERS_MS);
@@ -87,7 +87,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
         sleep(CHECK_INTERVAL).await;
     }
     ensure!(
-        !asked.is_empty(),
+        !contacted.is_empty(),
         "could not reach another node. Add its address with --from; its Nodes page and `horahora id` show it."
     );
     best.context("the reachable nodes have no backup of this node. Add another member's address with --from.")
@@ -96,8 +96,8 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
 async fn withdraw(net: &Net, node: &NodeId) -> Result<(Timestamp, Vec<u8>)> {
     let (mut sealed, mut part, mut first) = (Vec::new(), 0, None);
     loop {
-        let answer = timeout(RESPONSE_TIMEOUT, net.ask(node, Request::Withdraw { part })).await??;
-        let Response::Deposit { at, of, bytes } = answer else { anyhow::bail!("no backup stored") };
+        let response = timeout(RESPONSE_TIMEOUT, net.ask(node, Request::Withdraw { part })).await??;
+        let Response::Deposit { at, of, bytes } = response else { anyhow::bail!("no backup stored") };
         ensure!(*first.get_or_insert((at, of)) == (at, of), "the backup was replaced during the download");
         sealed.extend_from_slice(&bytes);
         part += 1;

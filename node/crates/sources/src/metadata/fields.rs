@@ -13,12 +13,12 @@ const MAX_SECONDS: f64 = 1e11;
 /// Returns a text. Also accepts a number or a list of texts.
 pub fn text(value: &Value) -> Option<String> {
     let found = match value {
-        Value::String(words) => words.trim().to_owned(),
+        Value::String(content) => content.trim().to_owned(),
         Value::Number(number) => number.to_string(),
         Value::Array(parts) => parts.iter().filter_map(text).collect::<Vec<_>>().join(", "),
         Value::Null | Value::Bool(_) | Value::Object(_) => return None,
     };
-    Some(found).filter(|words| !words.is_empty())
+    Some(found).filter(|content| !content.is_empty())
 }
 
 /// Returns a finite number. Also accepts a text with a number.
@@ -30,14 +30,14 @@ pub(super) fn number(value: &Value) -> Option<f64> {
 /// Returns seconds since the start of a video. Accepts a number, or a text such as `3:25`, `1:02:03.5` or `PT3M25S`.
 pub(super) fn seconds(value: &Value) -> Option<f64> {
     let found = number(value).or_else(|| {
-        let words = value.as_str()?.trim();
-        clock_time(words).or_else(|| Some(words.parse::<jiff::SignedDuration>().ok()?.as_secs_f64()))
+        let text = value.as_str()?.trim();
+        clock_time(text).or_else(|| Some(text.parse::<jiff::SignedDuration>().ok()?.as_secs_f64()))
     });
     found.filter(|seconds| (0.0..MAX_DURATION_S).contains(seconds))
 }
 
-fn clock_time(words: &str) -> Option<f64> {
-    let parts: Vec<f64> = words.split(':').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+fn clock_time(text: &str) -> Option<f64> {
+    let parts: Vec<f64> = text.split(':').map(|part| part.parse().ok()).collect::<Option<_>>()?;
     let plausible = (2..=3).contains(&parts.len()) && parts.iter().all(|part| *part >= 0.0);
     plausible.then_some(parts.iter().fold(0.0, |all, part| all * 60.0 + part))
 }
@@ -45,31 +45,31 @@ fn clock_time(words: &str) -> Option<f64> {
 /// Returns a date or time, in any common format. Returns `None` for implausible ones: later than tomorrow, or 1 January
 /// 1970, which some sites write for unknown dates.
 pub fn moment(value: &Value, now: Timestamp) -> Option<Timestamp> {
-    let words = text(value)?;
+    let content = text(value)?;
     let found = match number(value) {
         // Eight digits are a date. As seconds, they would be in the first years after 1970.
-        Some(_) if words.len() == 8 => clock::midnight("%Y%m%d", &words),
+        Some(_) if content.len() == 8 => clock::midnight("%Y%m%d", &content),
         Some(mut seconds) => {
             while (MAX_SECONDS..MAX_SECONDS * 1e9).contains(&seconds) {
                 seconds /= 1000.0;
             }
             (seconds > 0.0).then_some(Timestamp((seconds * 1000.0) as u64))
         }
-        None => day(&words).or_else(|| with_time(&words)),
+        None => day(&content).or_else(|| with_time(&content)),
     };
     let range = clock::DAY_MS..=now.plus_ms(clock::DAY_MS).0;
     found.filter(|at| range.contains(&at.0))
 }
 
 /// Reads a date such as `2019-03-10` or `2019/3/10`.
-fn day(words: &str) -> Option<Timestamp> {
-    ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d"].iter().find_map(|format| clock::midnight(format, words))
+fn day(text: &str) -> Option<Timestamp> {
+    ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d"].iter().find_map(|format| clock::midnight(format, text))
 }
 
 /// Reads a date with a time, such as `2019-03-10T12:00:00+09:00`. The default time zone is UTC.
-fn with_time(words: &str) -> Option<Timestamp> {
-    let utc = || words.parse::<jiff::civil::DateTime>().ok()?.to_zoned(jiff::tz::TimeZone::UTC).ok();
-    let at = words.parse::<jiff::Timestamp>().ok().or_else(|| Some(utc()?.timestamp()))?;
+fn with_time(text: &str) -> Option<Timestamp> {
+    let utc = || text.parse::<jiff::civil::DateTime>().ok()?.to_zoned(jiff::tz::TimeZone::UTC).ok();
+    let at = text.parse::<jiff::Timestamp>().ok().or_else(|| Some(utc()?.timestamp()))?;
     u64::try_from(at.as_millisecond()).ok().map(Timestamp)
 }
 

@@ -188,11 +188,11 @@ impl Child {
             lines: Lines::new(output),
             input,
             complaints: Box::pin(async move {
-                let said = tail(complaints, |_| false).await;
+                let printed = tail(complaints, |_| false).await;
                 // If yt-dlp could not be loaded, the run has no output. The error is then in the output of the loading
                 // process.
-                let reason = async { if said.is_empty() { load_error.await } else { said.clone() } };
-                timeout(LOAD_ERROR, reason).await.unwrap_or(said.clone())
+                let reason = async { if printed.is_empty() { load_error.await } else { printed.clone() } };
+                timeout(LOAD_ERROR, reason).await.unwrap_or(printed.clone())
             }),
             complained: None,
             ended: false,

@@ -64,10 +64,10 @@ fn without_login(proxy: &str) -> String {
 
 /// Removes the extractor's name, and advice that is meant for users who run yt-dlp themselves.
 fn without_advice(message: &str) -> String {
-    let words = message.split_once("] ").map_or(message, |(_, rest)| rest);
+    let text = message.split_once("] ").map_or(message, |(_, rest)| rest);
     ["; please report this issue", ". Use --cookies", "Use --cookies"]
         .iter()
-        .fold(words, |words, advice| words.split(advice).next().unwrap_or(words))
+        .fold(text, |text, advice| text.split(advice).next().unwrap_or(text))
         .trim()
         .replace('\n', " ")
 }

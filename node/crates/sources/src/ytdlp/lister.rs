@@ -81,11 +81,11 @@ impl<'a> Lister<'a> {
         tries: Tries,
         access: SiteAccess<'a>,
         url: &'a str,
-        wish: ListRange,
+        range: ListRange,
     ) -> Result<Self, Failure> {
         let tools = Arc::clone(tries.tools());
-        let child = run(&tools, &access, url, wish, &list_args(url, wish)).await?;
-        Ok(Self { tries: Some(tries), ..Self::of(child, tools, access, url, wish) })
+        let child = run(&tools, &access, url, range, &list_args(url, range)).await?;
+        Ok(Self { tries: Some(tries), ..Self::of(child, tools, access, url, range) })
     }
 
     /// Starts to read the title of a video of this list from the video's own page on YouTube.
@@ -96,10 +96,10 @@ impl<'a> Lister<'a> {
     where
         'a: 'b,
     {
-        let wish = ListRange { skip: 0, most: 1, since: None };
+        let range = ListRange { skip: 0, most: 1, since: None };
         let (tools, access) = (Arc::clone(&self.tools), self.access.clone());
-        let child = run(&tools, &access, url, wish, &TITLE_ONLY).await?;
-        Ok(Lister::of(child, tools, access, url, wish))
+        let child = run(&tools, &access, url, range, &TITLE_ONLY).await?;
+        Ok(Lister::of(child, tools, access, url, range))
     }
 
     fn of(child: Child, tools: Arc<Toolset>, access: SiteAccess<'a>, url: &'a str, wish: ListRange) -> Self {
@@ -254,11 +254,11 @@ impl<'a> Lister<'a> {
     }
 }
 
-fn list_args(url: &str, wish: ListRange) -> Vec<&'static str> {
+fn list_args(url: &str, range: ListRange) -> Vec<&'static str> {
     let mut args = vec![if video_of_list(url) { "--no-playlist" } else { "--yes-playlist" }];
     // Without this, yt-dlp takes a page without data for the end of the list.
     args.extend(["--extractor-args", "youtube:raise_incomplete_data"]);
-    if wish.since.is_some() {
+    if range.since.is_some() {
         // Without this, YouTube's lists contain no dates, and every video would need a request.
         args.extend(["--extractor-args", "youtubetab:approximate_date"]);
     }
@@ -269,13 +269,13 @@ async fn run(
     tools: &Toolset,
     access: &SiteAccess<'_>,
     url: &str,
-    wish: ListRange,
+    range: ListRange,
     args: &[&str],
 ) -> Result<Child, Failure> {
     let args: Vec<_> = args.iter().map(OsString::from).collect();
     let dir = std::env::temp_dir();
     let order =
-        Order { mode: "list", skip: wish.skip, most: wish.most, dir: &dir, args: &args, urls: &[url] };
+        Order { mode: "list", skip: range.skip, most: range.most, dir: &dir, args: &args, urls: &[url] };
     Child::start(access.ytdlp, tools, &access.options, access.plugins, order).await
 }
 

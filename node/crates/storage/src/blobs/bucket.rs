@@ -141,21 +141,24 @@ impl Bucket {
     }
 
     /// Converts an answer of the bucket and remembers whether the bucket is reachable.
-    fn record_answer<T>(&self, answer: object_store::Result<T>, cid: Cid) -> Result<T, BlobError> {
-        let (answer, trouble) = match answer {
-            Ok(answer) => (Ok(answer), None),
+    fn record_answer<T>(&self, response: object_store::Result<T>, cid: Cid) -> Result<T, BlobError> {
+        let (response, problem) = match response {
+            Ok(response) => (Ok(response), None),
             // A proxy may also answer 404 while the service behind it is down, but without the service's own error
             // code.
             Err(object_store::Error::NotFound { source, .. }) if source.to_string().contains(NO_OBJECT) => {
                 (Err(BlobError::Missing(cid)), None)
             }
             Err(error) => {
-                let said = self.0.service.said(&error);
-                (Err(BlobError::Bucket { url: self.0.service.url.clone(), said: said.clone() }), Some(said))
+                let message = self.0.service.said(&error);
+                (
+                    Err(BlobError::Bucket { url: self.0.service.url.clone(), said: message.clone() }),
+                    Some(message),
+                )
             }
         };
-        *self.0.trouble.lock() = trouble;
-        answer
+        *self.0.trouble.lock() = problem;
+        response
     }
 
     async fn run(&self, blobs: &Blobs) {
@@ -180,9 +183,9 @@ impl Bucket {
                 }
                 continue;
             }
-            let trouble = Mutex::new(None);
+            let problem = Mutex::new(None);
             let settle = async |cid| {
-                if trouble.lock().is_some() {
+                if problem.lock().is_some() {
                     return 0;
                 }
                 // Remove the blob from the queue first, so that a change during the upload queues it again.
@@ -191,7 +194,7 @@ impl Bucket {
                 let settled = self.settle(blobs, cid).await;
                 let bytes = settled.unwrap_or_else(|error| {
                     self.0.open.lock().insert(cid);
-                    *trouble.lock() = Some(error);
+                    *problem.lock() = Some(error);
                     0
                 });
                 self.0.under_way.fetch_sub(1, Ordering::Relaxed);
@@ -200,7 +203,7 @@ impl Bucket {
             // Finish the whole batch even after an error, because each blob puts itself back into the queue.
             let done = futures::stream::iter(batch).map(settle).buffer_unordered(PARALLEL);
             moved += done.fold(0, async |sum, bytes| sum + bytes).await;
-            match trouble.into_inner() {
+            match problem.into_inner() {
                 None => pause = PAUSES[0],
                 Some(error) => {
                     tracing::warn!(waiting = self.waiting(), "{error}");
@@ -360,8 +363,8 @@ impl Blobs {
             *hours.entry(hour).or_default() += bytes;
         }
         let all: u64 = hours.values().sum();
-        let disk = self.room().map_or(0, |room| {
-            room.keep_free.saturating_add(SCARCE).saturating_add(wanted).saturating_sub(room.free)
+        let disk = self.room().map_or(0, |disk_space| {
+            disk_space.keep_free.saturating_add(SCARCE).saturating_add(wanted).saturating_sub(disk_space.free)
         });
         let mut lacking = disk.max(bucket.0.cache.map_or(0, |cache| all.saturating_sub(cache)));
         let mut until = None;

@@ -35,8 +35,8 @@ fn copy_aside(dir: &Path) -> io::Result<()> {
     if half.exists() {
         fs::remove_dir_all(&half)?;
     }
-    let room = rustix::fs::statvfs(dir)?;
-    if size(dir)? > room.f_bavail * room.f_frsize / 2 {
+    let disk_space = rustix::fs::statvfs(dir)?;
+    if size(dir)? > disk_space.f_bavail * disk_space.f_frsize / 2 {
         return Err(io::ErrorKind::StorageFull.into());
     }
     copy(dir, &half).inspect_err(|_| _ = fs::remove_dir_all(&half))?;

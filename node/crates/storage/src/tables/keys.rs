@@ -170,8 +170,8 @@ pub fn measure_key(target: &Target, node: &NodeId) -> Vec<u8> {
 
 /// Key in [`super::VOTES`].
 #[must_use]
-pub fn vote_key(video: &VideoId, person: &NodeId) -> Vec<u8> {
-    [video.as_str().as_bytes(), &[0], person.public_key().as_slice()].concat()
+pub fn vote_key(video: &VideoId, user: &NodeId) -> Vec<u8> {
+    [video.as_str().as_bytes(), &[0], user.public_key().as_slice()].concat()
 }
 
 /// Key in [`horahora_ledger::copies::COPIES`].

@@ -177,9 +177,9 @@ mod tests {
         left.add("a.mp4", "it cannot be read");
         assert_eq!(left.sentence().unwrap(), "1 left out: a.mp4 (it cannot be read).");
         (0..200).for_each(|_| left.add(&"あ".repeat(200), "empty"));
-        let said = left.sentence().unwrap();
-        assert!(said.starts_with("201 left out: a.mp4 (it cannot be read), あ"), "{said}");
-        assert!(said.ends_with(" and 196 more.") && said.len() < 2_000, "{said}");
+        let message = left.sentence().unwrap();
+        assert!(message.starts_with("201 left out: a.mp4 (it cannot be read), あ"), "{message}");
+        assert!(message.ends_with(" and 196 more.") && message.len() < 2_000, "{message}");
     }
 
     #[test]

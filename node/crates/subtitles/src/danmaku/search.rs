@@ -44,9 +44,9 @@ fn find_in_xml(text: &str) -> Found {
     let mut open: Option<(Tag<'_>, String)> = None;
     for piece in markup::pieces(text, &ELEMENTS) {
         match piece {
-            Piece::Text(words) => {
+            Piece::Text(content) => {
                 if let Some((_, text)) = &mut open {
-                    text.push_str(&words);
+                    text.push_str(&content);
                 }
             }
             Piece::Start(tag) => open = (!tag.is_empty).then(|| (tag, String::new())),

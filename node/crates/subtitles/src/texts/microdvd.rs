@@ -13,20 +13,20 @@ pub(super) fn read(text: &str, rate: Option<(u32, u32)>) -> Vec<Cue> {
     let mut rate = rate.filter(|(frames, unit)| *frames > 0 && *unit > 0).unwrap_or(DEFAULT_FRAME_RATE);
     let mut cues = Vec::new();
     for line in text.lines().map(str::trim) {
-        let (start, end, words, unit) = match (times(line, ['{', '}']), times(line, ['[', ']'])) {
-            (Some((start, end, words)), _) => (start, end, words, rate),
-            (None, Some((start, end, words))) => (start, end, words, TENTHS),
+        let (start, end, content, unit) = match (times(line, ['{', '}']), times(line, ['[', ']'])) {
+            (Some((start, end, content)), _) => (start, end, content, rate),
+            (None, Some((start, end, content))) => (start, end, content, TENTHS),
             (None, None) => continue,
         };
         // The first line of a MicroDVD file can be its frame rate: `{1}{1}23.976`.
         if let Some(said) =
-            words.trim().parse().ok().filter(|_| cues.is_empty() && start <= 1 && end == Some(start))
+            content.trim().parse().ok().filter(|_| cues.is_empty() && start <= 1 && end == Some(start))
         {
             rate = exact(said).unwrap_or(rate);
             continue;
         }
         let ms = |count: u32| u64::from(count) * 1_000 * u64::from(unit.1) / u64::from(unit.0);
-        cues.push(Cue { start: ms(start), end: end.map(ms), text: styled(words) });
+        cues.push(Cue { start: ms(start), end: end.map(ms), text: styled(content) });
     }
     cues.retain(|cue| !cue.text.is_empty());
     cues
@@ -35,9 +35,9 @@ pub(super) fn read(text: &str, rate: Option<(u32, u32)>) -> Vec<Cue> {
 /// The numbers in the two pairs of brackets at the start of a line, and its text. The second pair can be empty.
 fn times(line: &str, [open, close]: [char; 2]) -> Option<(u32, Option<u32>, &str)> {
     let (start, rest) = line.strip_prefix(open)?.split_once(close)?;
-    let (end, words) = rest.strip_prefix(open)?.split_once(close)?;
+    let (end, text) = rest.strip_prefix(open)?.split_once(close)?;
     let end = if end.is_empty() { None } else { Some(end.parse().ok()?) };
-    Some((start.parse().ok()?, end, words))
+    Some((start.parse().ok()?, end, text))
 }
 
 /// The exact value of a rounded frame rate: 23.976 stands for 24000/1001.
@@ -52,10 +52,10 @@ fn exact(rate: f64) -> Option<(u32, u32)> {
 
 /// The text of a cue with WebVTT markup. Codes such as `{y:i}` begin a line and count to its end, in capital letters to the
 /// end of the cue.
-fn styled(words: &str) -> String {
+fn styled(text: &str) -> String {
     let mut out = Markup::default();
     let mut kept = 0;
-    for (number, line) in words.split('|').enumerate() {
+    for (number, line) in text.split('|').enumerate() {
         if number > 0 {
             out.text("\n");
         }

@@ -48,20 +48,20 @@ impl Format {
             }),
             Self::Srt => cues.iter().enumerate().fold(String::new(), |mut text, (number, cue)| {
                 let (start, end) = (clock(cue.start, ','), clock(cue.end(), ','));
-                let words = converted(&cue.text, srt_text, |style, on| {
+                let content = converted(&cue.text, srt_text, |style, on| {
                     format!("<{}{style}>", if on { "" } else { "/" })
                 });
-                let _ = write!(text, "{}\n{start} --> {end}\n{words}\n\n", number + 1);
+                let _ = write!(text, "{}\n{start} --> {end}\n{content}\n\n", number + 1);
                 text
             }),
             Self::Ass => cues.iter().fold(ASS.to_owned(), |mut text, cue| {
                 let (start, end) = (ass_clock(cue.start), ass_clock(cue.end()));
-                let words =
+                let content =
                     converted(&cue.text, ass_text, |style, on| format!("{{\\{style}{}}}", u8::from(on)));
                 let _ = writeln!(
                     text,
                     "Dialogue: 0,{start},{end},Default,,0,0,0,,{}",
-                    words.replace('\n', "\\N")
+                    content.replace('\n', "\\N")
                 );
                 text
             }),
@@ -117,11 +117,11 @@ fn times(line: &str) -> Option<(u64, u64)> {
 /// underlined text. Other tags are left out.
 fn converted(text: &str, plain: impl Fn(&str) -> String, style: impl Fn(&str, bool) -> String) -> String {
     let mut parts = text.split('<');
-    let words = |part: &str| plain(&html_escape::decode_html_entities(part));
-    let mut out = words(parts.next().unwrap_or_default());
+    let content = |part: &str| plain(&html_escape::decode_html_entities(part));
+    let mut out = content(parts.next().unwrap_or_default());
     for part in parts {
         let Some((tag, rest)) = part.split_once('>') else {
-            out += &words(part);
+            out += &content(part);
             continue;
         };
         let (on, name) = tag.strip_prefix('/').map_or((true, tag), |name| (false, name));
@@ -129,7 +129,7 @@ fn converted(text: &str, plain: impl Fn(&str) -> String, style: impl Fn(&str, bo
         if matches!(name, "b" | "i" | "u") {
             out += &style(name, on);
         }
-        out += &words(rest);
+        out += &content(rest);
     }
     out
 }

@@ -102,7 +102,9 @@ fn paragraphs(text: &str) -> Vec<Paragraph> {
                 let style = name.chars().next().unwrap_or('i');
                 all.last_mut().into_iter().for_each(|last| last.text.style(style, begins));
             }
-            (_, Piece::Text(words)) => all.last_mut().into_iter().for_each(|last| last.text.flowing(words)),
+            (_, Piece::Text(content)) => {
+                all.last_mut().into_iter().for_each(|last| last.text.flowing(content))
+            }
             _ => {}
         }
     }

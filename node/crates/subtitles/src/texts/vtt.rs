@@ -50,14 +50,14 @@ pub(super) fn cues_of_ffmpeg(text: &str) -> Vec<Cue> {
         if let Some((start, end, _)) = timing(line).filter(|_| has_exact_times(line)) {
             cues.push((Cue { start, end: Some(end), text: String::new() }, false));
         } else if let Some((cue, had_drawing)) = cues.last_mut().filter(|_| !line.is_empty()) {
-            let words = without_drawing(line);
-            *had_drawing |= words.len() < line.len();
+            let content = without_drawing(line);
+            *had_drawing |= content.len() < line.len();
             let is_style = |tag: &str| matches!(tag.strip_prefix('/').unwrap_or(tag), "b" | "i" | "u");
             let _ = write!(
                 cue.text,
                 "{}{}",
                 if cue.text.is_empty() { "" } else { "\n" },
-                escaped(words, is_style, false)
+                escaped(content, is_style, false)
             );
         }
     }

@@ -47,9 +47,9 @@ pub(super) fn read(text: &str) -> Vec<Cue> {
     let mut reader = Reader::default();
     for piece in markup::pieces(text, &ELEMENTS) {
         match piece {
-            Piece::Text(words) => {
+            Piece::Text(content) => {
                 if let Some(open) = &mut reader.open {
-                    if open.keeps_lines { open.text.text(&words) } else { open.text.flowing(&words) }
+                    if open.keeps_lines { open.text.text(&content) } else { open.text.flowing(&content) }
                 }
             }
             Piece::Start(tag) => reader.start(&tag),

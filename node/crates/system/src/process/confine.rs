@@ -75,10 +75,10 @@ impl Strength {
     #[must_use]
     pub fn here() -> Self {
         let files = || {
-            let asked = Ruleset::default().set_compatibility(CompatLevel::HardRequirement);
-            asked.handle_access(AccessFs::from_all(ABI::V1))
+            let ruleset = Ruleset::default().set_compatibility(CompatLevel::HardRequirement);
+            ruleset.handle_access(AccessFs::from_all(ABI::V1))
         };
-        let network = files().and_then(|asked| asked.handle_access(AccessNet::from_all(ABI::V4)));
+        let network = files().and_then(|ruleset| ruleset.handle_access(AccessNet::from_all(ABI::V4)));
         if network.and_then(Ruleset::create).is_ok() {
             Self::Whole
         } else if files().and_then(Ruleset::create).is_ok() {

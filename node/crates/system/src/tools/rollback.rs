@@ -93,8 +93,8 @@ mod tests {
         go_back(dir, &new, &old).unwrap();
         assert!(!dir.join(CURRENT).exists(), "the environment's own version is used");
         assert!(is_given_up(dir, "2027.1.5") && !is_given_up(dir, "2027.1.20"));
-        let said = note(dir, &old).unwrap();
-        assert!(said.starts_with("yt-dlp 2027.1.5 failed where 2026.12.12 works"), "{said}");
+        let message = note(dir, &old).unwrap();
+        assert!(message.starts_with("yt-dlp 2027.1.5 failed where 2026.12.12 works"), "{message}");
         assert_eq!(note(dir, &tools("2027.1.20", None)), None);
         // Go back from one update to the previous one.
         let newest = tools("2027.2.1", Some(folder_of(dir, "2027.2.1")));

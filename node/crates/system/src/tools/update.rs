@@ -86,10 +86,10 @@ async fn fetch(new: &Path, using: &Toolset) -> Result<String> {
     };
     install("yt-dlp").await?;
     let script = Invocation::new(&using.python).args(["-I", "-c", VERSION_SCRIPT]).args([new]).args([SOLVER]);
-    let said =
+    let output =
         script.output(STEP, OUTPUT).await.context("could not read the version of the newest yt-dlp")?;
-    let said = String::from_utf8_lossy(&said).into_owned();
-    let mut words = said.split_whitespace();
+    let output = String::from_utf8_lossy(&output).into_owned();
+    let mut words = output.split_whitespace();
     let version = words.next().unwrap_or_default().to_owned();
     // yt-dlp accepts only the exact version that it was released with.
     install(words.next().unwrap_or(SOLVER)).await?;

@@ -25,11 +25,11 @@ impl Measures {
         add: Vec<String>,
         remove: Vec<String>,
     ) -> Result<(), MeasureError> {
-        let said = Tags { v: 1, videos: Vec::new(), add, remove };
-        if said.add.is_empty() && said.remove.is_empty() {
+        let tags = Tags { v: 1, videos: Vec::new(), add, remove };
+        if tags.add.is_empty() && tags.remove.is_empty() {
             return Err(MeasureError::Reason("Enter a tag to add or remove."));
         }
-        if !said.is_bounded() {
+        if !tags.is_bounded() {
             return Err(MeasureError::Reason(
                 "You can change at most 32 tags at once, each with at most 512 bytes.",
             ));
@@ -40,11 +40,11 @@ impl Measures {
         }
         for (groups, videos) in places {
             for videos in videos.chunks(limits::SUBJECTS) {
-                let (said, mut written) = (Tags { videos: videos.to_vec(), ..said.clone() }, Ok(()));
+                let (tags, mut written) = (Tags { videos: videos.to_vec(), ..tags.clone() }, Ok(()));
                 let (at, me) = (clock::now(), self.feeds.me());
-                let publish = self.feeds.publish(&groups, Body::Tags(said.clone()), |entry, batch| {
+                let publish = self.feeds.publish(&groups, Body::Tags(tags.clone()), |entry, batch| {
                     let at = entry.map_or(at, |entry| entry.at);
-                    written = tags::apply(&self.catalogue, (at, me), None, &said, batch);
+                    written = tags::apply(&self.catalogue, (at, me), None, &tags, batch);
                 });
                 publish.await?;
                 written?;

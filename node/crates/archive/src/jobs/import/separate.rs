@@ -235,11 +235,11 @@ mod tests {
     #[test]
     fn only_copies_keep_the_id() {
         let whole = Candidate { is_described: true, ..candidate("Film", 600.0) };
-        let sound = Candidate { has_video: false, ..candidate("Film", 600.4) };
-        let dubbed = Candidate { title: "Film .de".to_owned(), ..sound.clone() };
+        let audio = Candidate { has_video: false, ..candidate("Film", 600.4) };
+        let dubbed = Candidate { title: "Film .de".to_owned(), ..audio.clone() };
         let cut_off = Candidate { seconds: None, ..candidate("Film", 0.0) };
         for (candidates, expected) in [
-            (vec![candidate("Film", 600.0), candidate("Another title", 603.0), sound, cut_off], vec![]),
+            (vec![candidate("Film", 600.0), candidate("Another title", 603.0), audio, cut_off], vec![]),
             (vec![candidate("Film", 600.0), dubbed], vec![1]),
             (vec![candidate("Intro", 4.0), candidate("Intro", 1.0)], vec![1]),
             (vec![candidate("Mix - 001 A", 60.0), candidate("Mix - 002 B", 60.0), whole.clone()], vec![0, 1]),

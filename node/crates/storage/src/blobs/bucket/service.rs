@@ -91,8 +91,8 @@ impl Service {
         if !self.has_keys {
             return NO_KEYS.to_owned();
         }
-        let said = innermost_message(error);
-        message_in_xml(&said).unwrap_or(said)
+        let message = innermost_message(error);
+        message_in_xml(&message).unwrap_or(message)
     }
 }
 
@@ -180,9 +180,9 @@ mod tests {
             }
             stream.read_exact(&mut vec![0; bytes]).await.unwrap();
             let status = if first.starts_with("POST") { "501 Not Implemented" } else { "200 OK" };
-            let answer =
+            let response =
                 format!("HTTP/1.1 {status}\r\netag: \"1\"\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
-            stream.write_all(answer.as_bytes()).await.unwrap();
+            stream.write_all(response.as_bytes()).await.unwrap();
             asked.push(first.split(" HTTP").next().unwrap_or_default().to_owned());
         }
         asked
@@ -204,9 +204,9 @@ mod tests {
 
     #[test]
     fn errors_show_the_message_of_the_service() {
-        let said = "Server returned non-2xx status code: 403 Forbidden: <?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+        let message = "Server returned non-2xx status code: 403 Forbidden: <?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
                     <Error><Code>InvalidAccessKeyId</Code><Message>The key does not exist.</Message></Error>";
-        assert_eq!(message_in_xml(said).unwrap(), "The key does not exist (InvalidAccessKeyId)");
+        assert_eq!(message_in_xml(message).unwrap(), "The key does not exist (InvalidAccessKeyId)");
         assert_eq!(message_in_xml("Connection refused"), None);
         assert_eq!(message_in_xml("an answer of a proxy: <html><p>no</html>"), None);
     }
