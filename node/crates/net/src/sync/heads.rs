@@ -162,11 +162,11 @@ async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
         return;
     }
     let deps = sync.deps();
-    let follow = deps.net.peers().get(&node).is_some_and(|peer| peer.follow);
+    let is_followed = deps.net.peers().get(&node).is_some_and(|peer| peer.follow);
     for heads in theirs.groups {
         let ignored = Genesis::decode(&heads.genesis)
             .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
-        if follow
+        if is_followed
             && !ignored
             && let Err(error) = follow(&deps.feeds, &heads.genesis, node).await
         {

@@ -103,7 +103,12 @@ impl FeedSync {
             let ahead = async {
                 if next <= head.seq { self.entries(&node, feed, next).await } else { Some(Vec::new()) }
             };
-            let (accepted, more) = tokio::join!(feeds.accept(feed, &entries), ahead);
+            let accept = async {
+                // Writing occupies this thread, so the request has to leave first.
+                tokio::task::yield_now().await;
+                feeds.accept(feed, &entries).await
+            };
+            let (more, accepted) = tokio::join!(ahead, accept);
             match accepted {
                 Ok(0) => return pulled,
                 Ok(_) => pulled = Pulled::Some,
