@@ -9,7 +9,7 @@ use horahora_http::{
     },
     oembed::{self, Embedded},
     services::{
-        accounts::NewToken, approvals::Judgement, cleaner::Deletion, decisions::NewMeasure,
+        logins::NewToken, approvals::Judgement, cleaner::Deletion, decisions::NewMeasure,
         memberships::TicketPreview, publishing::NewAudience, reports::Reported, settings::PageText,
     },
 };

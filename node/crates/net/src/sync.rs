@@ -197,7 +197,7 @@ impl FeedSync {
             tokio::select! {
                 event = events.recv() => match event {
                     Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { heads::compare_with(&sync, node).await }),
-                    Some(NetEvent::Comparison(node, request, channel)) => self.spawn(move |sync| async move {
+                    Some(NetEvent::Asked(node, request, channel)) => self.spawn(move |sync| async move {
                         let response = answer::answer(&sync, node, request).await;
                         sync.deps().net.send(Command::Answer(channel, response)).await;
                     }),

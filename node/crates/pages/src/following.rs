@@ -22,7 +22,7 @@ use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
-use crate::{account::to_sign_up, card, creators, search::summary, watch_path};
+use crate::{account::to_sign_up, card, creators, search::words, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;

@@ -127,7 +127,7 @@ fn sites_view(
 }
 
 fn row(site: &SiteView) -> SiteRow {
-    let of = |n: String, most: Option<String>| match max {
+    let of = |n: String, max: Option<String>| match max {
         Some(max) => tr("site-of").with("n", n).with("most", max).into(),
         None => n,
     };

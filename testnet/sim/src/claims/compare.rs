@@ -32,7 +32,7 @@ impl World {
     fn news_for(&self, from: Node, to: Node) -> Vec<ClaimState> {
         let at = self.queue.now();
         let (from, to) = (&self.nodes[from as usize], &self.nodes[to as usize].machine);
-        let news = |known: &ClaimState, said: &ClaimState| {
+        let news = |known: &ClaimState, state: &ClaimState| {
             (known.claimant, known.epoch, known.beat) != (state.claimant, state.epoch, state.beat)
         };
         let now = from.clock(at);

@@ -33,7 +33,7 @@ impl Case {
     pub fn missed(&self, report: &Report) -> Vec<String> {
         let jobs = f64::from(self.options.jobs);
         let mut missed = Vec::new();
-        let mut at_most = |what: &str, found: f64, most: Option<f64>| {
+        let mut at_most = |what: &str, found: f64, max: Option<f64>| {
             if max.is_some_and(|max| found > max) {
                 missed.push(format!("{what} {found:.4}"));
             }

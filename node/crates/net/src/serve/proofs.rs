@@ -1,6 +1,6 @@
 //! Proves that this node has blobs, and withholds blobs from a node that must prove the same.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp,

@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_storage::tables::{Holding, VideoRow};
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, deposits, heads::answer_heads, holdings::answer_holdings};
+use super::{FeedSync, peer_backups, heads::answer_heads, holdings::answer_holdings};
 use crate::{Offence, news::News};
 
 pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> Response {

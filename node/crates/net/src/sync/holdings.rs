@@ -114,7 +114,7 @@ fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
     let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
     let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
     audits.retain(|word| deps.groups.counts(group, &word.node));
-    audits.truncate(limits::STORAGE_CHECKS);
+    audits.truncate(limits::AUDITS);
     OwnStatus {
         capacity: deps.share.capacity(stored_bytes),
         room,
