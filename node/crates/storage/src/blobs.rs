@@ -379,8 +379,7 @@ impl Blobs {
 
     /// All files in the subfolders of the blob store.
     fn files(&self) -> impl Iterator<Item = PathBuf> {
-        let read = |path: PathBuf| fs::read_dir(path).into_iter().flatten().flatten();
-        read(self.dir.to_path_buf()).flat_map(move |folder| read(folder.path())).map(|file| file.path())
+        disk::entries(&self.dir).flat_map(|folder| disk::entries(&folder))
     }
 
     fn path(&self, cid: &Cid) -> PathBuf {

@@ -88,11 +88,7 @@ impl DataUsage {
     /// Stores the counter now.
     pub fn keep(&self) -> Result<(), StoreError> {
         let used = *self.used.lock();
-        self.write(&used)
-    }
-
-    fn write(&self, used: &Used) -> Result<(), StoreError> {
-        self.store.put(&METER, METER_KEY, used)
+        self.store.put(&METER, METER_KEY, &used)
     }
 }
 

@@ -210,11 +210,7 @@ impl Store {
                 // The migration reads records of the old form on purpose, so they do not count as damaged.
                 store.damaged.lock().clear();
             }
-            None => {
-                let mut batch = Batch::default();
-                batch.put(&schema, b"schema", &SCHEMA);
-                store.write(batch)?;
-            }
+            None => store.put(&schema, b"schema", &SCHEMA)?,
         }
         Ok(store)
     }

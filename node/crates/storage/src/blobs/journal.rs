@@ -29,8 +29,7 @@ impl Journal {
     /// Records that `cid` is about to be written. The line survives a crash of the process but not a power cut. An
     /// unlisted blob after a power cut only wastes space.
     pub fn note(&self, cid: &Cid) -> io::Result<()> {
-        let mut file = self.0.lock();
-        file.write_all(format!("{cid}\n").as_bytes())
+        self.0.lock().write_all(format!("{cid}\n").as_bytes())
     }
 }
 

@@ -2,26 +2,21 @@
 
 use std::{fs, io, path::Path};
 
-use super::{Batch, RESTORED, RESTORED_KEY, SCHEMA, Store, StoreError, Table};
+use super::{RESTORED, RESTORED_KEY, SCHEMA, Store, StoreError, Table};
 
 /// Keeps a copy of the old database beside `dir` for a downgrade, if there is disk space. The copy is marked as
 /// restored, like a backup: the node then starts new feeds, because others know later entries of the old ones.
 pub(super) fn keep_old(store: &Store, dir: &Path) -> Result<(), StoreError> {
-    let mark = |value: Option<bool>| {
-        let mut batch = Batch::default();
-        match value {
-            Some(value) => batch.put(&RESTORED, RESTORED_KEY, &value),
-            None => batch.remove(&RESTORED, RESTORED_KEY),
-        }
-        store.write(batch)
-    };
     let before = store.get(&RESTORED, RESTORED_KEY)?;
-    mark(Some(true))?;
+    store.put(&RESTORED, RESTORED_KEY, &true)?;
     store.db.flush()?;
     if let Err(error) = copy_aside(dir) {
         tracing::warn!("could not keep a copy of the old database: {error}");
     }
-    mark(before)
+    match before {
+        Some(before) => store.put(&RESTORED, RESTORED_KEY, &before),
+        None => store.remove(&RESTORED, RESTORED_KEY),
+    }
 }
 
 /// Copies the database. An existing copy is kept, because it is older.
@@ -47,11 +42,9 @@ fn copy_aside(dir: &Path) -> io::Result<()> {
 
 /// Total size of the files in a folder, in bytes.
 fn size(dir: &Path) -> io::Result<u64> {
-    fs::read_dir(dir)?.try_fold(0, |sum, entry| {
-        let (path, found) =
-            (entry.as_ref().map(fs::DirEntry::path), entry.as_ref().map(fs::DirEntry::metadata));
-        let (Ok(path), Ok(found)) = (path, found) else { return Ok(sum) };
-        Ok(sum + if path.is_dir() { size(&path)? } else { found?.len() })
+    fs::read_dir(dir)?.flatten().try_fold(0, |sum, entry| {
+        let path = entry.path();
+        Ok(sum + if path.is_dir() { size(&path)? } else { entry.metadata()?.len() })
     })
 }
 
@@ -80,9 +73,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (db, aside) = (dir.path().join("db"), dir.path().join(format!("db-before-schema-{SCHEMA}")));
         let schema: Table<u64> = Table::named("meta");
-        let mut batch = Batch::default();
-        batch.put(&schema, b"schema", &(SCHEMA - 1));
-        Store::open(&db).unwrap().write(batch).unwrap();
+        Store::open(&db).unwrap().put(&schema, b"schema", &(SCHEMA - 1)).unwrap();
         // The copy is marked as restored, so that the node starts new feeds: others know later entries of the old ones.
         for (dir, restored) in [(db, None), (aside, Some(true))] {
             let store = Store::open(&dir).unwrap();

@@ -1,7 +1,8 @@
 //! Connection to an S3 service, and readable messages for its errors.
 
-use std::{error::Error, fmt, pin::Pin, time::Duration};
+use std::{error::Error, iter::successors, time::Duration};
 
+use futures::future::BoxFuture;
 use object_store::{
     ClientOptions, RetryConfig,
     aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as ConfigKey},
@@ -119,10 +120,8 @@ struct Clients {
     others: HttpClient,
 }
 
-type Answer<'a> = Pin<Box<dyn Future<Output = Result<HttpResponse, HttpError>> + Send + 'a>>;
-
 impl HttpService for Clients {
-    fn call<'a, 'b>(&'a self, request: HttpRequest) -> Answer<'b>
+    fn call<'a, 'b>(&'a self, request: HttpRequest) -> BoxFuture<'b, Result<HttpResponse, HttpError>>
     where
         'a: 'b,
         Self: 'b,
@@ -133,14 +132,8 @@ impl HttpService for Clients {
 }
 
 /// Message of the innermost error, without those that wrap it.
-fn innermost_message(error: &dyn Error) -> String {
-    let mut last: &dyn fmt::Display = error;
-    let mut source = error.source();
-    while let Some(error) = source {
-        last = error;
-        source = error.source();
-    }
-    last.to_string()
+fn innermost_message(error: &(dyn Error + 'static)) -> String {
+    successors(Some(error), |&error| error.source()).last().unwrap_or(error).to_string()
 }
 
 /// Message and code from the service's XML answer ("Error Responses" in the API reference of S3).
