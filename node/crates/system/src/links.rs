@@ -212,7 +212,7 @@ pub fn is_known_site(link: &str) -> bool {
 }
 
 /// Whether a host is that of the site or a subdomain.
-fn is_at(host: &str, site: &str) -> bool {
+pub(super) fn is_at(host: &str, site: &str) -> bool {
     host.strip_suffix(site).is_some_and(|sub| sub.is_empty() || sub.ends_with('.'))
 }
 

@@ -265,13 +265,8 @@ impl Running {
         timeout: Duration,
         work: impl Future<Output = T>,
     ) -> Result<T, ProcessError> {
-        match tokio::time::timeout(timeout, work).await {
-            Ok(done) => Ok(done),
-            Err(_) => {
-                self.kill();
-                Err(ProcessError::TimedOut(timeout))
-            }
-        }
+        let done = tokio::time::timeout(timeout, work).await;
+        done.inspect_err(|_| self.kill()).map_err(|_| ProcessError::TimedOut(timeout))
     }
 
     /// Waits until it exits. Its outputs must have been read.
@@ -279,10 +274,8 @@ impl Running {
     /// # Errors
     /// If it returned an error. The message includes `tail`, without the paths of local folders.
     pub async fn finish(mut self, tail: String) -> Result<(), ProcessError> {
-        let status = match tokio::time::timeout(EXIT_TIMEOUT, self.child.wait()).await {
-            Ok(status) => status?,
-            Err(_) => return Err(ProcessError::TimedOut(EXIT_TIMEOUT)),
-        };
+        let exited = tokio::time::timeout(EXIT_TIMEOUT, self.child.wait()).await;
+        let status = exited.map_err(|_| ProcessError::TimedOut(EXIT_TIMEOUT))??;
         self.kill();
         if !status.success() && !tail.is_empty() {
             tracing::debug!("a program failed ({status}): {tail}");

@@ -80,8 +80,7 @@ impl Stripped {
     pub fn of(link: &str, is_suspect: bool) -> Option<Self> {
         let mut url = Url::parse(link.trim()).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
         let host = url.host_str()?.to_owned();
-        let is_on =
-            |site: &str| host.strip_suffix(site).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
+        let is_on = |site: &str| crate::links::is_at(&host, site);
         let is_carrier = !PUBLIC_SITES.into_iter().any(is_on)
             && (is_suspect
                 || words(&format!("{host}{}", url.path()))

@@ -31,6 +31,7 @@ mod versions;
 pub mod ytdlp;
 
 pub use fault::ToolFault;
+pub use rollback::note;
 pub use self_test::TestResult;
 
 /// Names of the tools, in the order of installation.
@@ -225,12 +226,6 @@ impl Tools {
     pub fn status(&self) -> watch::Receiver<Vec<ToolStatus>> {
         self.status.clone()
     }
-}
-
-/// The message about an update of yt-dlp that was undone, if there was one. `using` are the tools in `dir`.
-#[must_use]
-pub fn note(dir: &Path, using: &Toolset) -> Option<String> {
-    rollback::note(dir, using)
 }
 
 impl ToolStatus {

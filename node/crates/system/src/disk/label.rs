@@ -22,7 +22,7 @@ const FILE: &str = "disk-label";
 #[derive(Debug, Clone)]
 pub struct Label(Arc<Inner>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Inner {
     dir: PathBuf,
     /// The text, once the node has accepted the disk.
@@ -34,11 +34,7 @@ impl Label {
     /// The label of the node in this data folder.
     #[must_use]
     pub fn new(dir: &Path) -> Self {
-        Self(Arc::new(Inner {
-            dir: dir.to_owned(),
-            text: OnceLock::new(),
-            was_missing: AtomicBool::new(false),
-        }))
+        Self(Arc::new(Inner { dir: dir.to_owned(), ..Inner::default() }))
     }
 
     /// Whether the disk has the label that the data folder expects. `None` if it expects none yet.

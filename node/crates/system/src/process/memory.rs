@@ -6,8 +6,7 @@
 //! use. That took a third of the time of exchanging blobs. glibc reads these settings only when a program starts (mallopt(3)).
 
 use std::{
-    convert::Infallible,
-    env, fs, io,
+    env, fs,
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
     process::Command,
@@ -22,9 +21,10 @@ const SETTINGS: [(&str, &str); 3] = [
 
 /// Restarts the program with these settings. Returns if they are already set, or if the restart fails.
 pub fn configure() {
-    if SETTINGS.iter().any(|(name, _)| env::var_os(name).is_none())
-        && let Err(error) = again()
-    {
+    if SETTINGS.iter().any(|(name, _)| env::var_os(name).is_none()) {
+        let mut args = env::args_os();
+        let name = args.next().unwrap_or_else(|| "horahora".into());
+        let error = Command::new(super::confine::OWN).arg0(name).args(args).envs(SETTINGS).exec();
         tracing::debug!("could not configure the memory allocator: {error}");
     }
     // After the restart the process is listed as `exe`, the name of the link that was started (proc_pid_comm(5)). Restore its
@@ -33,12 +33,6 @@ pub fn configure() {
     if let Some(name) = own.as_deref().and_then(Path::file_name) {
         let _ = fs::write("/proc/self/comm", name.as_encoded_bytes());
     }
-}
-
-fn again() -> io::Result<Infallible> {
-    let mut args = env::args_os();
-    let name = args.next().unwrap_or_else(|| "horahora".into());
-    Err(Command::new(super::confine::OWN).arg0(name).args(args).envs(SETTINGS).exec())
 }
 
 /// Removes the settings, so that child processes use the defaults.

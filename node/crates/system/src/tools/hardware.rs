@@ -155,22 +155,15 @@ impl Hardware {
 
 /// Finds the hardware encoder to use. The automatic choice tests only encoders whose device exists.
 pub async fn find(tools: &Toolset, choice: Choice) -> Option<Hardware> {
-    let card = |path: &str| Path::new(path).exists();
-    let all: &[(Hardware, bool)] = match choice {
-        Choice::Never => &[],
-        Choice::Auto => &[
-            (Hardware::Nvenc, card(NVIDIA)),
-            (Hardware::Qsv, card(RENDERER)),
-            (Hardware::Vaapi, card(RENDERER)),
-        ],
-        Choice::Nvenc => &[(Hardware::Nvenc, true)],
-        Choice::Qsv => &[(Hardware::Qsv, true)],
-        Choice::Vaapi => &[(Hardware::Vaapi, true)],
-    };
-    for (hardware, _) in all.iter().filter(|(_, tried)| *tried) {
-        if hardware.works(tools).await {
+    for (hardware, option, device) in [
+        (Hardware::Nvenc, Choice::Nvenc, NVIDIA),
+        (Hardware::Qsv, Choice::Qsv, RENDERER),
+        (Hardware::Vaapi, Choice::Vaapi, RENDERER),
+    ] {
+        let is_tried = choice == option || (choice == Choice::Auto && Path::new(device).exists());
+        if is_tried && hardware.works(tools).await {
             tracing::info!(encoder = hardware.name(), "using a hardware encoder");
-            return Some(*hardware);
+            return Some(hardware);
         }
     }
     if !matches!(choice, Choice::Auto | Choice::Never) {

@@ -276,16 +276,14 @@ fn remove_unused(venv: &Path) {
 }
 
 fn entries(dir: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<_> = fs::read_dir(dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
+    let mut paths: Vec<_> = crate::disk::entries(dir).collect();
     paths.sort();
     paths
 }
 
 async fn look(venv: &Path) -> Result<Toolset> {
     let python = venv.join("bin/python");
-    let Some((ffmpeg, ffprobe)) = binaries(venv) else {
-        bail!(ToolFault::NoPrograms);
-    };
+    let (ffmpeg, ffprobe) = binaries(venv).ok_or(ToolFault::NoPrograms)?;
     let script = "import yt_dlp.version; print(yt_dlp.version.__version__)";
     let yt_dlp = Invocation::new(&python).args(["-c", script]).output(QUICK, OUTPUT).await;
     let yt_dlp = yt_dlp.map_err(|error| ToolFault::of("yt-dlp", &error))?;

@@ -51,7 +51,8 @@ pub(super) fn go_back(dir: &Path, worse: &Toolset, better: &Toolset) -> Result<(
 }
 
 /// The message that a newer version was rejected, if the current one is older.
-pub(super) fn note(dir: &Path, using: &Toolset) -> Option<String> {
+#[must_use]
+pub fn note(dir: &Path, using: &Toolset) -> Option<String> {
     let (given_up, used) = (read(dir, GIVEN_UP)?, version(using));
     is_newer(&given_up, using).then(|| {
         format!(

@@ -52,18 +52,13 @@ pub struct LoadedYtDlp {
 /// The process that forks for each run.
 #[derive(Debug)]
 struct Process {
-    tools: ToolPaths,
+    /// The paths that yt-dlp was loaded from.
+    python: PathBuf,
+    ytdlp: OsString,
     running: Running,
     orders: Socket,
     complaints: Complaints,
     last_used: Timestamp,
-}
-
-/// The paths that yt-dlp was loaded from.
-#[derive(Debug, PartialEq, Eq)]
-struct ToolPaths {
-    python: PathBuf,
-    ytdlp: OsString,
 }
 
 /// The last lines of the process's error output, available after it exits. They are needed only if a run does not start.
@@ -110,10 +105,11 @@ impl LoadedYtDlp {
 
     fn fork(&self, tools: &Toolset) -> Result<Run, ProcessError> {
         let mut process = self.process.lock();
-        let paths = ToolPaths { python: tools.python.clone(), ytdlp: tools.overlay() };
-        let usable = process.as_mut().is_some_and(|known| known.tools == paths && known.running.is_running());
+        let usable = process.as_mut().is_some_and(|known| {
+            known.python == tools.python && known.ytdlp == tools.overlay() && known.running.is_running()
+        });
         if !usable {
-            *process = Some(Process::start(tools, paths)?);
+            *process = Some(Process::start(tools)?);
             self.end_when_idle();
         }
         let process = process.as_mut().ok_or_else(|| io::Error::other("yt-dlp is not loaded"))?;
@@ -149,7 +145,7 @@ impl RunOrder<'_> {
 }
 
 impl Process {
-    fn start(tools: &Toolset, paths: ToolPaths) -> Result<Self, ProcessError> {
+    fn start(tools: &Toolset) -> Result<Self, ProcessError> {
         let (orders, theirs) = Socket::pair()?;
         let inherited = std::env::var_os("PATH").unwrap_or_default();
         let path =
@@ -164,7 +160,8 @@ impl Process {
             .start()?;
         let (_, stderr) = running.pipes();
         let complaints = async move { tail(stderr, |_| false).await }.boxed().shared();
-        Ok(Self { tools: paths, running, orders, complaints, last_used: clock::steady() })
+        let (python, ytdlp) = (tools.python.clone(), tools.overlay());
+        Ok(Self { python, ytdlp, running, orders, complaints, last_used: clock::steady() })
     }
 
     fn fork(&self) -> io::Result<Run> {
