@@ -73,10 +73,8 @@ pub enum BlobError {
     /// The bytes on the disk do not match the blob's hash.
     #[error("the blob {0} is damaged on the disk")]
     Damaged(Cid),
-    /// The disk is full.
     #[error("the disk is full; free some space. No stored data was lost")]
     Full(#[source] io::Error),
-    /// The disk failed.
     #[error("the disk failed: {0}")]
     Io(io::Error),
     /// The bucket could not be reached or refused the request.
@@ -84,7 +82,6 @@ pub enum BlobError {
         "could not access the bucket {url}: {said}. The node retries automatically; no stored data was lost"
     )]
     Bucket {
-        /// URL of the bucket.
         url: String,
         /// Error message of the service.
         said: String,
@@ -92,7 +89,6 @@ pub enum BlobError {
     /// The content of a newly configured bucket could not be listed.
     #[error("could not list the content of the bucket {url}: {said}")]
     Unread {
-        /// URL of the bucket.
         url: String,
         /// Error message of the service.
         said: String,
@@ -105,7 +101,6 @@ pub enum BlobError {
     Elsewhere {
         /// URL of the bucket that has the blobs.
         url: String,
-        /// Folder of the blob store.
         dir: PathBuf,
     },
 }
@@ -173,9 +168,6 @@ impl Blobs {
 
     /// Stores a blob from another node that was already checked against its address. After a crash it is complete or
     /// absent. It survives a power cut only after [`Blobs::sync`]; until then it could be fetched again.
-    ///
-    /// # Errors
-    /// When the disk is full or fails.
     pub async fn put_fetched(&self, cid: Cid, bytes: Bytes) -> Result<(), BlobError> {
         let blobs = self.clone();
         blocking(move || {
@@ -222,7 +214,6 @@ impl Blobs {
         self.marked.lock().extend(cids);
     }
 
-    /// Removes the deletion mark of a blob.
     pub fn unmark(&self, cid: &Cid) {
         self.marked.lock().remove(cid);
     }

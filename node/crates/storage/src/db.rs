@@ -72,13 +72,11 @@ pub enum StoreError {
     /// A record does not match the type of its table.
     #[error("a record of the table “{table}” is damaged; stop the node and run `horahora rebuild`")]
     Damaged {
-        /// Name of the table.
         table: &'static str,
     },
     /// The disk or the database failed.
     #[error("the database failed: {0}")]
     Sled(sled::Error),
-    /// The disk failed.
     #[error("the disk failed: {0}")]
     Io(#[from] std::io::Error),
 }
@@ -129,19 +127,16 @@ pub type Rows<V> = Vec<(Vec<u8>, V)>;
 pub struct Batch(BTreeMap<(usize, Vec<u8>), Option<Vec<u8>>>);
 
 impl Batch {
-    /// Sets a record.
     pub fn put<V: Serialize>(&mut self, table: &Table<V>, key: &[u8], value: &V) {
         let bytes = serde_ipld_dagcbor::to_vec(value).expect("rows have a DAG-CBOR form");
         self.0.insert((table.index, key.to_vec()), Some(bytes));
     }
 
-    /// Whether nothing was changed.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Removes a record.
     pub fn remove<V>(&mut self, table: &Table<V>, key: &[u8]) {
         self.0.insert((table.index, key.to_vec()), None);
     }
@@ -221,7 +216,6 @@ impl Store {
         self.changing.try_lock().unwrap_or_else(|| blocking_wait(|| self.changing.lock()))
     }
 
-    /// Reads one record.
     pub fn get<V: DeserializeOwned, const W: bool>(
         &self,
         table: &Table<V, W>,
@@ -329,14 +323,12 @@ impl Store {
         keys.map(|key| Ok(key?.to_vec())).collect()
     }
 
-    /// Writes one record.
     pub fn put<V: Serialize>(&self, table: &Table<V>, key: &[u8], value: &V) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.put(table, key, value);
         self.write(batch)
     }
 
-    /// Removes one record.
     pub fn remove<V>(&self, table: &Table<V>, key: &[u8]) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.remove(table, key);

@@ -137,11 +137,9 @@ pub struct Block(#[serde(with = "serde_bytes")] pub Vec<u8>);
 /// Feed that this node writes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct OwnFeed {
-    /// Group of the feed.
     pub group: GroupId,
     /// Signed genesis of that group.
     pub genesis: Block,
-    /// Name of the group.
     pub group_name: String,
     /// Incarnation of the feed: the time at which the node started it.
     pub incarnation: u64,
@@ -157,7 +155,6 @@ pub struct OwnFeed {
 pub struct GroupRow {
     /// Signed genesis.
     pub genesis: Block,
-    /// Name of the group.
     pub name: String,
     /// Node that created the group.
     pub founder: NodeId,
@@ -170,7 +167,6 @@ pub struct GroupRow {
 /// A row of [`JOINS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct JoinRow {
-    /// Text of the ticket.
     pub ticket: String,
     /// Incarnation named in the redemption. It stays the same for every attempt.
     pub incarnation: u64,

@@ -57,7 +57,6 @@ const LOW_SPACE: u64 = 1 << 30;
 /// Disk space for copies of other nodes' videos.
 #[derive(Debug, Clone)]
 pub struct StorageQuota {
-    /// The disk.
     pub space: Disk,
     /// Name of the failure domain, for example a house.
     pub domain: String,
@@ -179,7 +178,6 @@ pub struct DiskSpace {
     pub free: u64,
     /// Size of the disk.
     pub total: u64,
-    /// Space to keep free.
     pub keep_free: u64,
 }
 
@@ -200,7 +198,6 @@ impl SpaceLimit {
     }
 }
 
-/// There is not enough disk space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DiskFull {
     /// The available space.
@@ -214,7 +211,6 @@ pub struct DiskFull {
 }
 
 impl Disk {
-    /// The disk of the folder `dir`.
     #[must_use]
     pub fn new(dir: PathBuf, settings: LiveSettings) -> Self {
         let limit = Arc::new(AtomicU64::new(u64::MAX));
@@ -254,9 +250,6 @@ impl Disk {
     }
 
     /// The current space on the disk that has the videos.
-    ///
-    /// # Errors
-    /// If the operating system cannot read it.
     pub fn room(&self) -> io::Result<DiskSpace> {
         self.room_in(BLOBS).or_else(|_| self.room_in(""))
     }
@@ -294,9 +287,6 @@ impl Disk {
     }
 
     /// Checks whether `wanted` more bytes can be written. If the disk space is unknown, they can.
-    ///
-    /// # Errors
-    /// If there is not enough space.
     pub fn check(&self, wanted: u64) -> Result<(), DiskFull> {
         let Ok(room) = self.room() else { return Ok(()) };
         let refused = |room| DiskFull { room, wanted, limit: None, is_missing: false };

@@ -29,9 +29,6 @@ pub fn load_or_create(path: &Path) -> Result<NodeKey> {
 }
 
 /// Writes a key to `identity.key`.
-///
-/// # Errors
-/// If the file cannot be written.
 pub fn write(path: &Path, key: &NodeKey) -> Result<()> {
     let pem = SigningKey::from_bytes(&key.secret()).to_pkcs8_pem(LineEnding::LF)?;
     write_secret(path, pem.as_bytes()).with_context(|| format!("could not write {}", path.display()))
@@ -75,9 +72,6 @@ pub fn load(path: &Path) -> Result<NodeKey> {
 }
 
 /// Loads the API token for programs on this computer. The first start creates it.
-///
-/// # Errors
-/// If the file cannot be read or written.
 pub fn api_token(path: &Path) -> Result<String> {
     if !path.exists() {
         write_secret(path, token().as_bytes())

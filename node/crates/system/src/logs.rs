@@ -25,12 +25,10 @@ const KEPT: usize = 5_000;
 /// Maximum length of a line in bytes.
 const LINE_BYTES: usize = 2_000;
 
-/// A log line.
 #[derive(Debug, Clone, Serialize)]
 pub struct Line {
     /// Sequence number since the start of the node.
     pub number: u64,
-    /// Time of the event.
     pub at: Timestamp,
     /// `error`, `warn`, `info`, `debug` or `trace`.
     pub level: &'static str,

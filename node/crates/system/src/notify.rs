@@ -30,7 +30,6 @@ pub enum Grade {
     Bad,
 }
 
-/// State of a known problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProblemState {
     grade: Grade,

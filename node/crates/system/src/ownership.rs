@@ -21,9 +21,6 @@ const LEVELS: u8 = 2;
 
 /// Gives root's files in a user's data folder to that user. Links are not followed, so files outside the folder are not
 /// changed.
-///
-/// # Errors
-/// If the folder cannot be read.
 pub fn hand_over(dir: &Path) -> io::Result<()> {
     let dir = dir.canonicalize()?;
     let owner = std::fs::metadata(&dir)?;

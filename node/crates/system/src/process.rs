@@ -52,15 +52,12 @@ pub struct Invocation {
     output: Option<File>,
 }
 
-/// An error of a child process.
 #[derive(Debug, Error)]
 pub enum ProcessError {
     /// It could not be started.
     #[error("could not start {}: {source}", .program.file_name().unwrap_or_default().display())]
     Start {
-        /// The program.
         program: PathBuf,
-        /// Reason.
         source: io::Error,
     },
     /// The sandbox could not be set up, or the program does not exist.
@@ -78,7 +75,6 @@ pub enum ProcessError {
     /// It returned an error.
     #[error("the program failed ({status}): {tail}")]
     Failed {
-        /// Exit status.
         status: ExitStatus,
         /// Last lines of its error output.
         tail: String,
@@ -99,21 +95,18 @@ impl Invocation {
         Self { program, args: vec![], envs: vec![], dir: None, confinement: None, stdin: None, output: None }
     }
 
-    /// Adds arguments.
     #[must_use]
     pub fn args<A: AsRef<OsStr>>(mut self, args: impl IntoIterator<Item = A>) -> Self {
         self.args.extend(args.into_iter().map(|arg| arg.as_ref().to_owned()));
         self
     }
 
-    /// Sets an environment variable.
     #[must_use]
     pub fn env(mut self, name: &'static str, value: impl Into<OsString>) -> Self {
         self.envs.push((name, value.into()));
         self
     }
 
-    /// Sets the working folder.
     #[must_use]
     pub fn dir(mut self, dir: &Path) -> Self {
         self.dir = Some(dir.to_owned());
@@ -143,9 +136,6 @@ impl Invocation {
 
     /// Starts it in a process group of its own. It has no standard input unless it is connected to a socket. Its outputs are
     /// pipes unless it writes to a file.
-    ///
-    /// # Errors
-    /// If it could not be started.
     pub fn start(self) -> Result<Running, ProcessError> {
         let mut command = match &self.confinement {
             Some(confinement) => confinement.command(&self.program),
@@ -243,7 +233,6 @@ impl Running {
         (self.stdout.take().expect(taken), self.stderr.take().expect(taken))
     }
 
-    /// Whether it is still running.
     pub fn is_running(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
     }
@@ -329,7 +318,6 @@ pub async fn tail(pipe: impl AsyncRead + Unpin, mut take: impl FnMut(&str) -> bo
 pub struct Lines<R>(BufReader<R>);
 
 impl<R: AsyncRead + Unpin> Lines<R> {
-    /// Reads lines from `pipe`.
     pub fn new(pipe: R) -> Self {
         Self(BufReader::new(pipe))
     }

@@ -60,9 +60,6 @@ pub fn decode(bytes: &[u8], language: Option<&str>) -> String {
 
 /// Parses JSON, including the extensions that Python writes. `NaN` and `Infinity` become `null`. Unpaired UTF-16 surrogates
 /// become `�`.
-///
-/// # Errors
-/// If the text is not JSON.
 pub fn json(bytes: &[u8]) -> serde_json::Result<Value> {
     if let Ok(value) = serde_json::from_slice(bytes) {
         return Ok(value);

@@ -127,7 +127,6 @@ pub struct SettingValues {
     pub down: Option<u64>,
     /// Monthly data limit in bytes.
     pub month: Option<u64>,
-    /// Quiet hours.
     pub quiet_hours: Option<Hours>,
     /// Addresses for notifications: Apprise URLs.
     pub notify: Vec<String>,
@@ -142,7 +141,6 @@ pub struct SettingValues {
 pub struct LiveSettings(Arc<watch::Sender<SettingValues>>);
 
 impl LiveSettings {
-    /// Creates a handle with these values.
     #[must_use]
     pub fn new(tuning: SettingValues) -> Self {
         Self(Arc::new(watch::Sender::new(tuning)))

@@ -11,7 +11,6 @@ use super::links;
 /// The reason why a link cannot be archived.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SourceError {
-    /// It is not a URL.
     #[error(
         "This is not a link. Paste the address of a video, for example https://www.nicovideo.jp/watch/sm9"
     )]
@@ -112,9 +111,6 @@ pub fn host_of(text: &str) -> Option<String> {
 
 /// Checks whether a link can be archived. The host is looked up, unless a proxy does that. An unknown host is an error of the
 /// site, not of the link, so it passes.
-///
-/// # Errors
-/// The reason why the link cannot be archived.
 pub async fn check_source(text: &str, allow_private: bool, proxied: bool) -> Result<Url, SourceError> {
     let url = check_link(text)?;
     let host = url.host().ok_or(SourceError::NotAUrl)?.to_owned();
@@ -125,9 +121,6 @@ pub async fn check_source(text: &str, allow_private: bool, proxied: bool) -> Res
 }
 
 /// Checks a link without looking up its host.
-///
-/// # Errors
-/// The reason why the link cannot be archived.
 pub fn check_link(text: &str) -> Result<Url, SourceError> {
     let text = text.trim();
     if text.len() > limits::URL_BYTES {

@@ -44,9 +44,7 @@ pub struct Toolset {
     pub python: PathBuf,
     /// The environment's folder for programs. It includes the JavaScript runtime that some sites need.
     pub bin: PathBuf,
-    /// ffmpeg.
     pub ffmpeg: PathBuf,
-    /// ffprobe.
     pub ffprobe: PathBuf,
     /// Folder of a newer yt-dlp than the environment's, if one is in use.
     pub newer: Option<PathBuf>,
@@ -156,7 +154,6 @@ impl Tools {
         self
     }
 
-    /// The handle that runs yt-dlp.
     #[must_use]
     pub fn ytdlp(&self) -> &LoadedYtDlp {
         &self.ytdlp
@@ -176,7 +173,6 @@ impl Tools {
         }
     }
 
-    /// The result of the latest test.
     #[must_use]
     pub fn latest_test(&self) -> Option<TestResult> {
         self.self_test.latest()
@@ -221,7 +217,6 @@ impl Tools {
         self.ready.borrow().clone()
     }
 
-    /// The installation status.
     #[must_use]
     pub fn status(&self) -> watch::Receiver<Vec<ToolStatus>> {
         self.status.clone()

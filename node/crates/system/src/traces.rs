@@ -12,9 +12,6 @@ pub struct Traces(SdkTracerProvider);
 
 impl Traces {
     /// Creates a connection to the collector at `url`, for example `http://127.0.0.1:4318`. `node` is the name of this node.
-    ///
-    /// # Errors
-    /// If the URL is invalid.
     pub fn to(url: &str, node: &str) -> Result<Self, ExporterBuildError> {
         let address = format!("{}/v1/traces", url.trim_end_matches('/'));
         let exporter = SpanExporter::builder().with_http().with_endpoint(address).build()?;

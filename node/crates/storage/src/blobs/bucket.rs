@@ -70,7 +70,6 @@ struct Inner {
 /// Status of a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
-    /// URL of the bucket.
     pub url: String,
     /// Number of blobs that still have to be uploaded or deleted.
     pub waiting: usize,
@@ -97,7 +96,6 @@ impl Bucket {
         Ok(Self(Opaque::new(inner)))
     }
 
-    /// Current status of the bucket.
     #[must_use]
     pub fn standing(&self) -> Standing {
         let trouble = self.0.trouble.lock().clone();

@@ -20,7 +20,6 @@ pub const NAME: &str = "blobs.log";
 pub struct Journal(Arc<Mutex<fs::File>>);
 
 impl Journal {
-    /// Opens or creates the journal at `path`.
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = fs::OpenOptions::new().create(true).append(true).open(path)?;
         Ok(Self(Arc::new(Mutex::new(file))))

@@ -17,17 +17,11 @@ const MAX_PART_BYTES: usize = 64 << 20;
 
 impl Store {
     /// Writes a consistent snapshot of all records. Other writes wait until it is done.
-    ///
-    /// # Errors
-    /// When the database or `out` fails.
     pub fn dump(&self, out: &mut impl Write) -> Result<(), StoreError> {
         self.dump_some(out, |_| true, |_, _| true)
     }
 
     /// Like [`Store::dump`], but only for selected tables and records.
-    ///
-    /// # Errors
-    /// When the database or `out` fails.
     pub fn dump_some(
         &self,
         out: &mut impl Write,

@@ -43,18 +43,14 @@ pub enum Gone {
 /// A row of [`super::VOTES`].
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct VoteRow {
-    /// Time of the vote.
     pub at: Timestamp,
-    /// The vote itself.
     pub vote: Vote,
 }
 
 /// A row of [`super::TALLIES`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Tally {
-    /// Number of upvotes.
     pub up: u64,
-    /// Number of downvotes.
     pub down: u64,
     /// Number of visible comments.
     pub comments: u64,

@@ -58,7 +58,6 @@ pub enum Code {
     Duplicate,
     /// The URL has several videos, which are listed separately.
     Parts,
-    /// The request is paused.
     Paused,
     /// A member of the group must approve the video first.
     Approval,
@@ -158,7 +157,6 @@ impl Failure {
         Self::new(Code::LocalIo, format!("This node's disk or database failed: {error}"))
     }
 
-    /// The node's reaction to this failure.
     #[must_use]
     pub fn reaction(&self) -> Reaction {
         const SECOND: u64 = 1000;
@@ -195,7 +193,6 @@ impl Failure {
     }
 }
 
-/// Reaction to a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reaction {
     /// Retry automatically after a pause, up to a maximum number of attempts.

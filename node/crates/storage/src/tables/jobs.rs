@@ -60,29 +60,24 @@ impl State {
 pub enum JobKey {
     /// Find out which videos a request's URL names.
     List {
-        /// The request.
         request: Cid,
         /// Number of the listing, counted per request.
         n: u32,
     },
     /// Download a video and make it playable.
     Capture {
-        /// The video.
         video: VideoId,
     },
     /// Fetch the missing parts of a video from other nodes.
     Keep {
-        /// The video.
         video: VideoId,
     },
     /// Check an archived video for changes on the original site.
     Look {
-        /// The video.
         video: VideoId,
     },
     /// Encode one more rendition of a capture.
     Rendition {
-        /// The capture.
         capture: Cid,
         /// Name of the rung, for example `v480`.
         rung: String,
@@ -147,13 +142,10 @@ pub fn picture(rung: &str) -> Option<(u32, bool)> {
 pub struct JobRow {
     /// Type and subject of the job.
     pub key: JobKey,
-    /// Video that the job belongs to, if any.
     pub video: Option<VideoId>,
-    /// URL of the source.
     pub url: String,
     /// Title shown to users.
     pub title: String,
-    /// State of the job.
     pub state: State,
     /// Code of the last failure.
     pub code: Option<Code>,
@@ -163,7 +155,6 @@ pub struct JobRow {
     pub attempts: u32,
     /// Earliest time of the next attempt.
     pub not_before: Timestamp,
-    /// Time at which the job was created.
     pub created: Timestamp,
     /// Time of the last change of state.
     pub updated: Timestamp,

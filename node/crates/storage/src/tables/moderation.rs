@@ -26,9 +26,7 @@ pub const BACKUP_KEY: &[u8] = b"backup_at";
 pub struct ListRow {
     /// Public key of the owner.
     pub owner: NodeId,
-    /// Name of the owner.
     pub owner_name: String,
-    /// Name of the list.
     pub name: String,
     /// Description of the list.
     pub about: String,
@@ -69,20 +67,17 @@ pub struct ReportRow {
     pub by_name: String,
     /// Reported video, or the video of the reported comment.
     pub video: VideoId,
-    /// Reported comment, if any.
     pub comment: Option<Cid>,
     /// Category of the problem.
     pub kind: String,
     /// Description by the author.
     pub text: String,
-    /// Answer of a moderator, if there is one.
     pub answer: Option<AnswerRow>,
 }
 
 /// Answer of a moderator to a report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnswerRow {
-    /// Time of the answer.
     pub at: Timestamp,
     /// Name of the moderator.
     pub by: String,
@@ -93,11 +88,9 @@ pub struct AnswerRow {
 /// A row of [`HIDDEN`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HiddenRow {
-    /// Time at which the video was hidden.
     pub at: Timestamp,
     /// Name of the moderator.
     pub by: String,
-    /// Reason for hiding the video.
     pub reason: String,
 }
 
@@ -106,13 +99,9 @@ pub struct HiddenRow {
 pub struct MeasureRow {
     /// Node that took the measure.
     pub node: NodeId,
-    /// Time of the measure.
     pub at: Timestamp,
-    /// Target of the measure.
     pub target: Target,
-    /// Action against the target.
     pub action: Action,
-    /// Reason for the measure.
     pub reason: String,
     /// Name of the moderator, for this node's own measures.
     pub by: Option<String>,
@@ -132,7 +121,6 @@ pub struct TrustRow {
 /// A row of [`ACTIONS`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActionRow {
-    /// Time of the action.
     pub at: Timestamp,
     /// Name of the moderator or admin.
     pub who: String,

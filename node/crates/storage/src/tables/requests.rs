@@ -16,7 +16,6 @@ pub struct RequestRow {
     pub id: Cid,
     /// URL as given by the user.
     pub url: String,
-    /// Time of the request.
     pub at: Timestamp,
     /// Title of the source, known after the first listing.
     pub title: Option<String>,

@@ -13,34 +13,27 @@ pub const UPLOADS: Table<UploadRow> = Table::named("uploads");
 pub struct UploadRow {
     /// Public key of the user. `None` if the node's admin uploaded it without an account.
     pub by: Option<NodeId>,
-    /// Name of the user.
     pub by_name: String,
     /// File name, also used in the upload's folder.
     pub name: String,
-    /// Size of the file in bytes.
     pub bytes: u64,
     /// Time of the last change.
     pub at: Timestamp,
     /// Title and other details, once the user has entered them.
     pub words: Option<UploadMetadata>,
-    /// State of the upload.
     pub stand: UploadStatus,
 }
 
 /// Details that a user entered for an upload.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct UploadMetadata {
-    /// Title of the video.
     pub title: String,
-    /// Description of the video.
     pub description: String,
-    /// Tags of the video.
     pub tags: Vec<String>,
     /// Group that receives the video. `None` means the node's own group.
     pub group: Option<GroupId>,
 }
 
-/// State of an upload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UploadStatus {
     /// Data, details or approval by a moderator are missing.

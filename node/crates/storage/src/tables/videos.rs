@@ -26,9 +26,7 @@ pub struct ApprovalHold {
 /// A row of [`super::MANIFESTS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ManifestRow {
-    /// Capture that the manifest belongs to.
     pub capture: Cid,
-    /// Video of the capture.
     pub video: VideoId,
     /// Node that made the manifest.
     pub by: NodeId,
@@ -58,11 +56,9 @@ impl Holding {
 /// A row of [`super::VIDEOS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct VideoRow {
-    /// Id of the video.
     pub id: VideoId,
     /// Title, or the id until the site reported one.
     pub title: String,
-    /// Name of the creator.
     pub creator: Option<String>,
     /// Site's id of the creator, which stays the same if the name changes.
     #[serde(default)]
@@ -72,7 +68,6 @@ pub struct VideoRow {
     pub tags: Vec<String>,
     /// Length in milliseconds, 0 until known.
     pub duration_ms: u64,
-    /// URL of the source.
     pub url: String,
     /// Time at which this node learned of the video.
     pub added: Timestamp,
@@ -86,7 +81,6 @@ pub struct VideoRow {
     pub poster: bool,
     /// Whether the video has audio only.
     pub audio_only: bool,
-    /// State of the video.
     pub state: State,
     /// Code of the last failure.
     pub code: Option<Code>,
@@ -167,11 +161,9 @@ pub const DROPPED: Table<DroppedRow> = Table::named("dropped");
 /// A row of [`DROPPED`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DroppedRow {
-    /// Time of the deletion.
     pub at: Timestamp,
     /// Name of the user who deleted the video, or of the part of the program that did.
     pub by: String,
-    /// Reason for the deletion.
     pub reason: String,
 }
 
@@ -205,9 +197,7 @@ impl ManifestSummary {
 /// A row of [`super::CAPTURES`]: a capture and, while it is unfinished, the draft of its next manifest.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CaptureRow {
-    /// Captured video.
     pub video: VideoId,
-    /// Time at which the capture started.
     pub started: Timestamp,
     /// Draft of the manifest. Its `renditions` are the complete ones.
     pub draft: Option<Manifest>,
@@ -218,7 +208,6 @@ pub struct CaptureRow {
     /// Node that makes the capture. `None` means this node.
     #[serde(default)]
     pub by: Option<NodeId>,
-    /// Groups that the capture belongs to.
     #[serde(default)]
     pub groups: Vec<GroupId>,
     /// Whether its author had published a conflicting history before. The capture then does not count for the group.
@@ -232,6 +221,5 @@ pub struct CaptureRow {
 pub enum SegmentRow {
     /// Init segment and description of the rendition, with an empty list of segments.
     Head(Box<Rendition>),
-    /// One segment.
     Segment(Segment),
 }

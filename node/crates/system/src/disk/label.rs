@@ -31,7 +31,6 @@ struct Inner {
 }
 
 impl Label {
-    /// The label of the node in this data folder.
     #[must_use]
     pub fn new(dir: &Path) -> Self {
         Self(Arc::new(Inner { dir: dir.to_owned(), ..Inner::default() }))

@@ -24,7 +24,6 @@ impl std::fmt::Debug for TextStream<'_> {
 }
 
 impl<'a> TextStream<'a> {
-    /// Opens a text.
     pub fn new(input: &'a mut dyn Read) -> io::Result<Self> {
         let start = read_piece(input)?;
         // The sample can end within a character.

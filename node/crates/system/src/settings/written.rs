@@ -1,5 +1,5 @@
 //! Parses settings as people write them. The command line, the environment, `config.toml` and the web interface share these
-//! functions, so that they accept the same notations.
+//! functions, so that they accept the same notations. Error messages include an example.
 
 use std::{
     fmt,
@@ -30,9 +30,6 @@ const HOME: [&str; 3] = ["~", "$HOME", "${HOME}"];
 /// A value that can be parsed from text.
 pub trait Written: Sized {
     /// Parses the value.
-    ///
-    /// # Errors
-    /// If the text is invalid. The message includes an example.
     fn read(text: &str) -> Result<Self, String>;
 }
 
@@ -44,9 +41,6 @@ impl Written for Multiaddr {
 }
 
 /// Parses a value for the command line.
-///
-/// # Errors
-/// If the text is invalid. The message includes an example.
 pub fn read<T: Written>(text: &str) -> Result<T, String> {
     T::read(text)
 }
@@ -58,57 +52,36 @@ pub fn path() -> impl TypedValueParser<Value = PathBuf> {
 }
 
 /// Parses a single value of `config.toml`: a text, a number or a boolean.
-///
-/// # Errors
-/// If the value is invalid. The message includes an example.
 pub fn one<'de, T: Written, D: Deserializer<'de>>(value: D) -> Result<Option<T>, D::Error> {
     one_by(value, T::read)
 }
 
 /// Parses a size in MB of `config.toml`.
-///
-/// # Errors
-/// If the value is not a size.
 pub fn one_in_mb<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u64>, D::Error> {
     one_by(value, megabytes)
 }
 
 /// Parses a size in GB of `config.toml`.
-///
-/// # Errors
-/// If the value is not a size.
 pub fn one_in_gb<'de, D: Deserializer<'de>>(value: D) -> Result<Option<f64>, D::Error> {
     one_by(value, gigabytes)
 }
 
 /// Parses a speed in kB per second of `config.toml`.
-///
-/// # Errors
-/// If the value is not a speed.
 pub fn one_in_kb_s<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u64>, D::Error> {
     one_by(value, kilobytes_per_second)
 }
 
 /// Parses a size in bytes of `config.toml`.
-///
-/// # Errors
-/// If the value is not a size.
 pub fn one_in_bytes<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u64>, D::Error> {
     one_by(value, bytes)
 }
 
 /// Parses a speed in bytes per second of `config.toml`.
-///
-/// # Errors
-/// If the value is not a speed.
 pub fn one_in_bytes_s<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u64>, D::Error> {
     one_by(value, bytes_per_second)
 }
 
 /// Parses a time in minutes of `config.toml`.
-///
-/// # Errors
-/// If the value is not a time.
 pub fn one_in_minutes<'de, D: Deserializer<'de>>(value: D) -> Result<Option<u64>, D::Error> {
     one_by(value, minutes)
 }
@@ -126,9 +99,6 @@ fn one_by<'de, T, D: Deserializer<'de>>(
 }
 
 /// Parses a list of `config.toml`. Brackets are optional: a text with commas is a list as well, as on the command line.
-///
-/// # Errors
-/// If a value is invalid. The message includes an example.
 pub fn several<'de, T: Written, D: Deserializer<'de>>(value: D) -> Result<Vec<T>, D::Error> {
     let texts = match Value::deserialize(value)? {
         Value::One(text) => {
@@ -171,9 +141,6 @@ pub fn trimmed(text: &str) -> Result<String, String> {
 }
 
 /// Parses a boolean of `config.toml`.
-///
-/// # Errors
-/// If the value is neither true nor false.
 pub fn switch<'de, D: Deserializer<'de>>(value: D) -> Result<bool, D::Error> {
     one(value).map(Option::unwrap_or_default)
 }

@@ -10,7 +10,6 @@ use crate::process::ProcessError;
 /// A shell and `check.py` add this to the number of the signal that killed their child, and exit with the sum.
 const SIGNAL_STATUS: i32 = 128;
 
-/// A problem with the tools.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ToolFault {
     /// The mount options of the tools folder forbid programs.
@@ -61,7 +60,6 @@ pub enum ToolFault {
     /// A tool failed for another reason. Its files may be damaged.
     #[error("{tool} failed its test: {why}")]
     Broken {
-        /// Name of the tool.
         tool: &'static str,
         /// The last line of its error.
         why: String,

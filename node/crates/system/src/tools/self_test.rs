@@ -24,7 +24,6 @@ const MAX_OUTPUT_BYTES: usize = 1 << 20;
 /// A test takes a tenth of a second, but its program may have to be read from a sleeping disk.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// The result of a test.
 pub type TestResult = Result<(), ToolFault>;
 
 /// The test and its latest result. Cheap to clone.
@@ -58,7 +57,6 @@ impl SelfTest {
         result
     }
 
-    /// The result of the latest run.
     pub(super) fn latest(&self) -> Option<TestResult> {
         self.0.latest.lock().clone()
     }

@@ -41,7 +41,6 @@ pub(super) fn forget(dir: &Path, name: &str) -> Result<()> {
     }
 }
 
-/// Writes a version to a file.
 pub(super) fn write_name(dir: &Path, name: &str, version: &str) -> Result<()> {
     let new = dir.join(format!(".{name}"));
     fs::write(&new, version)?;
@@ -49,7 +48,6 @@ pub(super) fn write_name(dir: &Path, name: &str, version: &str) -> Result<()> {
     Ok(())
 }
 
-/// The version of yt-dlp in these tools.
 pub(super) fn version(tools: &Toolset) -> &str {
     tools.versions.get("yt-dlp").map(String::as_str).unwrap_or_default()
 }

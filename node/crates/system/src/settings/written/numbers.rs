@@ -9,18 +9,12 @@ const HIGHEST: f64 = 9e15;
 const SPACES: [char; 6] = [' ', '\'', '’', '\u{a0}', '\u{202f}', '\u{2009}'];
 
 /// Parses a size in MB, such as `2000` or `1.5 TB`.
-///
-/// # Errors
-/// If the text is not a size. The message includes an example.
 pub fn megabytes(text: &str) -> Result<u64, String> {
     let wrong = || format!("{text:?} is not a size; use a whole number such as 2000 (MB), or 2 GB");
     whole_unit(text, MB, size_of).ok_or_else(wrong)
 }
 
 /// Parses a size in GB, such as `500` or `1.5 TB`.
-///
-/// # Errors
-/// If the text is not a size. The message includes an example.
 pub fn gigabytes(text: &str) -> Result<f64, String> {
     let wrong = || format!("{text:?} is not a size; use a number such as 500 (GB), or 1.5 TB");
     let gb = match decimal(text) {
@@ -31,27 +25,18 @@ pub fn gigabytes(text: &str) -> Result<f64, String> {
 }
 
 /// Parses a speed in kB per second, such as `2000`, `2 MB/s` or `16 Mbit/s`.
-///
-/// # Errors
-/// If the text is not a speed. The message includes an example.
 pub fn kilobytes_per_second(text: &str) -> Result<u64, String> {
     let wrong = || format!("{text:?} is not a speed; use a whole number such as 2000 (kB/s), or 2 MB/s");
     whole_unit(text, 1e3, speed_of).ok_or_else(wrong)
 }
 
 /// Parses a size in bytes, such as `2000000` or `500 GB`.
-///
-/// # Errors
-/// If the text is not a size. The message includes an example.
 pub fn bytes(text: &str) -> Result<u64, String> {
     let wrong = || format!("{text:?} is not a size; use a whole number such as 2000000 (bytes), or 2 GB");
     whole_unit(text, 1.0, size_of).ok_or_else(wrong)
 }
 
 /// Parses a speed in bytes per second, such as `2000000`, `2 MB/s` or `16 Mbit/s`.
-///
-/// # Errors
-/// If the text is not a speed. The message includes an example.
 pub fn bytes_per_second(text: &str) -> Result<u64, String> {
     let wrong = || {
         format!("{text:?} is not a speed; use a whole number such as 2000000 (bytes per second), or 2 MB/s")
@@ -60,9 +45,6 @@ pub fn bytes_per_second(text: &str) -> Result<u64, String> {
 }
 
 /// Parses a time in minutes, such as `90`, `2 hours` or `1 day`.
-///
-/// # Errors
-/// If the text is not a time. The message includes an example.
 pub fn minutes(text: &str) -> Result<u64, String> {
     let wrong = || format!("{text:?} is not a time; use a whole number such as 90 (minutes), or 2 hours");
     whole_unit(text, 1.0, minutes_of).ok_or_else(wrong)

@@ -69,7 +69,6 @@ type Complaints = Shared<BoxFuture<'static, String>>;
 pub struct RunOrder<'a> {
     /// Whether links may lead to this computer and its network.
     pub allow_private: bool,
-    /// Working folder.
     pub dir: &'a Path,
     /// Arguments for the driver.
     pub args: Vec<OsString>,
