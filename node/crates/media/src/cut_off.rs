@@ -19,8 +19,7 @@ pub fn is_cut_off(path: &Path) -> io::Result<bool> {
         file.seek(SeekFrom::Start(at))?;
         file.read_exact(&mut head)?;
         is_mp4 |= head[4..8] == *b"ftyp";
-        let [a, b, c, d, e, f, g, h] =
-            [head[8], head[9], head[10], head[11], head[12], head[13], head[14], head[15]];
+        let [.., a, b, c, d, e, f, g, h] = head;
         let length = match u32::from_be_bytes([head[0], head[1], head[2], head[3]]) {
             1 => u64::from_be_bytes([a, b, c, d, e, f, g, h]),
             length => u64::from(length),

@@ -3,12 +3,9 @@
 use std::{path::Path, time::Duration};
 
 use horahora_subtitles::texts::{BYTES, clean_ffmpeg_output};
-use horahora_system::{
-    process::{Invocation, ProcessError},
-    tools::Toolset,
-};
+use horahora_system::{process::ProcessError, tools::Toolset};
 
-use super::{CONTAINERS, confinement, guarded, probe::TextStream};
+use super::{ffmpeg_reading, probe::TextStream};
 
 /// Time limit for reading a 24-hour video from a slow disk.
 const READ_LIMIT: Duration = Duration::from_secs(1_800);
@@ -29,15 +26,10 @@ pub async fn extract(
         return Vec::new();
     }
     let maps = streams.iter().flat_map(|stream| ["-map".to_owned(), format!("0:{}", stream.index)]);
-    let gathered = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-v", "error"])
-        .args(guarded(CONTAINERS))
-        .args(["-i"])
-        .args([file])
+    let gathered = ffmpeg_reading(tools, &["-nostdin", "-v", "error"], file)
         .args(maps)
         // Every text format can be converted to ASS, and only Matroska supports ASS.
-        .args(["-c:s", "ass", "-f", "matroska", "pipe:1"])
-        .confined(confinement(tools, file));
+        .args(["-c:s", "ass", "-f", "matroska", "pipe:1"]);
     let texts = dir.join("texts.mks");
     let kept = match gathered.output(READ_LIMIT, BYTES).await {
         Ok(bytes) => tokio::fs::write(&texts, bytes).await.map_err(ProcessError::from),
@@ -59,13 +51,8 @@ pub async fn extract(
 /// Converts one subtitle stream to WebVTT. Returns `None` if it contains no text.
 async fn vtt_of(tools: &Toolset, file: &Path, stream: usize) -> Option<String> {
     let map = format!("0:s:{stream}");
-    let invocation = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-v", "error"])
-        .args(guarded(CONTAINERS))
-        .args(["-i"])
-        .args([file])
-        .args(["-map", &map, "-map_metadata", "-1", "-flags", "+bitexact", "-f", "webvtt", "pipe:1"])
-        .confined(confinement(tools, file));
+    let invocation = ffmpeg_reading(tools, &["-nostdin", "-v", "error"], file)
+        .args(["-map", &map, "-map_metadata", "-1", "-flags", "+bitexact", "-f", "webvtt", "pipe:1"]);
     match invocation.output(CONVERT_LIMIT, BYTES).await {
         Ok(bytes) => clean_ffmpeg_output(&String::from_utf8_lossy(&bytes)),
         Err(error) => {

@@ -188,33 +188,20 @@ fn yes(is: bool) -> &'static str {
 /// for all renditions of a video and must not change while players reload the playlist. `query` ends each URL.
 #[must_use]
 pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, query: &str) -> String {
-    let mut text = String::from("#EXTM3U\n#EXT-X-VERSION:7\n");
-    write_media(&mut text, rendition, target, presentation, query).expect("writing to a String cannot fail");
-    text
-}
-
-fn write_media(
-    text: &mut String,
-    rendition: &Rendition,
-    target: u64,
-    presentation: Presentation,
-    query: &str,
-) -> std::fmt::Result {
     // Videos that are still being archived start at the beginning, not at the latest segment as a live stream would.
     let (kind, start, end) = match presentation {
         Presentation::Static => ("VOD", "", "#EXT-X-ENDLIST\n"),
         Presentation::Growing { .. } => ("EVENT", "#EXT-X-START:TIME-OFFSET=0\n", ""),
     };
-    writeln!(
-        text,
-        "#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n#EXT-X-INDEPENDENT-SEGMENTS"
-    )?;
-    writeln!(text, "{start}#EXT-X-MAP:URI=\"init.mp4{query}\"")?;
+    let mut text = format!(
+        "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n\
+         #EXT-X-INDEPENDENT-SEGMENTS\n{start}#EXT-X-MAP:URI=\"init.mp4{query}\"\n"
+    );
     for (number, segment) in (1..).zip(&rendition.segments) {
         let seconds = segment.duration as f64 / f64::from(rendition.timescale);
-        writeln!(text, "#EXTINF:{seconds:.6},\n{number}.m4s{query}")?;
+        text += &format!("#EXTINF:{seconds:.6},\n{number}.m4s{query}\n");
     }
-    text.write_str(end)
+    text + end
 }
 
 /// The bit rates of a rendition together with the highest of the `others` that may play at the same time.

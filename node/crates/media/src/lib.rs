@@ -17,7 +17,7 @@
 use std::path::Path;
 
 use horahora_system::{
-    process::Confinement,
+    process::{Confinement, Invocation},
     tools::{Toolset, hardware::FFMPEG_MEMORY},
 };
 
@@ -58,6 +58,12 @@ const CONTAINERS: &str = concat!(
 /// Arguments for every call of ffmpeg and ffprobe, before the input: they restrict protocols and containers.
 fn guarded(containers: &str) -> [String; 4] {
     ["-protocol_whitelist", "file,pipe", "-format_whitelist", containers].map(str::to_owned)
+}
+
+/// Prepares ffmpeg to read one media file in the sandbox. `options` come before the input.
+fn ffmpeg_reading(tools: &Toolset, options: &[&str], file: &Path) -> Invocation {
+    let ffmpeg = Invocation::new(&tools.ffmpeg).args(options).args(guarded(CONTAINERS));
+    ffmpeg.args(["-i"]).args([file]).confined(confinement(tools, file))
 }
 
 /// The sandbox for ffmpeg and ffprobe. They can read only the input file and their own program folder.

@@ -4,12 +4,12 @@ use std::{path::Path, time::Duration};
 
 use horahora_protocol::manifest::Loudness;
 use horahora_system::{
-    process::{Invocation, ProcessError, tail},
+    process::{ProcessError, tail},
     tools::Toolset,
 };
 
 use super::{
-    CONTAINERS, confinement, guarded,
+    ffmpeg_reading,
     ladder::{How, Rung},
 };
 
@@ -43,13 +43,8 @@ async fn run(
     limit: Duration,
 ) -> Result<String, ProcessError> {
     let stream = format!("0:{stream}");
-    let mut running = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-hide_banner", "-nostats", "-v", "info", "-threads", "1"])
-        .args(guarded(CONTAINERS))
-        .args(["-i"])
-        .args([file])
+    let mut running = ffmpeg_reading(tools, &["-nostdin", "-hide_banner", "-nostats", "-v", "info", "-threads", "1"], file)
         .args(["-map", &stream, "-vn", "-af", filter, "-f", "null", "-"])
-        .confined(confinement(tools, file))
         .start()?;
     // ffmpeg prints the summary at the end.
     let (_stdout, stderr) = running.pipes();

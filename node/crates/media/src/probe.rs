@@ -170,13 +170,12 @@ pub async fn probe(tools: &Toolset, file: &Path) -> Result<Probe, Failure> {
 
 /// Returns the output of ffprobe for a file, with at most `cap` bytes.
 async fn ask(tools: &Toolset, args: &[&str], file: &Path, cap: usize) -> Result<Arc<[u8]>, Failure> {
-    let invocation = Invocation::new(&tools.ffprobe)
-        .args(guarded(CONTAINERS))
-        .args(args)
-        .args(["-i"])
-        .args([file])
-        .confined(confinement(tools, file));
-    remembered(args, file, invocation.output(TIMEOUT, cap)).await.map_err(not_media)
+    remembered(args, file, ffprobe(tools, args, file).output(TIMEOUT, cap)).await.map_err(not_media)
+}
+
+fn ffprobe(tools: &Toolset, args: &[&str], file: &Path) -> Invocation {
+    let ffprobe = Invocation::new(&tools.ffprobe).args(guarded(CONTAINERS)).args(args);
+    ffprobe.args(["-i"]).args([file]).confined(confinement(tools, file))
 }
 
 /// Whether a file belongs to the MP4 family: its first box is `ftyp` (ISO/IEC 14496-12, 4.3). The header of such

@@ -101,14 +101,10 @@ impl Encoded {
             Some((n, d)) => format!("-fps_mode cfr -r {n}/{d}"),
             None => "-fps_mode vfr -enc_time_base 1/90000 -video_track_timescale 90000".to_owned(),
         };
-        let codec = match self.encoder {
-            Encoder::H264 => self.h264(),
-            Encoder::Av1 => self.av1(),
-            Encoder::Hardware(hardware) => self.hardware(hardware),
-        };
-        let upload = match self.encoder {
-            Encoder::Hardware(hardware) => hardware.upload(),
-            Encoder::H264 | Encoder::Av1 => "",
+        let (codec, upload) = match self.encoder {
+            Encoder::H264 => (self.h264(), ""),
+            Encoder::Av1 => (self.av1(), ""),
+            Encoder::Hardware(hardware) => (self.hardware(hardware), hardware.upload()),
         };
         format!(
             "-an -vf {}{upload} {rate} {codec} {CLEAN} -movflags +frag_keyframe{FRAGMENTED} -f mp4",

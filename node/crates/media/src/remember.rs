@@ -1,7 +1,6 @@
 //! Remembers the latest answers of ffprobe, because the jobs of a video ask the same questions.
 
 use std::{
-    fs::Metadata,
     num::NonZeroUsize,
     os::unix::fs::MetadataExt as _,
     path::Path,
@@ -30,25 +29,19 @@ struct Question {
     changed: (i64, i64),
 }
 
-impl Question {
-    fn new(args: &[&str], file: &Metadata) -> Self {
-        Self {
-            words: args.iter().map(|word| (*word).to_owned()).collect(),
-            device: file.dev(),
-            inode: file.ino(),
-            bytes: file.len(),
-            changed: (file.ctime(), file.ctime_nsec()),
-        }
-    }
-}
-
 /// Returns the remembered answer to `args` about a file, or gets it from `ask`.
 pub(super) async fn remembered<E>(
     args: &[&str],
     file: &Path,
     ask: impl Future<Output = Result<Vec<u8>, E>>,
 ) -> Result<Arc<[u8]>, E> {
-    let question = tokio::fs::metadata(file).await.ok().map(|found| Question::new(args, &found));
+    let question = tokio::fs::metadata(file).await.ok().map(|found| Question {
+        words: args.iter().map(|word| (*word).to_owned()).collect(),
+        device: found.dev(),
+        inode: found.ino(),
+        bytes: found.len(),
+        changed: (found.ctime(), found.ctime_nsec()),
+    });
     if let Some(response) = question.as_ref().and_then(|question| LATEST.lock().get(question).cloned()) {
         return Ok(response);
     }

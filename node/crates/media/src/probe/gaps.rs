@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use horahora_system::{process::Invocation, tools::Toolset};
+use horahora_system::tools::Toolset;
 
 use super::{AudioStream, HEADER_ALONE, Probe, TIMEOUT, ask, has_streams_in_header, index};
-use crate::{CONTAINERS, confinement, guarded, remember::remembered};
+use crate::{ffmpeg_reading, remember::remembered};
 
 /// Largest tolerated shift of the audio in seconds. ffmpeg's resampler does not correct smaller ones either.
 const MAX_DRIFT_S: f64 = 0.1;
@@ -60,13 +60,7 @@ fn is_irregular(mut steps: Vec<f64>) -> bool {
 async fn drift(tools: &Toolset, file: &Path, stream: u32) -> Option<f64> {
     let stream = format!("0:{stream}");
     let args = ["-map", &stream, "-ac", "1", "-f", "framecrc", "pipe:1"];
-    let ffmpeg = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-v", "error", "-threads", "1"])
-        .args(guarded(CONTAINERS))
-        .args(["-i"])
-        .args([file])
-        .args(args)
-        .confined(confinement(tools, file));
+    let ffmpeg = ffmpeg_reading(tools, &["-nostdin", "-v", "error", "-threads", "1"], file).args(args);
     let measure = async {
         let frames = ffmpeg.output(TIMEOUT, LIST_BYTES).await.map_err(|_| ())?;
         Ok::<_, ()>(largest_drift(&String::from_utf8_lossy(&frames)).ok_or(())?.to_be_bytes().to_vec())

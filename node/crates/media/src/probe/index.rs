@@ -36,11 +36,10 @@ pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
     let moov = moov(file)?;
     let movie = Boxes(&moov);
     let timescale = movie.leaf::<Mvhd>()?.timescale;
-    if movie.into_iter().any(|(kind, _)| kind == FRAGMENTS) {
+    if movie.has(FRAGMENTS) {
         return None;
     }
-    let tracks = movie.into_iter().filter(|(kind, _)| *kind == TRAK).map(|(_, body)| Boxes(body));
-    let (stream, track) = (0..).zip(tracks).find(|(_, track)| {
+    let (stream, track) = (0..).zip(movie.all(TRAK)).find(|(_, track)| {
         track.inner(b"mdia").and_then(Boxes::leaf::<Hdlr>).is_some_and(|handler| handler.handler == PICTURE)
     })?;
     Some((stream, frames(track, timescale)?))
@@ -51,8 +50,7 @@ pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
 pub(super) fn steps(file: &Path, stream: u32) -> Option<Vec<f64>> {
     let moov = moov(file)?;
     let movie = Boxes(&moov);
-    let mut tracks = movie.into_iter().filter(|(kind, _)| *kind == TRAK).map(|(_, body)| Boxes(body));
-    let track = tracks.nth(usize::try_from(stream).ok()?)?;
+    let track = movie.all(TRAK).nth(usize::try_from(stream).ok()?)?;
     let edits = track.inner(b"edts").and_then(Boxes::leaf::<Elst>).map_or(0, |edits| edits.entries.len());
     if movie.has(FRAGMENTS) || edits > 1 {
         return None;
@@ -199,35 +197,30 @@ fn start(edits: &Elst, first: i64, last: i64, ticks: f64) -> Option<i64> {
 struct Boxes<'a>(&'a [u8]);
 
 impl<'a> Boxes<'a> {
-    /// The content of the first box of a kind.
-    fn inner(self, kind: &[u8; 4]) -> Option<Self> {
-        self.into_iter().find(|(found, _)| found == &FourCC::new(kind)).map(|(_, body)| Self(body))
-    }
-
-    fn has(self, kind: FourCC) -> bool {
-        self.into_iter().any(|(found, _)| found == kind)
-    }
-
-    /// Decodes the first box of a kind, if it is valid.
-    fn leaf<T: Atom>(self) -> Option<T> {
-        let (_, mut body) = self.into_iter().find(|(kind, _)| *kind == T::KIND)?;
-        T::decode_body(&mut body).ok()
-    }
-}
-
-impl<'a> IntoIterator for Boxes<'a> {
-    type Item = (FourCC, &'a [u8]);
-    type IntoIter = std::vec::IntoIter<Self::Item>;
-
-    /// The kind and content of each box, up to the first invalid one.
-    fn into_iter(self) -> Self::IntoIter {
+    /// The content of each box of a kind, up to the first invalid box.
+    fn all(self, kind: FourCC) -> impl Iterator<Item = Boxes<'a>> {
         let (mut rest, mut all) = (self.0, Vec::new());
         while rest.len() >= 8 {
             let Ok(header) = Header::decode(&mut rest) else { break };
             let Some((body, after)) = rest.split_at_checked(header.size.unwrap_or(rest.len())) else { break };
-            all.push((header.kind, body));
+            all.extend((header.kind == kind).then_some(Self(body)));
             rest = after;
         }
         all.into_iter()
+    }
+
+    /// The content of the first box of a kind.
+    fn inner(self, kind: &[u8; 4]) -> Option<Self> {
+        self.all(FourCC::new(kind)).next()
+    }
+
+    fn has(self, kind: FourCC) -> bool {
+        self.all(kind).next().is_some()
+    }
+
+    /// Decodes the first box of a kind, if it is valid.
+    fn leaf<T: Atom>(self) -> Option<T> {
+        let mut body = self.all(T::KIND).next()?.0;
+        T::decode_body(&mut body).ok()
     }
 }

@@ -30,12 +30,11 @@ pub const UNDECODABLE: [&str; 18] = [
     "sonicls",
 ];
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 pub(super) struct Report {
-    #[serde(default)]
     streams: Vec<Stream>,
     format: Option<Format>,
-    #[serde(default)]
     chapters: Vec<Part>,
 }
 
@@ -53,9 +52,9 @@ struct Format {
     start_time: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct Stream {
-    #[serde(default)]
     index: u32,
     codec_type: Option<String>,
     codec_name: Option<String>,
@@ -73,11 +72,8 @@ struct Stream {
     channels: Option<u32>,
     extradata_size: Option<u32>,
     sample_rate: Option<String>,
-    #[serde(default)]
     side_data_list: Vec<SideData>,
-    #[serde(default)]
     disposition: Disposition,
-    #[serde(default)]
     tags: Tags,
 }
 
@@ -104,10 +100,9 @@ struct SideData {
 }
 
 #[derive(Deserialize, Default)]
+#[serde(default)]
 struct Disposition {
-    #[serde(default)]
     attached_pic: u8,
-    #[serde(default)]
     default: u8,
 }
 

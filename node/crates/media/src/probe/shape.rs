@@ -6,13 +6,10 @@
 
 use std::{collections::BTreeMap, fs::File, io, os::unix::fs::FileExt, path::Path};
 
-use horahora_system::{
-    process::{Invocation, tail},
-    tools::Toolset,
-};
+use horahora_system::{process::tail, tools::Toolset};
 
 use super::{TIMEOUT, VideoStream, timing::Frame};
-use crate::{CONTAINERS, confinement, guarded};
+use crate::ffmpeg_reading;
 
 /// Bytes of a key frame that contain its description. In a transport stream it is within the first 188.
 const HEAD_BYTES: usize = 256;
@@ -108,14 +105,9 @@ fn unit(head: &[u8], length: usize, is_wanted: impl Fn(&[u8]) -> bool) -> Option
 
 /// Times and sizes of all key frames.
 async fn sizes(tools: &Toolset, file: &Path, stream: u32) -> anyhow::Result<Vec<(f64, Size)>> {
-    let mut running = Invocation::new(&tools.ffmpeg)
-        .args(["-nostdin", "-nostats", "-hide_banner", "-skip_frame", "nokey"])
-        .args(guarded(CONTAINERS))
-        .args(["-i"])
-        .args([file])
+    let mut running = ffmpeg_reading(tools, &["-nostdin", "-nostats", "-hide_banner", "-skip_frame", "nokey"], file)
         .args(["-map", &format!("0:{stream}"), "-vf", "showinfo=checksum=0"])
         .args(["-fps_mode", "passthrough", "-f", "null", "-"])
-        .confined(confinement(tools, file))
         .start()?;
     let (_output, errors) = running.pipes();
     let mut found = Vec::new();

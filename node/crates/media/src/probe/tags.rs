@@ -2,24 +2,17 @@
 
 use std::{collections::BTreeMap, path::Path, time::Duration};
 
-use horahora_system::{process::Invocation, read_text, tools::Toolset};
+use horahora_system::{read_text, tools::Toolset};
 use serde_json::Value;
 
-use crate::{CONTAINERS, confinement, guarded};
+use super::{REPORT_BYTES, ffprobe};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-const REPORT_BYTES: usize = 4 << 20;
 
 /// The tags of a file, with lower-case names. Empty if ffprobe cannot read the file.
 pub async fn tags(tools: &Toolset, file: &Path) -> BTreeMap<String, String> {
-    let args =
-        ["-v", "error", "-of", "json", "-show_entries", "format=format_name:format_tags:stream_tags", "-i"];
-    let invocation = Invocation::new(&tools.ffprobe)
-        .args(guarded(CONTAINERS))
-        .args(args)
-        .args([file])
-        .confined(confinement(tools, file));
-    let report = invocation.output(TIMEOUT, REPORT_BYTES).await;
+    let args = ["-v", "error", "-of", "json", "-show_entries", "format=format_name:format_tags:stream_tags"];
+    let report = ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await;
     report.ok().and_then(|json| read_text::json(&json).ok()).map_or_else(BTreeMap::new, |json| read(&json))
 }
 

@@ -112,7 +112,7 @@ impl Packets {
     pub async fn of_file(tools: &Toolset, file: &Path) -> Result<Self, Failure> {
         match Self::indexed(file).await {
             Some(found) => Ok(found),
-            None => Self::listed(tools, file).await,
+            None => Self::of(tools, file, FIRST_PICTURE).await,
         }
     }
 
@@ -123,11 +123,6 @@ impl Packets {
         let (stream, frames) =
             tokio::task::spawn_blocking(move || index::first_picture(&file)).await.ok()??;
         Some(Self { frames, stream: Some(stream), renewed: false })
-    }
-
-    /// Lists the frames with ffprobe, which reads the whole file without decoding it.
-    async fn listed(tools: &Toolset, file: &Path) -> Result<Self, Failure> {
-        Self::of(tools, file, FIRST_PICTURE).await
     }
 
     /// The timing of the video stream that `probe` found.
@@ -159,7 +154,8 @@ impl Packets {
         "csv=p=0",
     ];
 
-    /// Lists the frames of a stream. `stream` is a stream specifier as in ffmpeg(1).
+    /// Lists the frames of a stream with ffprobe, which reads the whole file without decoding it.
+    /// `stream` is a stream specifier as in ffmpeg(1).
     async fn of(tools: &Toolset, file: &Path, stream: &str) -> Result<Self, Failure> {
         // `-o pipe:1` makes ffprobe buffer its output. On standard output it would write each line separately.
         let mut args = vec!["-v", "error", "-select_streams", stream, "-o", "pipe:1"];
