@@ -69,11 +69,6 @@ pub fn is_channel_id(text: &str) -> bool {
     text.len() == 24 && text.starts_with("UC") && text.bytes().all(fits)
 }
 
-/// Whether a text looks like the id of a YouTube video.
-pub fn is_video_id(text: &str) -> bool {
-    text.len() == 11 && text.bytes().all(|letter| letter.is_ascii_alphanumeric() || b"-_".contains(&letter))
-}
-
 /// Returns the channel, user or list behind the address of an RSS feed, or `None` for feeds without videos.
 pub fn feed(address: &str) -> Option<String> {
     let url = Url::parse(address.trim()).ok()?;

@@ -42,7 +42,7 @@ mod ytdlp;
 
 use pace::Pace;
 use stored::StoredFetched;
-use ytdlp::{Download, Tries, UnsupportedSites};
+use ytdlp::{Download, SiteAccess, Tries, UnsupportedSites};
 
 pub use cookies::{CookieState, CookiesError, MAX_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
@@ -51,9 +51,7 @@ pub use pace::{Closed, SiteUsage, SiteView};
 pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
 pub use sites::of_link;
 pub use stored::{to_path, to_text};
-pub use ytdlp::PartOptions;
-pub use ytdlp::is_arranged;
-pub use ytdlp::{Lister, inspect, is_too_old, video_id};
+pub use ytdlp::{Lister, PartOptions, inspect, is_arranged, is_too_old, video_id};
 
 /// The type of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -304,16 +302,14 @@ impl Ingest {
             let mut lister = Lister::start(self.tries(url).await, self.access(), url, range).await?;
             let first = lister.next(|_| false).await?;
             let only = first.first().cloned();
+            let video = only.as_ref().filter(|_| !lister.list).map(|only| &only.id);
             Ok(LinkInfo {
                 first,
                 kind: if lister.list { Kind::Playlist } else { Kind::Video },
                 title: lister.title.clone().or_else(|| only.as_ref().and_then(|only| only.title.clone())),
                 count: lister.count,
-                id: only.as_ref().filter(|_| !lister.list).map(|only| only.id.to_string()).or(found.id),
-                extractor: only
-                    .filter(|_| !lister.list)
-                    .map(|only| only.id.site().to_owned())
-                    .or(found.extractor),
+                id: video.map(VideoId::to_string).or(found.id),
+                extractor: video.map(|id| id.site().to_owned()).or(found.extractor),
                 site: found.site.clone(),
             })
         };
@@ -382,7 +378,7 @@ impl Ingest {
         else {
             return false;
         };
-        let access = ytdlp::SiteAccess { options: Arc::new(options), ..self.access() };
+        let access = SiteAccess { ingest: self, options: Arc::new(options) };
         let (tools, details) =
             (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
         let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
@@ -398,16 +394,8 @@ impl Ingest {
         Tries::begin(&self.tools, &self.unsupported, url).await
     }
 
-    fn access(&self) -> ytdlp::SiteAccess<'_> {
-        let Self { plugins, pace, meter, tools, warnings, .. } = self;
-        ytdlp::SiteAccess {
-            options: self.options(),
-            plugins,
-            pace,
-            meter,
-            ytdlp: tools.ytdlp(),
-            warnings: warnings.as_ref(),
-        }
+    fn access(&self) -> SiteAccess<'_> {
+        SiteAccess { ingest: self, options: self.options() }
     }
 
     /// Starts to list the videos at `url`.
@@ -485,10 +473,7 @@ impl Ingest {
         let mut tries = self.tries(url).await;
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
-            let access = ytdlp::SiteAccess {
-                options: guest.clone().unwrap_or_else(|| self.options()),
-                ..self.access()
-            };
+            let access = SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.options()) };
             match download.run(&tools, &access, &known, &progress).await {
                 Err(failure) if guest.is_some() && login::may_help(&failure) => guest = None,
                 Err(failure) if tries.should_retry(&failure) => {}

@@ -129,7 +129,7 @@ impl Pace {
     pub(super) async fn ask(&self, options: &SourceOptions, url: &str) -> Result<(), Failure> {
         let (name, rules) = (name_of(options, url), rules(options, url));
         loop {
-            let (now, next) = self.change(&key(&name, options, url), |usage| {
+            let (now, next) = self.change(&key(options, url), |usage| {
                 // Read under the lock. Otherwise a request that another job counted in between would seem to be in the
                 // future, and would be dropped from the count.
                 let now = clock::now();
@@ -151,8 +151,7 @@ impl Pace {
 
     /// Counts bytes that were downloaded from the site of `url`.
     pub(super) fn downloaded(&self, options: &SourceOptions, url: &str, bytes: u64) {
-        let name = name_of(options, url);
-        self.change(&key(&name, options, url), |usage| {
+        self.change(&key(options, url), |usage| {
             usage.turn_day(clock::now());
             usage.bytes += bytes;
         });
@@ -160,14 +159,12 @@ impl Pace {
 
     /// Pauses the site of `url`, because it reported too many requests.
     pub(super) fn start_pause(&self, options: &SourceOptions, url: &str) {
-        let name = name_of(options, url);
-        self.change(&key(&name, options, url), |usage| usage.refuse(clock::now()));
+        self.change(&key(options, url), |usage| usage.refuse(clock::now()));
     }
 
     /// Ends the pause of the site of `url`, because a request succeeded or a person wants a retry.
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
-        let name = name_of(options, url);
-        let key = key(&name, options, url);
+        let key = key(options, url);
         if self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
             self.change(&key, |usage| (usage.until, usage.refusals) = (Timestamp::default(), 0));
         }
@@ -178,7 +175,7 @@ impl Pace {
         let name = name_of(options, url);
         let nothing = SiteUsage::default();
         let sites = self.sites.lock();
-        let usage = sites.get(&key(&name, options, url)).unwrap_or(&nothing);
+        let usage = sites.get(&key(options, url)).unwrap_or(&nothing);
         usage.closed(&name, &rules(options, url), clock::now())
     }
 
@@ -313,9 +310,8 @@ fn view(options: &SourceOptions, name: &str, usage: &SiteUsage, now: Timestamp) 
 }
 
 /// Returns the key of a count: the site, and the proxy if one is used.
-fn key(name: &str, options: &SourceOptions, url: &str) -> String {
-    let via = site::proxy(options, url).unwrap_or_default();
-    format!("{name} {via}")
+fn key(options: &SourceOptions, url: &str) -> String {
+    format!("{} {}", name_of(options, url), site::proxy(options, url).unwrap_or_default())
 }
 
 /// Returns the name of a link's site: as in config.toml, otherwise its main domain, otherwise its host and port.

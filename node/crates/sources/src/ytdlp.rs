@@ -3,17 +3,13 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_protocol::VideoId;
-use horahora_storage::{
-    data_usage::DataUsage,
-    tables::{Code, Failure, VideoRow},
-};
+use horahora_storage::tables::{Code, Failure, VideoRow};
 use horahora_system::{
     settings::SourceOptions,
     tools::{Toolset, ytdlp::LoadedYtDlp},
 };
-use tokio::sync::mpsc::Sender;
 
-use super::{Kind, LinkInfo, pace::Pace};
+use super::{Ingest, Kind, LinkInfo};
 use child::{Child, Event, Order};
 
 mod child;
@@ -32,20 +28,11 @@ pub(super) use tries::{Tries, UnsupportedSites};
 /// Start of yt-dlp's filter for the earliest publication time. yt-dlp quotes it when it skips a video.
 const SINCE_FILTER: &str = "timestamp>=?";
 
-/// Everything needed to access source sites.
+/// Access to source sites with fixed settings, which can differ from the node's.
 #[derive(Debug, Clone)]
 pub(super) struct SiteAccess<'a> {
+    pub ingest: &'a Ingest,
     pub options: Arc<SourceOptions>,
-    /// The folder that contains Horahora's yt-dlp plugins.
-    pub plugins: &'a Path,
-    /// Limits the requests to each site.
-    pub pace: &'a Pace,
-    /// Counts the downloaded data.
-    pub meter: &'a DataUsage,
-    /// yt-dlp, already loaded.
-    pub ytdlp: &'a LoadedYtDlp,
-    /// Receives yt-dlp's warnings about a download.
-    pub warnings: Option<&'a Sender<String>>,
 }
 
 /// Returns yt-dlp's information about these links, in the same order, without contacting any site.
@@ -79,7 +66,7 @@ fn inspected(kind: &str, extractor: Option<String>, id: Option<String>, url: &st
     };
     let site = extractor.as_deref().unwrap_or_default();
     let id = match kind {
-        Kind::Video if site == "generic" => Some(VideoId::generic(&canonical(url)).to_string()),
+        Kind::Video if site == "generic" => Some(by_address(url).to_string()),
         Kind::Video => id.and_then(|id| video_id(site, &id, url).ok()).map(|id| id.to_string()),
         Kind::Playlist => id.map(|id| format!("{site}:{id}")),
         Kind::Unsupported => None,
@@ -133,13 +120,9 @@ fn video_ids(names: &[(String, String)], url: &str) -> Vec<VideoId> {
 
 /// Returns a URL in standard form, without its fragment.
 fn canonical(url: &str) -> String {
-    url::Url::parse(url).map_or_else(
-        |_| url.to_owned(),
-        |mut url| {
-            url.set_fragment(None);
-            url.to_string()
-        },
-    )
+    let Ok(mut parsed) = url::Url::parse(url) else { return url.to_owned() };
+    parsed.set_fragment(None);
+    parsed.into()
 }
 
 /// Whether a video was skipped because it is older than its requests allow.

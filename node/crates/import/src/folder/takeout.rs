@@ -14,7 +14,7 @@ use horahora_system::read_text;
 use super::{
     file::File,
     metadata::{Field, Metadata},
-    sites::YOUTUBE,
+    sites::{YOUTUBE, is_youtube},
 };
 
 /// Maximum size of a table.
@@ -110,7 +110,7 @@ impl Upload {
 /// Whether a row describes a video. Other tables also have ids and times, but no duration.
 fn is_upload(row: &StringRecord) -> bool {
     let is_number = |cell: &str| !cell.is_empty() && cell.bytes().all(|digit| digit.is_ascii_digit());
-    row.get(0).is_some_and(|id| address::is_video_id(id.trim()))
+    row.get(0).is_some_and(|id| is_youtube(id.trim()))
         && row.iter().skip(1).any(is_number)
         && row.iter().any(is_time)
 }

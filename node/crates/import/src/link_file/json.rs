@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use horahora_sources::sites::is_youtube;
 use horahora_system::{
     damaged_json::complete_objects,
     links,
@@ -239,7 +240,7 @@ fn take_parts(entry: &Value, file: &mut LinkFile) {
             // Invidious lists the ids, and Piped the links.
             "videos" if part[0].is_string() => {
                 for video in part.as_array().into_iter().flatten() {
-                    match video.as_str().filter(|id| address::is_video_id(id)) {
+                    match video.as_str().filter(|id| is_youtube(id)) {
                         Some(id) => file.add_link(format!("https://www.youtube.com/watch?v={id}")),
                         None => take(video, file),
                     }

@@ -2,6 +2,7 @@
 //! content, because their names depend on the language.
 
 use csv::ReaderBuilder;
+use horahora_sources::sites::is_youtube;
 use horahora_system::links;
 
 use super::{LinkFile, address, lines::short};
@@ -141,7 +142,7 @@ fn entry(row: &[String]) -> Option<Entry<'_>> {
     };
     // Takeout wrote a space in front of some ids.
     let fields: Vec<&str> = row.iter().map(|field| field.trim()).collect();
-    let is_id = |field: &&str| address::is_video_id(field) && !is_time(field);
+    let is_id = |field: &&str| is_youtube(field) && !is_time(field);
     let is_list = fields.iter().any(is_time) && (fields.len() == 2 || fields.first().is_some_and(is_id));
     let id = fields.into_iter().find(is_id).filter(|_| is_list);
     link.or_else(|| address::video("youtube", id?)).map(Entry::Link)

@@ -9,14 +9,13 @@ use std::{
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_sources::{
     fields::text,
-    sites::{YOUTUBE, of_link},
+    sites::{YOUTUBE, is_youtube, of_link},
 };
 use horahora_system::{clock, read_text::TextStream};
 use serde_json::Value;
 
 use super::{
     FileError, SAMPLE_BYTES,
-    address::is_video_id,
     is_json,
     json::{Damage, Documents},
     json_parts::Part,
@@ -214,7 +213,7 @@ fn number(entry: &Value, keys: &[&str]) -> Option<f64> {
 fn video_of(entry: &Value) -> Option<VideoId> {
     // Invidious lists only the ids.
     let id = entry.as_str().or(entry["videoId"].as_str());
-    if let Some(id) = id.filter(|id| is_video_id(id)) {
+    if let Some(id) = id.filter(|id| is_youtube(id)) {
         return VideoId::new(YOUTUBE, id).ok();
     }
     let link = entry["titleUrl"].as_str().or(entry["url"].as_str())?;

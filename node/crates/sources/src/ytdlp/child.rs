@@ -80,8 +80,6 @@ pub(super) enum Event {
         missing: Vec<ReportedPart>,
     },
     Failure(ReportedFailure),
-    /// No more events follow.
-    End,
 }
 
 impl Event {

@@ -46,13 +46,14 @@ impl Download<'_> {
     ) -> Result<DownloadOutcome, Failure> {
         let (Self { url, dir, .. }, args) = (*self, fetch_args(self));
         let order = Order { mode: "fetch", skip: 0, most: MAX_VIDEOS, dir, args: &args, urls: &[url] };
-        let mut child = Child::start(access.ytdlp, tools, &access.options, access.plugins, order).await?;
-        child.warnings = access.warnings.cloned();
+        let SiteAccess { ingest, options } = access;
+        let mut child = Child::start(ingest.tools.ytdlp(), tools, options, &ingest.plugins, order).await?;
+        child.warnings = ingest.warnings.clone();
         let (mut files, mut videos, mut counted) = (BTreeMap::new(), Vec::new(), None);
         while let Some(event) = child.next().await? {
             match event {
                 Event::Ask { url } => {
-                    access.pace.ask(&access.options, &url).await?;
+                    access.ingest.pace.ask(&access.options, &url).await?;
                     child.allow_request().await?;
                 }
                 Event::Names { names } => {
@@ -64,8 +65,8 @@ impl Download<'_> {
                     // Data from an earlier run was already counted.
                     let before = counted.replace(now.bytes).unwrap_or(now.bytes);
                     let new = now.bytes.saturating_sub(before);
-                    access.pace.downloaded(&access.options, url, new);
-                    access.meter.count(new);
+                    access.ingest.pace.downloaded(&access.options, url, new);
+                    access.ingest.meter.count(new);
                     report(now)?;
                 }
                 Event::Done { media, info, missing } => {
@@ -125,7 +126,7 @@ impl Download<'_> {
                     report(progress)?;
                 }
                 PartEvent::Ask { url } => {
-                    access.pace.ask(&access.options, &url).await?;
+                    access.ingest.pace.ask(&access.options, &url).await?;
                     child.allow_request().await?;
                     progress.requests += 1;
                     report(progress)?;

@@ -11,23 +11,17 @@ use crate::{
 };
 
 /// A video in a list, as reported by the driver. Only the URL is required. A field with an unexpected type is ignored.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 pub(super) struct ListedItem {
-    #[serde(default)]
     url: Value,
-    #[serde(default)]
     site: Value,
-    #[serde(default)]
     id: Value,
-    #[serde(default)]
     names: Value,
     /// Data from the site, in the fields of info.json.
-    #[serde(default)]
     about: Value,
     /// True for an entry that stands for a deleted or private video.
-    #[serde(default)]
     placeholder: Value,
-    #[serde(default)]
     episode: Value,
 }
 

@@ -175,7 +175,7 @@ impl<'a> Lister<'a> {
         while page.len() < CHUNK {
             let Some(child) = &mut self.child else { break };
             if let Some(url) = self.asks.take() {
-                self.access.pace.ask(&self.access.options, &url).await?;
+                self.access.ingest.pace.ask(&self.access.options, &url).await?;
                 child.allow_request().await?;
             }
             match child.next().await? {
@@ -229,13 +229,7 @@ impl<'a> Lister<'a> {
                     self.failure = Some(reported.explain(&self.access.options, self.url));
                     self.child = None;
                 }
-                Some(
-                    Event::Inspected { .. }
-                    | Event::Names { .. }
-                    | Event::Progress(_)
-                    | Event::Done { .. }
-                    | Event::End,
-                ) => {}
+                Some(Event::Inspected { .. } | Event::Names { .. } | Event::Progress(_) | Event::Done { .. }) => {}
                 None => {
                     if let Some(child) = self.child.take() {
                         child.finish().await?;
@@ -267,7 +261,7 @@ fn list_args(url: &str, range: ListRange) -> Vec<&'static str> {
 
 async fn run(
     tools: &Toolset,
-    access: &SiteAccess<'_>,
+    SiteAccess { ingest, options }: &SiteAccess<'_>,
     url: &str,
     range: ListRange,
     args: &[&str],
@@ -276,7 +270,7 @@ async fn run(
     let dir = std::env::temp_dir();
     let order =
         Order { mode: "list", skip: range.skip, most: range.most, dir: &dir, args: &args, urls: &[url] };
-    Child::start(access.ytdlp, tools, &access.options, access.plugins, order).await
+    Child::start(ingest.tools.ytdlp(), tools, options, &ingest.plugins, order).await
 }
 
 fn hash(id: &VideoId) -> u64 {
