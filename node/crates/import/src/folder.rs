@@ -167,14 +167,14 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
         rest.extend(lists.take(others, scan));
     }
     let rest = orphans::assign(&mut videos, rest);
-    let name = |video: &Video| Some((folder_of(video)?.to_owned(), video.stem.to_lowercase()));
+    let name = |video: &Video| Some((video.folder()?.to_owned(), video.stem.to_lowercase()));
     let mut known: HashSet<_> = videos.iter().filter_map(name).collect();
     rest.into_iter().for_each(|file| skip(file, &mut known, scan));
     lists.find_titles(&videos);
     let patterns = name_patterns(&videos, &lists);
     let mut described = Vec::with_capacity(videos.len());
     for video in videos {
-        let pattern = folder_of(&video).and_then(|folder| patterns.get(folder).copied()).unwrap_or_default();
+        let pattern = video.folder().and_then(|folder| patterns.get(folder).copied()).unwrap_or_default();
         described.extend(describe(video, &lists, pattern, scan));
     }
     remove_wrong_ids(&mut described);
@@ -264,12 +264,12 @@ fn is_volume(name: &str) -> bool {
     let Some((name, number)) = name.rsplit_once('.') else { return false };
     let kind =
         name.rsplit_once('.').and_then(|(_, extension)| kinds::by_extension(&extension.to_lowercase()));
-    let is_number = number.len() == 3 && number.bytes().all(|digit| digit.is_ascii_digit());
-    is_number && kind.is_some_and(|kind| kind.is_media() || kind == Kind::Packed)
+    number.len() == 3 && is_number(number) && kind.is_some_and(|kind| kind.is_media() || kind == Kind::Packed)
 }
 
-fn folder_of(video: &Video) -> Option<&Path> {
-    video.copies.iter().flatten().next().map(File::folder)
+/// Whether a text consists of one or more digits.
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit())
 }
 
 /// Returns the folders whose file names have ids. Tube Archivist names folders after channels, and files after their ids.
@@ -277,7 +277,7 @@ fn name_patterns(videos: &[Video], lists: &Lists) -> BTreeMap<PathBuf, NamePatte
     let finder = Finder { archived: &lists.archived, pattern: NamePattern::Any };
     let mut counts = HashMap::<&Path, (usize, usize, usize)>::new();
     for video in videos {
-        let Some(folder) = folder_of(video) else { continue };
+        let Some(folder) = video.folder() else { continue };
         let (all, named, alone) = counts.entry(folder).or_default();
         *all += 1;
         if let Some(found) = finder.find(&video.stem) {
@@ -337,5 +337,5 @@ pub fn without_quality(title: &str) -> String {
 fn is_chapter(title: &str, whole: &str) -> bool {
     let rest = title.strip_prefix(whole).and_then(|rest| rest.strip_prefix(" - "));
     let number = rest.and_then(|rest| rest.split_once(' ')).map(|(number, _)| number);
-    number.is_some_and(|number| number.len() == 3 && number.bytes().all(|digit| digit.is_ascii_digit()))
+    number.is_some_and(|number| number.len() == 3 && is_number(number))
 }

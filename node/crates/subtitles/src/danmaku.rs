@@ -29,6 +29,8 @@ pub const SEGMENTS: &str = "danmaku_segments";
 pub const READER: u32 = 4;
 /// Maximum number of comments that are read from one file.
 const MAX_DANMAKU: usize = 500_000;
+/// Colour of comments without one.
+const WHITE: u32 = 0xff_ff_ff;
 
 /// Position of a comment on the video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -161,6 +163,14 @@ fn since_1970(number: f64) -> Option<u64> {
         _ => number / 1e3,
     };
     Some(milliseconds.round() as u64)
+}
+
+impl Comment {
+    /// A white comment of normal size that scrolls.
+    fn plain(t_ms: u64, text: String, user: String, sent_at: Option<u64>) -> Self {
+        let (colour, place, size) = (hex(WHITE), Place::Scroll, Size::Medium);
+        Self { t_ms, text, colour, place, size, user, sent_at, commands: None, owner: false, is_script: false }
+    }
 }
 
 fn hex(colour: u32) -> String {

@@ -1,7 +1,7 @@
 //! Reads the folders in which Bilibili's program for Windows and macOS stores videos: a description, separate video and audio
 //! files, danmaku in segments, and a cover.
 
-use std::{cmp::Reverse, collections::HashMap, fs, io::Read, path::Path};
+use std::{cmp::Reverse, collections::HashMap, path::Path};
 
 use horahora_protocol::VideoId;
 use horahora_sources::fields::text;
@@ -10,8 +10,9 @@ use serde_json::Value;
 
 use super::{
     Scan,
-    file::{File, folder_name},
+    file::{File, beginning, folder_name},
     group::{Sidecar, Video},
+    is_number,
     kinds::Kind,
     metadata::{Field, Metadata},
     sites::BILIBILI,
@@ -86,8 +87,7 @@ fn is_audio(file: &File) -> bool {
 }
 
 fn is_danmaku(name: &str) -> bool {
-    name.strip_prefix("dm")
-        .is_some_and(|number| !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit()))
+    name.strip_prefix("dm").is_some_and(is_number)
 }
 
 /// Converts the description to the fields of info.json. Parts are named as by yt-dlp.
@@ -107,9 +107,7 @@ fn metadata(info: &Value, has_parts: bool) -> Metadata {
 
 /// Returns the number of bytes that the program wrote in front of a media file.
 pub fn padding(path: &Path) -> u64 {
-    let mut start = Vec::new();
-    let read = fs::File::open(path).and_then(|file| file.take(PADDING.len() as u64).read_to_end(&mut start));
-    if read.is_ok() && start == PADDING { PADDING.len() as u64 } else { 0 }
+    if beginning(path, PADDING.len()).is_ok_and(|start| start == PADDING) { PADDING.len() as u64 } else { 0 }
 }
 
 #[cfg(test)]
@@ -141,7 +139,7 @@ mod tests {
         for (content, expected) in
             [(&b"000000000\0\0\0\x20ftyp"[..], 9), (b"\0\0\0\x20ftypisom", 0), (b"0", 0)]
         {
-            fs::write(&file, content).unwrap();
+            std::fs::write(&file, content).unwrap();
             assert_eq!(padding(&file), expected);
         }
     }

@@ -3,12 +3,14 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, HashMap, HashSet},
+    path::Path,
 };
 
 use super::{
     Scan,
     file::File,
     ids::has_id,
+    is_number,
     kinds::{self, Kind},
     metadata::Metadata,
     stems::Stems,
@@ -31,6 +33,12 @@ pub(super) struct Video {
     pub(super) sidecars: Vec<Sidecar>,
     /// Metadata that is already known.
     pub(super) metadata: Metadata,
+}
+
+impl Video {
+    pub(super) fn folder(&self) -> Option<&Path> {
+        self.copies.iter().flatten().next().map(File::folder)
+    }
 }
 
 /// A file that belongs to a video.
@@ -146,8 +154,7 @@ fn without_quality(stem: &str) -> &str {
     let Some((title, quality)) = parts else { return stem };
     let first = quality.split('_').next().unwrap_or_default();
     let number = first.strip_suffix('p').or_else(|| first.strip_suffix("kbit")).unwrap_or_default();
-    let is_number = !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit());
-    if is_number && quality.contains('_') && !title.is_empty() { title } else { stem }
+    if is_number(number) && quality.contains('_') && !title.is_empty() { title } else { stem }
 }
 
 /// Returns the name of the video that a file may be a part of, and whether that is certain. yt-dlp names separate video
@@ -157,8 +164,8 @@ fn part_of(stem: &str) -> Option<(String, bool)> {
         return Some((base.to_owned(), false));
     }
     let (base, format) = stem.rsplit_once(".f")?;
-    let is_number = format.len() > 1 && format.bytes().take(2).all(|digit| digit.is_ascii_digit());
-    let is_certain = is_number || (has_id(base) && FORMATS.iter().any(|known| format.starts_with(known)));
+    let is_numbered = format.len() > 1 && format.bytes().take(2).all(|digit| digit.is_ascii_digit());
+    let is_certain = is_numbered || (has_id(base) && FORMATS.iter().any(|known| format.starts_with(known)));
     (!format.is_empty() && !base.is_empty()).then(|| (base.to_owned(), is_certain))
 }
 
@@ -229,7 +236,6 @@ fn sorted(mut files: Vec<File>) -> Vec<File> {
 
 /// Whether the name is one that BBDown gives to separate video and audio files before merging them: `170001.P1.279786`.
 fn is_left_by_bbdown(stem: &str) -> bool {
-    let is_number = |part: &str| !part.is_empty() && part.bytes().all(|digit| digit.is_ascii_digit());
     let parts: Vec<&str> = stem.split('.').collect();
     matches!(parts.as_slice(), [aid, page, cid]
         if is_number(aid) && is_number(cid) && page.strip_prefix('P').is_some_and(is_number))

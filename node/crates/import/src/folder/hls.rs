@@ -31,13 +31,10 @@ pub(super) fn take(folder: &mut Folder, scan: &mut Scan) {
         if count < 2 {
             continue;
         }
-        let pieces =
-            folder.files.extract_if(.., |file| file.path == playlist.path || is_listed(&file.name()));
-        pieces.for_each(|piece| {
-            if piece.path != playlist.path {
-                scan.ignore(piece.path, "it is a piece of the stream next to it");
-            }
-        });
+        folder.files.retain(|file| file.path != playlist.path);
+        for piece in folder.files.extract_if(.., |file| is_listed(&file.name())) {
+            scan.ignore(piece.path, "it is a piece of the stream next to it");
+        }
         let name = playlist.name();
         let reason = format!(
             "its stream is saved in {count} pieces; join them with `ffmpeg -allowed_extensions ALL -i {name} -c copy film.mkv`, then \

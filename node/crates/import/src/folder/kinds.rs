@@ -58,7 +58,7 @@ const OTHERS: [&str; 39] = [
     "ps1", "py", "rs", "sfv", "sh", "sha256", "thm", "torrent", "txt", "yaml",
 ];
 /// Video extensions that are also used for source code.
-const AMBIGUOUS: [&str; 2] = ["mts", "ts"];
+pub(super) const AMBIGUOUS: [&str; 2] = ["mts", "ts"];
 
 /// Type of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,11 +105,6 @@ pub(super) fn by_extension(extension: &str) -> Option<Kind> {
         _ if has(&OTHERS) => Kind::Other,
         _ => return None,
     })
-}
-
-/// Whether files with this extension may be something other than a video, so that their content has to be checked.
-pub(super) fn is_ambiguous(extension: &str) -> bool {
-    AMBIGUOUS.contains(&extension)
 }
 
 /// Whether a text begins with the times of MicroDVD or MPL2 subtitles: `{25}{50}` or `[10][20]`.

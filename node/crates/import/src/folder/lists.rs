@@ -32,7 +32,6 @@ const PEERTUBE: [(&str, Field); 7] = [
     ("/channel/name", Field::Uploader),
     ("/url", Field::WebpageUrl),
 ];
-const DOWNLOAD_LIST: &str = "it is a program's list of downloads";
 
 /// Information from the download lists of a folder.
 #[derive(Debug, Default)]
@@ -48,16 +47,11 @@ pub(super) struct Lists {
 
 impl Lists {
     /// Reads the download lists among these files. Returns the other files.
-    pub(super) fn take(&mut self, files: Vec<File>, scan: &mut Scan) -> Vec<File> {
-        let mut rest = Vec::new();
-        for file in files {
-            if self.read(&file) {
-                scan.ignore(file.path, DOWNLOAD_LIST);
-            } else {
-                rest.push(file);
-            }
+    pub(super) fn take(&mut self, mut files: Vec<File>, scan: &mut Scan) -> Vec<File> {
+        for list in files.extract_if(.., |file| self.read(file)) {
+            scan.ignore(list.path, "it is a program's list of downloads");
         }
-        rest
+        files
     }
 
     /// Finds the metadata of files that are named after the titles in a list.

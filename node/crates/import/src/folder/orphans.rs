@@ -117,8 +117,8 @@ impl Library {
         let mut numbers = HashMap::<PathBuf, Vec<usize>>::new();
         let mut tokens = HashMap::new();
         for (number, video) in videos.iter().enumerate() {
-            if let Some(file) = video.copies.iter().flatten().next() {
-                numbers.entry(file.folder().to_owned()).or_default().push(number);
+            if let Some(folder) = video.folder() {
+                numbers.entry(folder.to_owned()).or_default().push(number);
             }
             if let Some(token) = token(&video.stem) {
                 tokens.entry(token.to_owned()).and_modify(|known| *known = None).or_insert(Some(number));
@@ -136,11 +136,10 @@ impl Library {
             let stems = stems(&numbers);
             (path, (numbers, stems))
         });
-        let place = |video: &Video| video.copies.iter().flatten().next().map(|file| file.folder().to_owned());
         Self {
             main_videos,
             folders: folders.collect(),
-            places: videos.iter().map(|video| place(video).unwrap_or_default()).collect(),
+            places: videos.iter().map(|video| video.folder().map(Path::to_owned).unwrap_or_default()).collect(),
             stems: Stems::of(videos.iter().map(|video| video.stem.as_str())),
             tokens,
         }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{file::File, group::info_stem, ids::token, kinds::Kind, text_tracks};
+use super::{file::File, group::info_stem, ids::token, is_number, kinds::Kind, text_tracks};
 
 /// Suffixes that the names of a video's images have.
 const IMAGE_SUFFIXES: [&str; 11] = [
@@ -75,8 +75,7 @@ impl Stems {
 fn with_copy_number(stem: &str) -> Option<(String, String)> {
     let (rest, copy) = stem.rsplit_once(' ')?;
     let number = copy.strip_prefix('(').and_then(|copy| copy.strip_suffix(')')).unwrap_or(copy);
-    let is_number = !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit());
-    let (name, role) = rest.rsplit_once('.').filter(|_| is_number)?;
+    let (name, role) = rest.rsplit_once('.').filter(|_| is_number(number))?;
     Some((format!("{name} {copy}"), format!(".{role}")))
 }
 

@@ -13,6 +13,7 @@ use horahora_system::read_text;
 
 use super::{
     file::File,
+    is_number,
     metadata::{Field, Metadata},
     sites::{YOUTUBE, is_youtube},
 };
@@ -43,9 +44,7 @@ impl Takeout {
     /// Reads a table. Returns false if it does not describe uploads or channels.
     pub(super) fn read(&mut self, file: &File) -> bool {
         let Some(root) = file.folder().parent().filter(|_| file.extension == "csv") else { return false };
-        let text =
-            read_text::read_bytes(&file.path, TABLE_BYTES).map(|bytes| read_text::decode(&bytes, None));
-        let Ok(text) = text else { return false };
+        let Ok(text) = read_text::read_file(&file.path, TABLE_BYTES) else { return false };
         let mut table = ReaderBuilder::new().flexible(true).from_reader(text.as_bytes());
         let header = table.headers().cloned().unwrap_or_default();
         let known = (self.uploads.len(), self.channels.len());
@@ -109,7 +108,6 @@ impl Upload {
 
 /// Whether a row describes a video. Other tables also have ids and times, but no duration.
 fn is_upload(row: &StringRecord) -> bool {
-    let is_number = |cell: &str| !cell.is_empty() && cell.bytes().all(|digit| digit.is_ascii_digit());
     row.get(0).is_some_and(|id| is_youtube(id.trim()))
         && row.iter().skip(1).any(is_number)
         && row.iter().any(is_time)

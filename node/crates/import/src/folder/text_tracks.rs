@@ -4,6 +4,7 @@ use horahora_subtitles::danmaku::is_danmaku;
 
 use super::{
     file::{File, beginning, head},
+    is_number,
     kinds::{self, Kind},
 };
 
@@ -145,7 +146,6 @@ pub(super) fn is_language(name: &str) -> bool {
 /// Whether the end of a subtitle file's name, with its separator, is a language or a number: `-en`, `_中文（简体）`,
 /// ` - English`, ` (SDH)` or `(1)`. After a space, only certain languages count, because any word can follow there.
 pub(super) fn is_role(rest: &str) -> bool {
-    let is_number = |word: &str| !word.is_empty() && word.bytes().all(|digit| digit.is_ascii_digit());
     let word = rest.trim_start_matches([' ', '-', '_']);
     let inner = word.strip_prefix('(').and_then(|word| word.strip_suffix(')'));
     let lower = inner.unwrap_or(word).to_lowercase();

@@ -1,9 +1,8 @@
 //! Danmaku from Bilibili: `<d p="seconds,mode,size,colour,sent,pool,user,row">text</d>`. Recorders of live streams
 //! and other downloaders write the same format.
 
-use super::{Comment, Place, Size, hex, since_1970};
+use super::{Comment, Place, Size, WHITE, hex, since_1970};
 
-const WHITE: u32 = 0xff_ff_ff;
 /// The normal font size.
 const MEDIUM: f64 = 25.0;
 
@@ -25,19 +24,11 @@ pub(super) fn comment(p: &str, text: &str) -> Option<Comment> {
         _ => Size::Big,
     };
     let colour = number(3).map_or(WHITE, |colour| colour as u32 & WHITE);
-    Some(Comment {
-        t_ms: (seconds.max(0.0) * 1e3).round() as u64,
-        // The site's player shows `/n` as a line break.
-        text: text.replace("/n", "\n"),
-        colour: hex(colour),
-        place,
-        size,
-        user: parts.get(6).copied().unwrap_or_default().to_owned(),
-        sent_at: number(4).and_then(since_1970),
-        commands: None,
-        owner: false,
-        is_script: false,
-    })
+    let t_ms = (seconds.max(0.0) * 1e3).round() as u64;
+    let user = parts.get(6).copied().unwrap_or_default().to_owned();
+    // The site's player shows `/n` as a line break.
+    let plain = Comment::plain(t_ms, text.replace("/n", "\n"), user, number(4).and_then(since_1970));
+    Some(Comment { colour: hex(colour), place, size, ..plain })
 }
 
 #[cfg(test)]

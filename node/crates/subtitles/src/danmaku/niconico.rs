@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{Comment, Place, Size, hex, since_1970};
+use super::{Comment, Place, Size, WHITE, hex, since_1970};
 
 /// Maximum number of commands per comment.
 const COMMANDS: usize = 16;
@@ -103,7 +103,7 @@ fn look(commands: &[String]) -> (u32, Place, Size) {
             }
         }
     }
-    (colour.unwrap_or(0xff_ff_ff), place.unwrap_or(Place::Scroll), size.unwrap_or(Size::Medium))
+    (colour.unwrap_or(WHITE), place.unwrap_or(Place::Scroll), size.unwrap_or(Size::Medium))
 }
 
 /// The colour of a code such as `#12ab00` or the short form `#1a0`, which means `#11aa00`.

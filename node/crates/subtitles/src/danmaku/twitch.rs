@@ -2,14 +2,12 @@
 
 use serde_json::{Map, Value};
 
-use super::{Comment, Place, Size, hex};
+use super::{Comment, WHITE, hex};
 use crate::json::{number, text};
 
 /// Names of the time in files of TwitchDownloader, and in answers of Twitch's present interface.
 const OFFSETS: [&str; 2] = ["content_offset_seconds", "contentOffsetSeconds"];
 const MESSAGE: &str = "message";
-/// Colour of messages without one.
-const WHITE: u32 = 0xff_ff_ff;
 
 /// Whether a JSON object is a chat message.
 pub(super) fn is_message(object: &Map<String, Value>) -> bool {
@@ -32,20 +30,12 @@ pub(super) fn comment(object: &Map<String, Value>) -> Option<Comment> {
         let parts = message["fragments"].as_array()?.iter().filter_map(|part| text(&part["text"]));
         Some(parts.collect::<String>())
     };
-    Some(Comment {
-        t_ms: (number(offset(object)?)?.max(0.0) * 1_000.0) as u64,
-        text: text(&message["body"]).or_else(parts).filter(|text| !text.trim().is_empty())?,
-        colour: hex(colour.filter(|colour| *colour <= WHITE).unwrap_or(WHITE)),
-        place: Place::Scroll,
-        size: Size::Medium,
-        user: either(author, ["display_name", "displayName"])
-            .or_else(|| either(author, ["name", "login"]))
-            .unwrap_or_default(),
-        sent_at: sent_at.and_then(|time| u64::try_from(time.as_millisecond()).ok()),
-        commands: None,
-        owner: false,
-        is_script: false,
-    })
+    let t_ms = (number(offset(object)?)?.max(0.0) * 1_000.0) as u64;
+    let body = text(&message["body"]).or_else(parts).filter(|text| !text.trim().is_empty())?;
+    let user = either(author, ["display_name", "displayName"]).or_else(|| either(author, ["name", "login"]));
+    let sent_at = sent_at.and_then(|time| u64::try_from(time.as_millisecond()).ok());
+    let colour = hex(colour.filter(|colour| *colour <= WHITE).unwrap_or(WHITE));
+    Some(Comment { colour, ..Comment::plain(t_ms, body, user.unwrap_or_default(), sent_at) })
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{Comment, Place, Size, hex, since_1970};
+use super::{Comment, since_1970};
 use crate::json::{number, text};
 
 const CHAT: &str = "replayChatItemAction";
@@ -29,18 +29,8 @@ pub(super) fn comments(moment: &Map<String, Value>) -> Vec<Comment> {
 
 fn comment(item: &Value, t_ms: u64) -> Option<Comment> {
     let author = text(&item["authorExternalChannelId"]).or_else(|| words(&item["authorName"]))?;
-    Some(Comment {
-        t_ms,
-        text: words(&item["message"]).filter(|text| !text.trim().is_empty())?,
-        colour: hex(0xff_ff_ff),
-        place: Place::Scroll,
-        size: Size::Medium,
-        user: author,
-        sent_at: number(&item["timestampUsec"]).and_then(since_1970),
-        commands: None,
-        owner: false,
-        is_script: false,
-    })
+    let message = words(&item["message"]).filter(|text| !text.trim().is_empty())?;
+    Some(Comment::plain(t_ms, message, author, number(&item["timestampUsec"]).and_then(since_1970)))
 }
 
 /// The text of a message. It is either complete or split into pieces of text and emoji.

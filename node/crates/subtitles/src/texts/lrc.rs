@@ -1,6 +1,6 @@
 //! Reads lyrics: `[00:12.50]text`. Each line is shown until the next one.
 
-use super::cue::{Cue, Markup, milliseconds, time};
+use super::cue::{Cue, Markup, milliseconds, roll, time};
 
 /// Reads all lines with a time. A line with several times is repeated.
 pub(super) fn read(text: &str) -> Vec<Cue> {
@@ -20,11 +20,7 @@ pub(super) fn read(text: &str) -> Vec<Cue> {
         let text = words(rest);
         cues.extend(starts.into_iter().map(|start| Cue { start, end: None, text: text.clone() }));
     }
-    cues.sort_by_key(|cue| cue.start);
-    let next: Vec<_> = cues.iter().skip(1).map(|cue| cue.start).collect();
-    for (cue, next) in cues.iter_mut().zip(next) {
-        cue.end = Some(next);
-    }
+    roll(&mut cues);
     // A time without text marks the end of the previous line.
     cues.retain(|cue| !cue.text.is_empty());
     for cue in &mut cues {
