@@ -59,7 +59,6 @@ pub use walk::system_folder;
 pub struct Found {
     /// The video's id. `None` if only its content can identify it.
     pub id: Option<VideoId>,
-    /// The video's title.
     pub title: String,
     /// The original URL, from the metadata.
     pub url: Option<String>,
@@ -86,13 +85,11 @@ impl Found {
 /// A file or folder that is not imported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Skipped {
-    /// Path of the file or folder.
     pub path: PathBuf,
     /// The reason, as the end of the sentence "It is not imported: …".
     pub reason: String,
 }
 
-/// The result of a scan.
 #[derive(Debug, Default)]
 pub struct Scan {
     /// The videos, sorted by file name. Several copies of a video have the same id.

@@ -38,7 +38,6 @@ const MAX_UNUSABLE: usize = 100_000;
 /// A channel that a user follows in another program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Channel {
-    /// Link to the channel.
     pub link: String,
     /// Name of the channel, or its link if the file contains no name.
     pub name: String,

@@ -55,9 +55,7 @@ pub enum Step<'a> {
 /// The input and output of an encoding.
 #[derive(Debug)]
 pub struct Job<'a> {
-    /// The source file.
     pub source: &'a Path,
-    /// The rendition to make.
     pub rung: &'a Rung,
     /// Frame rate of the source, for renditions that keep it.
     pub frame_rate: (u32, u32),

@@ -38,11 +38,9 @@ const LATE: f64 = 0.05;
 pub struct Rung {
     /// Its id in the manifest, for example `v480` or `a0`.
     pub id: String,
-    /// Video or audio.
     pub kind: MediaKind,
     /// Index of the stream in the source file.
     pub stream: u32,
-    /// The method.
     pub how: How,
     /// Language of an audio track.
     pub lang: Option<String>,
@@ -60,23 +58,18 @@ pub enum How {
         /// Length of a segment in seconds.
         every: u32,
     },
-    /// Copies the source's video.
     CopyVideo {
         /// Minimum length of a segment in seconds. It ends at the next key frame.
         shortest: f64,
     },
-    /// Encodes the video.
     Encoded(Encoded),
-    /// Encodes the audio as AAC.
     Aac {
-        /// Number of channels.
         channels: u32,
         /// Length of a segment in seconds.
         every: u32,
     },
 }
 
-/// The encoder for a video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Encoder {
     /// H.264 with x264. Every browser plays it.
@@ -87,10 +80,8 @@ pub enum Encoder {
     Hardware(Hardware),
 }
 
-/// Settings for encoding a video.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Encoded {
-    /// The encoder.
     pub encoder: Encoder,
     /// Width in pixels, an even number.
     pub width: u32,
@@ -104,7 +95,6 @@ pub struct Encoded {
     pub cuts: Option<Vec<f64>>,
     /// Whether to reduce the frame rate because the source has more frames than screens show.
     pub slower: bool,
-    /// Whether to deinterlace.
     pub deinterlace: bool,
     /// Brightness range of the source.
     pub light: Light,

@@ -21,11 +21,9 @@ const MIN_BYTES: usize = 1000;
 /// A frame of the video to use as the poster.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Frame {
-    /// The video file.
     pub file: PathBuf,
     /// Time of a key frame in seconds from the start, or `None` for the first frame.
     pub at: Option<f64>,
-    /// The brightness range of the video.
     pub light: Light,
 }
 

@@ -44,7 +44,6 @@ pub struct Probe {
     pub audio: Vec<AudioStream>,
     /// The subtitle streams that contain text.
     pub texts: Vec<TextStream>,
-    /// The chapters.
     pub chapters: Vec<Chapter>,
     /// Whether the file has a cover image, as music files do.
     pub cover: bool,
@@ -54,7 +53,6 @@ pub struct Probe {
     pub start: f64,
 }
 
-/// A video stream.
 #[derive(Debug, Clone, PartialEq)]
 pub struct VideoStream {
     /// Index of the stream in the file.
@@ -69,9 +67,7 @@ pub struct VideoStream {
     pub height: u32,
     /// Whether the displayed size differs from the coded one, because the video is rotated or has non-square pixels.
     pub transformed: bool,
-    /// Whether the video is interlaced.
     pub interlaced: bool,
-    /// The brightness range.
     pub light: Light,
     /// Average frame rate as a fraction `(n, d)`.
     pub frame_rate: (u32, u32),
@@ -104,7 +100,6 @@ pub enum Light {
     Hlg,
 }
 
-/// An audio stream.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AudioStream {
     /// Index of the stream in the file.
@@ -120,7 +115,6 @@ pub struct AudioStream {
     pub has_gaps: bool,
     /// Number of streams that were left out between the first audio stream and this one. They count in the ids of renditions.
     pub skipped_before: usize,
-    /// Number of channels.
     pub channels: u32,
     /// Samples per second.
     pub sample_rate: u32,

@@ -13,7 +13,6 @@ pub enum Piece {
     Init(Vec<u8>),
     /// A media segment: `moof` and `mdat`.
     Segment {
-        /// The bytes.
         bytes: Vec<u8>,
         /// Time of the first sample in ticks.
         time: u64,

@@ -7,7 +7,6 @@ pub mod rates;
 /// A video in one codec or one audio track, in all its resolutions or forms.
 #[derive(Debug)]
 pub struct Track<'a> {
-    /// Video or audio.
     pub kind: MediaKind,
     /// The renditions of the track; at least one.
     pub forms: Vec<&'a Rendition>,

@@ -31,7 +31,6 @@ const MAX_DESCRIBED: usize = 5;
 /// The reason why cookies were not saved.
 #[derive(Debug, Error)]
 pub enum CookiesError {
-    /// The text is not a site name.
     #[error("{0:?} is not the name of a site. Enter a name like nicovideo.jp.")]
     Site(String),
     /// No cookie has a known format. Contains the reasons.
@@ -40,7 +39,6 @@ pub enum CookiesError {
     /// The cookies are for other sites.
     #[error("None of these cookies is for {0}. Export the cookies while that site is open.")]
     Others(String),
-    /// The disk failed.
     #[error("Could not save the cookies: {0}")]
     Disk(#[from] io::Error),
 }
@@ -232,7 +230,6 @@ pub(super) fn login_problem(options: &SourceOptions, url: &str) -> Option<String
     ))
 }
 
-/// The state of a site's cookies.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CookieState {
     Valid,

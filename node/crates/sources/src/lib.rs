@@ -53,13 +53,10 @@ pub use sites::of_link;
 pub use stored::{to_path, to_text};
 pub use ytdlp::{Lister, PartOptions, inspect, is_arranged, is_too_old, video_id};
 
-/// The type of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
-    /// A single video.
     Video,
-    /// A list of videos.
     Playlist,
     /// Cannot be archived.
     Unsupported,
@@ -72,7 +69,6 @@ pub struct LinkInfo {
     pub extractor: Option<String>,
     /// Site and type of the link in yt-dlp's words, for example `niconico tag`.
     pub site: Option<String>,
-    /// Type of the link.
     pub kind: Kind,
     /// `<extractor>:<id>`, if the link contains the id. For a video, this is its id in the archive.
     pub id: Option<String>,
@@ -88,11 +84,9 @@ pub struct LinkInfo {
 /// A video in a listing.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Item {
-    /// Id of the video.
     pub id: VideoId,
     /// Ids of the same video in older versions of yt-dlp, if the listing contains them.
     pub earlier: Vec<VideoId>,
-    /// URL of the video.
     pub url: String,
     /// Title, if the listing contains it.
     pub title: Option<String>,
@@ -182,7 +176,6 @@ pub struct Fetched {
     pub media: Vec<PathBuf>,
     /// The site's metadata (`info.json`).
     pub info: Option<PathBuf>,
-    /// The site's thumbnail.
     pub thumbnail: Option<PathBuf>,
     pub text_tracks: Vec<TrackFile>,
     /// The parts that the site offers, but that are not among the files.
@@ -198,16 +191,13 @@ pub struct TrackFile {
     pub path: PathBuf,
 }
 
-/// Result of a download.
 #[derive(Debug, Clone, PartialEq)]
 pub enum DownloadOutcome {
-    /// The files of the video.
     Files(Box<Fetched>),
     /// No files, because the link turned out to contain several videos.
     Parts(Vec<Item>),
 }
 
-/// Progress of a download.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Downloaded {
     /// Bytes downloaded so far.
@@ -255,9 +245,6 @@ impl Ingest {
     }
 
     /// Checks whether `text` can be a source, without contacting the site.
-    ///
-    /// # Errors
-    /// The reason why it cannot.
     pub async fn check(&self, text: &str) -> Result<Url, SourceError> {
         let options = self.options();
         check_source(text, options.allow_private, options.proxy.is_some()).await
@@ -289,9 +276,6 @@ impl Ingest {
     }
 
     /// Returns information about a link, including data from its site. Returns `None` while yt-dlp is not installed yet.
-    ///
-    /// # Errors
-    /// A [`Failure`] with the reason.
     pub async fn ask(&self, url: &str) -> Result<Option<LinkInfo>, Failure> {
         let Some(found) = self.inspect(url).await? else { return Ok(None) };
         if found.kind == Kind::Unsupported {
@@ -399,18 +383,12 @@ impl Ingest {
     }
 
     /// Starts to list the videos at `url`.
-    ///
-    /// # Errors
-    /// A [`Failure`] with the reason.
     pub async fn list<'a>(&'a self, url: &'a str, range: ListRange) -> Result<Lister<'a>, Failure> {
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
         Lister::start(self.tries(url).await, self.access(), url, range).await
     }
 
     /// Returns the next page of a listing. See [`Lister::next`].
-    ///
-    /// # Errors
-    /// A [`Failure`] with the reason.
     pub async fn next(
         &self,
         lister: &mut Lister<'_>,

@@ -35,7 +35,6 @@ const REQUESTS_PER_MINUTE: u32 = 20;
 const MINUTE_MS: u64 = 63_000;
 /// First pause after a site reported too many requests. It doubles each time until a request succeeds.
 const FIRST_PAUSE_MS: u64 = 30_000;
-/// Maximum pause.
 const MAX_PAUSE_MS: u64 = 8 * 3_600_000;
 
 /// This node's usage of a site, as stored in [`SITES`].
@@ -67,9 +66,7 @@ struct Rules {
 /// A pause of a site.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Closed {
-    /// End of the pause.
     pub until: Timestamp,
-    /// Reason for the pause.
     pub why: Failure,
 }
 
@@ -78,17 +75,12 @@ pub struct Closed {
 pub struct SiteView {
     /// Host name of the site, with the port if it is not the default one.
     pub site: String,
-    /// Requests in the last minute.
     pub requests_minute: u64,
     /// Limit of requests per minute. `None` means no limit.
     pub requests_per_minute: Option<u32>,
-    /// Requests today.
     pub requests_today: u64,
-    /// Limit of requests per day.
     pub requests_per_day: Option<u64>,
-    /// Bytes downloaded today.
     pub bytes_today: u64,
-    /// Limit of bytes per day.
     pub bytes_per_day: Option<u64>,
     /// Hours of the day in which the site may be used.
     pub hours: Option<String>,
@@ -109,7 +101,6 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// Opens the stored counts.
     pub(super) fn open(store: Store) -> Result<Self, StoreError> {
         let (mut sites, latest) = (BTreeMap::new(), clock::now().plus_ms(2 * MAX_PAUSE_MS));
         for (key, mut usage) in store.scan(&SITES, b"", None, usize::MAX)? {
@@ -325,7 +316,6 @@ fn name_of(options: &SourceOptions, url: &str) -> String {
     url.port().map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
 }
 
-/// Returns the limits for the site of a link.
 fn rules(options: &SourceOptions, url: &str) -> Rules {
     let default = (!is_private(url)).then_some(REQUESTS_PER_MINUTE);
     Rules {

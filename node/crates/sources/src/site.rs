@@ -62,7 +62,6 @@ pub(super) fn matching<'a>(names: &[&'a str], url: &str) -> Vec<&'a str> {
     own.into_iter().chain(target).filter_map(longest).collect()
 }
 
-/// Returns the proxy for the site of a link.
 pub(super) fn proxy<'a>(options: &'a SourceOptions, url: &str) -> Option<&'a str> {
     setting(options, url, |site| site.proxy.as_deref()).or(options.proxy.as_deref())
 }

@@ -45,13 +45,10 @@ const MAX_WARNINGS: usize = 20;
 pub struct SiteTest {
     /// Main domain of the site.
     pub site: String,
-    /// Link of the video.
     pub url: String,
-    /// Whether all steps worked.
     pub ok: bool,
     /// The steps `details`, `formats` and `media`.
     pub steps: Vec<SiteTestStep>,
-    /// Warnings of yt-dlp.
     pub warnings: Vec<String>,
     /// Summaries of the settings that applied.
     pub settings: BTreeMap<String, String>,
@@ -59,14 +56,11 @@ pub struct SiteTest {
     pub versions: BTreeMap<String, String>,
 }
 
-/// The result of one step of a test.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SiteTestStep {
-    /// Name of the step.
     pub step: String,
     /// `ok`, `failed`, or `skipped` after a failure.
     pub state: String,
-    /// Code of the failure.
     pub code: Option<Code>,
     /// The findings, or the reason for the failure.
     pub message: String,

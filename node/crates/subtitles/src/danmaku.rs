@@ -38,25 +38,18 @@ const WHITE: u32 = 0xff_ff_ff;
 pub enum Place {
     /// Scrolls from right to left.
     Scroll,
-    /// Fixed at the top.
     Top,
-    /// Fixed at the bottom.
     Bottom,
 }
 
-/// Text size of a comment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Size {
-    /// Smaller than normal.
     Small,
-    /// Normal size.
     Medium,
-    /// Larger than normal.
     Big,
 }
 
-/// A danmaku comment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comment {
     /// Time in the video in milliseconds.
@@ -67,7 +60,6 @@ pub struct Comment {
     pub colour: String,
     /// Position on the video.
     pub place: Place,
-    /// Text size.
     pub size: Size,
     /// The site's id or hash of the author. Empty if the file has none.
     pub user: String,

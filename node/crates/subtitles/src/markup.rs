@@ -8,7 +8,6 @@ const ENTITY: usize = 40;
 /// Maximum length of a comment or a `CDATA` section in bytes. If its end is not within this distance, `<!--` is text.
 const SECTION: usize = 4 << 10;
 
-/// A piece of a document.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Piece<'a> {
     Text(String),

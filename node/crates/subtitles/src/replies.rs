@@ -8,7 +8,6 @@ use html5gum::{Token, Tokenizer};
 use serde::Serialize;
 use serde_json::Value;
 
-/// Maximum number of comments per video.
 const MAX_COMMENTS: usize = 20_000;
 /// Maximum length of a comment and of a name in characters.
 const LETTERS: usize = 4_000;
@@ -21,9 +20,7 @@ pub struct Reply {
     pub id: String,
     /// The id of the comment to which this is a reply, if any.
     pub parent: Option<String>,
-    /// Name of the author.
     pub author: String,
-    /// The text.
     pub text: String,
     /// Time of writing, if the site has it.
     pub at: Option<Timestamp>,

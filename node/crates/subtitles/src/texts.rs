@@ -49,7 +49,6 @@ pub enum Subtitles {
     Shown,
     /// Another format, or WebVTT with errors.
     Converted {
-        /// The original format.
         format: &'static str,
         /// The subtitles as WebVTT.
         webvtt: String,

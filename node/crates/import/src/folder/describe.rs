@@ -26,7 +26,6 @@ use super::{
 };
 use crate::link_file::read_links;
 
-/// Maximum size of an info.json.
 const INFO_BYTES: u64 = 256 << 20;
 /// Maximum size of other files with metadata.
 const METADATA_BYTES: u64 = 32 << 20;

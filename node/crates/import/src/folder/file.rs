@@ -20,7 +20,6 @@ const HEAD: usize = 4 << 10;
 /// Maximum length of an unknown extension. A longer one is part of the name.
 const MAX_EXTENSION_BYTES: usize = 5;
 
-/// A file in a folder.
 #[derive(Debug, Clone)]
 pub(super) struct File {
     /// Path of the file, which may be a symbolic link.
@@ -57,7 +56,6 @@ impl File {
         Ok(Self { path, stem: stem.to_owned(), extension, kind, bytes: found.len() })
     }
 
-    /// Returns the file name as text.
     pub(super) fn name(&self) -> String {
         if self.extension.is_empty() {
             self.stem.clone()
@@ -66,7 +64,6 @@ impl File {
         }
     }
 
-    /// Returns the folder that contains the file.
     pub(super) fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(&self.path)
     }

@@ -63,7 +63,6 @@ enum Place {
 /// The form of most file names in a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum NamePattern {
-    /// Any names.
     #[default]
     Any,
     /// Names that contain an id, as by yt-dlp. A name without one is a title.

@@ -60,14 +60,11 @@ const OTHERS: [&str; 39] = [
 /// Video extensions that are also used for source code.
 pub(super) const AMBIGUOUS: [&str; 2] = ["mts", "ts"];
 
-/// Type of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Video, with or without audio.
     Video,
-    /// Audio only.
     Audio,
-    /// A single image.
     Image,
     /// Subtitles, judging by the extension.
     Subtitles,
@@ -79,7 +76,6 @@ pub(super) enum Kind {
     Temporary,
     /// A compressed archive or a disc image, which may contain videos.
     Packed,
-    /// Anything else.
     Other,
 }
 

@@ -20,7 +20,6 @@ use super::{
     takeout::Takeout,
 };
 
-/// Maximum size of a list.
 const LIST_BYTES: u64 = 1 << 30;
 /// Maps the fields of PeerTube's exports to those of info.json.
 const PEERTUBE: [(&str, Field); 7] = [

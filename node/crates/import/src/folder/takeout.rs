@@ -18,7 +18,6 @@ use super::{
     sites::{YOUTUBE, is_youtube},
 };
 
-/// Maximum size of a table.
 const TABLE_BYTES: u64 = 256 << 20;
 /// Takeout shortened longer names in some years.
 const SHORTENED: usize = 40;

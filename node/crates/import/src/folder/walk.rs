@@ -78,7 +78,6 @@ pub(super) struct Folder {
 /// Selects the subfolders to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Depth {
-    /// All subfolders.
     All,
     /// Only folders with subtitles.
     Siblings,

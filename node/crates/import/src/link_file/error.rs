@@ -12,33 +12,24 @@ pub const MAX_READ_MINUTES: u64 = 10;
 /// The reason why a file was not read.
 #[derive(Debug, Error)]
 pub enum FileError {
-    /// The file is larger than [`MAX_FILE_BYTES`].
     #[error("the file is too large: the limit is {} MB", MAX_FILE_BYTES >> 20)]
     TooLarge,
-    /// The content of an archive or a database is too large.
     #[error("the content of the file is too large when unpacked: the limit is {limit_mb} MB")]
     UnpacksTooLarge {
-        /// The limit.
         limit_mb: u64,
     },
-    /// The file has too many entries of one kind.
     #[error("the file has too many {what}: the limit is {limit}")]
     TooMany {
         /// The kind of entries.
         what: &'static str,
-        /// The limit.
         limit: usize,
     },
-    /// The file is damaged, incomplete or encrypted.
     #[error("the file is damaged, incomplete or encrypted ({0})")]
     Damaged(String),
-    /// Reading took too long.
     #[error("reading the file took too long: the limit is {MAX_READ_MINUTES} minutes")]
     TimedOut,
-    /// The file needs Python, which is missing.
     #[error("this file needs Python, which the node installs with yt-dlp after its first start")]
     NoPython,
-    /// The disk failed.
     #[error(transparent)]
     Io(io::Error),
 }

@@ -5,7 +5,6 @@ use std::io;
 
 use horahora_system::read_text::TextStream;
 
-/// Maximum length of a part.
 const MAX_PART_BYTES: usize = 4 << 20;
 /// Maximum memory for the objects and lists of a part. Tiny objects take a hundred times the size of their text.
 const MAX_PARSED_BYTES: usize = 24 << 20;

@@ -16,7 +16,6 @@ const SHOWN: usize = 80;
 enum Kind {
     /// Empty, or a comment.
     Nothing,
-    /// Only links.
     Links,
     /// Links with other text, such as their titles.
     TitledLinks,

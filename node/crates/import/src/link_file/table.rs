@@ -60,7 +60,6 @@ fn take(rows: &[Row], file: &mut LinkFile) {
     }
 }
 
-/// A row of a table.
 struct Row {
     /// Number of its first line.
     number: usize,

@@ -34,10 +34,8 @@ const TIMES: [&str; 3] = ["timeWatched", "watchedAt", "time"];
 /// Receives the entries of a history.
 pub(super) type AddEntry<'a> = dyn FnMut(HistoryEntry) -> Result<(), FileError> + 'a;
 
-/// An entry of a watch history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HistoryEntry {
-    /// A watched video.
     Watched(Watched),
     /// The deletion of an earlier entry with this [`Watched::record`]. FreeTube appends a line for it.
     Deleted(u64),
@@ -57,7 +55,6 @@ pub struct HistoryNotes {
 /// A video from a watch history.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Watched {
-    /// The video.
     pub video: VideoId,
     /// Time when it was last watched.
     pub at: Timestamp,

@@ -88,7 +88,6 @@ pub(super) struct Frame {
     pub decoded: Option<f64>,
     /// Position in the file of the frame or of its container header.
     pub at: Option<u64>,
-    /// Size in bytes.
     pub bytes: u64,
     /// Whether it is a key frame, at which decoding can start.
     pub key: bool,

@@ -40,7 +40,6 @@ pub fn peak(rendition: &Rendition, target: u64) -> u64 {
     (heaviest.ceil() as u64).max(average(rendition))
 }
 
-/// The average bit rate.
 #[must_use]
 pub fn average(rendition: &Rendition) -> u64 {
     let bytes: u64 = rendition.segments.iter().map(|segment| segment.bytes).sum();

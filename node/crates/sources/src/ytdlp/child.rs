@@ -134,7 +134,6 @@ pub(super) struct Order<'a> {
     pub dir: &'a Path,
     /// Additional arguments for yt-dlp.
     pub args: &'a [OsString],
-    /// The links.
     pub urls: &'a [&'a str],
 }
 

@@ -30,7 +30,6 @@ pub(super) struct ListedItem {
 pub struct Episode {
     /// A text that stays the same when the URL changes, usually the GUID.
     pub key: Option<String>,
-    /// Description of the episode.
     pub description: Option<String>,
 }
 

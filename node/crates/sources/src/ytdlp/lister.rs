@@ -55,7 +55,6 @@ pub struct Lister<'a> {
     fruitless_requests: u32,
     /// Whether the link is a list, even one with a single video.
     pub list: bool,
-    /// Title of the source.
     pub title: Option<String>,
     /// Number of videos, as reported by the source.
     pub count: Option<u64>,

@@ -30,7 +30,6 @@ pub(crate) struct Tries {
 }
 
 impl Tries {
-    /// Starts the attempts for a link.
     pub(crate) async fn begin(tools: &Tools, unsupported: &UnsupportedSites, url: &str) -> Self {
         let using = tools.ready().await;
         let host = Url::parse(url).ok().and_then(|url| Some(url.host_str()?.to_owned())).unwrap_or_default();

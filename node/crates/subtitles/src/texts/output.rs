@@ -9,7 +9,6 @@ use super::cue::{Cue, time};
 /// Jellyfin counts time in ticks of 100 ns.
 const TICKS_PER_MS: u64 = 10_000;
 
-/// A subtitle format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
     Vtt,

@@ -14,7 +14,6 @@ const UNSEEN: [&str; 30] = [
 /// Maximum length of a tag in bytes.
 const TAG: usize = 512;
 
-/// Reads SubRip.
 pub(super) fn read(text: &str) -> Vec<Cue> {
     cues(text, |line| timing(line).map(|(start, end, _)| (start, end)))
 }
