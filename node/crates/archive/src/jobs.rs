@@ -22,7 +22,7 @@ use horahora_ledger::{
     approval::Approvals, catalogue::Catalogue, events::Events, feeds::Feeds, in_progress::CapturesInProgress,
 };
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
-use horahora_protocol::{Cid, NodeKey, VideoId, group::GroupId, manifest::Rendition};
+use horahora_protocol::{Cid, NodeId, NodeKey, VideoId, group::GroupId, manifest::Rendition};
 use horahora_sources::{Closed, Fetched, Ingest};
 use horahora_storage::{
     blobs::Blobs,
@@ -158,13 +158,19 @@ pub struct Deps {
     pub tasks: Tasks,
 }
 
+impl Deps {
+    fn me(&self) -> NodeId {
+        self.key.node_id()
+    }
+}
+
 impl Jobs {
     /// Opens the jobs in the database. Interrupted ones are queued again.
     pub fn open(deps: Deps) -> anyhow::Result<Self> {
         std::fs::create_dir_all(&deps.dir)?;
-        let jobs = Self(Opaque::new(Parts::new(deps)));
+        let jobs = Self(Opaque::new(Parts::new(Arc::new(deps))));
         jobs.0.shared.queue.requeue_interrupted()?;
-        resume_car_copies(&jobs.0.deps.store, jobs.0.deps.key.node_id())?;
+        resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
         jobs.0.shared.folders.clear()?;
         jobs.0.shared.pins.resume()?;
@@ -299,10 +305,7 @@ impl Jobs {
     /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
     /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
     pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
-        download_again(
-            &self.0.deps.store,
-            &self.0.deps.catalogue,
-            &self.0.deps.safety,
+        download_again(&self.0.deps,
             &self.0.shared.queue,
             video,
             is_requested,

@@ -5,27 +5,18 @@
 use std::sync::Arc;
 
 use futures::future::try_join_all;
-use horahora_ledger::{
-    apply,
-    catalogue::Catalogue,
-    events::{Events, Step},
-    in_progress::CapturesInProgress,
-};
+use horahora_ledger::{apply, events::Step};
 use horahora_media::{
     ladder::{Plan, Rung},
     pictures,
 };
-use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
+use horahora_protocol::{Cid, Codec, VideoId, manifest::Manifest};
 use horahora_sources::{Fetched, read_info};
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
-    db::Store,
+    blobs::journal::Journal,
     tables::{Code, Failure, JobRow, VideoRow},
 };
-use horahora_system::{
-    clock,
-    tools::{Tools, Toolset},
-};
+use horahora_system::{clock, tools::Toolset};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -55,14 +46,7 @@ const INFO_READ: u64 = 256 << 20;
 /// Makes and publishes a new capture from original files.
 #[derive(Debug)]
 pub(super) struct Archiver {
-    store: Store,
-    blobs: Blobs,
-    me: NodeId,
-    catalogue: Catalogue,
-    in_progress: CapturesInProgress,
-    tools: Tools,
-    av1: bool,
-    events: Events,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     encoder: Arc<Encoder>,
     part_retries: Arc<PartRetries>,
@@ -73,7 +57,7 @@ pub(super) struct Archiver {
 
 impl Archiver {
     pub(super) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         folders: &Arc<WorkFolders>,
         encoder: &Arc<Encoder>,
         part_retries: &Arc<PartRetries>,
@@ -81,33 +65,16 @@ impl Archiver {
         publisher: &Arc<Publisher>,
         listed: &Arc<ListedVideos>,
     ) -> Self {
-        let Deps { store, blobs, catalogue, in_progress, tools, av1, events, .. } = deps.clone();
-        let me = deps.key.node_id();
         let downloader = Downloader::new(deps, local_files, listed);
         let privacy = Privacy::new(deps);
         let (folders, encoder, part_retries) = (folders.clone(), encoder.clone(), part_retries.clone());
         let publisher = publisher.clone();
-        Self {
-            store,
-            blobs,
-            me,
-            catalogue,
-            in_progress,
-            tools,
-            av1,
-            events,
-            folders,
-            encoder,
-            part_retries,
-            publisher,
-            downloader,
-            privacy,
-        }
+        Self { deps: deps.clone(), folders, encoder, part_retries, publisher, downloader, privacy }
     }
 
     pub(super) async fn capture(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.tools.ready().await;
-        let (capture, start) = capture_id(self.me, job);
+        let tools = self.deps.tools.ready().await;
+        let (capture, start) = capture_id(self.deps.me(), job);
         let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();
 
@@ -122,7 +89,7 @@ impl Archiver {
             if is_probed.await.is_err() {
                 std::future::pending::<()>().await;
             }
-            store_files(&self.blobs, &fetched.media, &journal).await
+            store_files(&self.deps.blobs, &fetched.media, &journal).await
         };
         let ((mut draft, plan), original) = tokio::try_join!(package, keep)?;
         draft.original = original;
@@ -133,8 +100,8 @@ impl Archiver {
                 "The file changed while it was read. The node retries automatically.",
             ));
         }
-        self.events.progress(&text, 0.98, Step::Publish);
-        self.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
+        self.deps.events.progress(&text, 0.98, Step::Publish);
+        self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         self.part_retries.report(capture, &fetched.missing).await?;
         self.publisher.publish_first(draft, &plan, &journal, job).await
     }
@@ -166,14 +133,14 @@ impl Archiver {
             let Some(jpeg) = pictures::poster(tools, thumbnail, frame).await else {
                 return Ok::<_, Failure>(None);
             };
-            let poster = store_bytes(&self.blobs, "poster.jpg", "image/jpeg", jpeg, journal).await?;
+            let poster = store_bytes(&self.deps.blobs, "poster.jpg", "image/jpeg", jpeg, journal).await?;
             begun.notified().await;
             self.publisher.note_poster(&capture, &poster)?;
             Ok(Some(poster))
         };
         let make = async {
-            let sources = probed.plan(self.av1);
-            let mut draft = new_draft(&video_row(&self.store, video)?, capture, &info);
+            let sources = probed.plan(self.deps.av1);
+            let mut draft = new_draft(&video_row(&self.deps.store, video)?, capture, &info);
             if draft.chapters.is_empty() {
                 draft.chapters = sources.chapters();
             }
@@ -188,8 +155,8 @@ impl Archiver {
             draft.tools.clone_from(&tools.versions);
             self.store_small_files(fetched, &mut draft, journal).await?;
             let draft = self.publisher.begin(draft)?;
-            let groups = self.catalogue.captures.groups_of(&capture)?;
-            self.in_progress.begin(&draft, &groups);
+            let groups = self.deps.catalogue.captures.groups_of(&capture)?;
+            self.deps.in_progress.begin(&draft, &groups);
             begun.notify_one();
             self.make_first(tools, capture, journal, &sources, &job.key.text()).await?;
             Ok((draft, sources.plan))
@@ -217,13 +184,13 @@ impl Archiver {
                 made[index] = done;
                 let done = made.iter().sum::<f64>() / rungs.len() as f64;
                 let fraction = DOWNLOAD + PACKAGE * done;
-                self.events.progress(job, fraction, Step::Package { done });
-                self.in_progress.progress(&capture, fraction);
+                self.deps.events.progress(job, fraction, Step::Package { done });
+                self.deps.in_progress.progress(&capture, fraction);
             };
             self.encoder.make_rendition(tools, capture, journal, sources, rung, report).await.map(|_| ())
         };
         try_join_all(rungs.iter().enumerate().map(make)).await?;
-        self.events.progress(job, DOWNLOAD + PACKAGE, Step::StoreOriginals);
+        self.deps.events.progress(job, DOWNLOAD + PACKAGE, Step::StoreOriginals);
         Ok(())
     }
 
@@ -235,13 +202,13 @@ impl Archiver {
         journal: &Journal,
     ) -> Result<(), Failure> {
         if let Some(path) = &fetched.info {
-            draft.info = Some(store_file(&self.blobs, path, journal).await?);
+            draft.info = Some(store_file(&self.deps.blobs, path, journal).await?);
         }
         if let Some(path) = &fetched.thumbnail {
-            draft.thumbnail = Some(store_file(&self.blobs, path, journal).await?);
+            draft.thumbnail = Some(store_file(&self.deps.blobs, path, journal).await?);
         }
         for file in &fetched.text_tracks {
-            let track = store_text_track(&self.blobs, file, journal).await?;
+            let track = store_text_track(&self.deps.blobs, file, journal).await?;
             if DANMAKU.contains(&file.lang.as_str()) {
                 draft.danmaku.push(track);
             } else {

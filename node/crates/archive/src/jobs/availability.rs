@@ -1,20 +1,19 @@
 //! Handles captures of which no node has a complete copy any more. Another capture of the same video replaces them, or
 //! the video is downloaded again.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use horahora_ledger::catalogue::{Catalogue, Transaction};
-use horahora_net::fetch::Fetch;
+use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{CaptureRow, DROPPED, JobKey, JobRow, State, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 use tokio::time::timeout;
 
 use super::{Deps, queue::Queue};
-use crate::safety::{Safety, VersionCopies};
+use crate::safety::VersionCopies;
 
 /// Time after which a failed download of a lost video is tried again automatically.
 const RETRY_MS: u64 = 30 * DAY_MS;
@@ -24,21 +23,18 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Finds out whether any node still has a complete copy of a capture.
 #[derive(Debug)]
 pub(super) struct Availability {
-    catalogue: Catalogue,
-    safety: Safety,
-    fetch: Fetch,
+    deps: Arc<Deps>,
 }
 
 impl Availability {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { catalogue, safety, fetch, .. } = deps.clone();
-        Self { catalogue, safety, fetch }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Whether any of these videos was archived, but no node has a complete copy of it any more.
     pub(super) fn lost_any(&self, videos: &[VideoId]) -> Result<bool, StoreError> {
         for id in videos {
-            if let Some(video) = self.catalogue.video(id)?
+            if let Some(video) = self.deps.catalogue.video(id)?
                 && self.is_lost(&video)?
             {
                 return Ok(true);
@@ -49,7 +45,7 @@ impl Availability {
 
     /// Whether this node, or another one that was online recently, has a complete copy of a video.
     pub(super) fn is_stored(&self, video: &VideoId) -> Result<bool, StoreError> {
-        let row = self.catalogue.video(video)?.filter(|row| row.manifest.is_some());
+        let row = self.deps.catalogue.video(video)?.filter(|row| row.manifest.is_some());
         row.map_or(Ok(false), |row| Ok(!self.is_lost(&row)?))
     }
 
@@ -80,18 +76,18 @@ impl Availability {
 
     /// Whether this node or a connected one has all blobs of a manifest.
     pub(super) async fn is_available(&self, manifest: Cid) -> Result<bool, StoreError> {
-        if self.catalogue.holdings.get(&manifest)?.is_whole() {
+        if self.deps.catalogue.holdings.get(&manifest)?.is_whole() {
             return Ok(true);
         }
-        let Ok(named) = self.fetch.manifest(manifest).await else { return Ok(false) };
+        let Ok(named) = self.deps.fetch.manifest(manifest).await else { return Ok(false) };
         let of = named.blobs().len() as u64;
-        Ok(self.fetch.holders(manifest).await.iter().any(|(_, stored)| stored.blobs >= of))
+        Ok(self.deps.fetch.holders(manifest).await.iter().any(|(_, stored)| stored.blobs >= of))
     }
 
     /// Whether a request for an archived video needs a new download. Somebody who asks for a video does not want to wait for
     /// members that are offline, so this is true sooner than the state `lost`.
     pub(super) fn is_lost(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        Ok(self.safety.assess(video)?.is_some_and(|assessment| {
+        Ok(self.deps.safety.assess(video)?.is_some_and(|assessment| {
             assessment.can_download_again()
                 || !assessment.versions.iter().any(|copies| self.is_at_hand(copies))
         }))
@@ -99,33 +95,31 @@ impl Availability {
 
     /// Whether this node, or a member that was online recently, has a complete copy of a capture's version.
     pub(super) fn has_copy_of(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
-        let versions = self.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
+        let versions = self.deps.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
         Ok(versions.iter().any(|copies| copies.version.has(capture) && self.is_at_hand(copies)))
     }
 
     fn is_at_hand(&self, copies: &VersionCopies) -> bool {
-        let me = self.catalogue.me();
-        copies.holders.iter().any(|node| *node == me || self.fetch.was_there_lately(node))
+        let me = self.deps.catalogue.me();
+        copies.holders.iter().any(|node| *node == me || self.deps.fetch.was_there_lately(node))
     }
 }
 
 /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
 /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
 pub(super) fn download_again(
-    store: &Store,
-    catalogue: &Catalogue,
-    safety: &Safety,
+    deps: &Deps,
     queue: &Queue,
     video: &VideoId,
     is_requested: bool,
 ) -> Result<bool, StoreError> {
-    let mut tx = Transaction::begin(store);
+    let mut tx = Transaction::begin(&deps.store);
     let (key, now) = (video.as_str().as_bytes(), clock::now());
-    let Some(mut row) = catalogue.video(video)?.filter(|row| row.url.starts_with("http")) else {
+    let Some(mut row) = deps.catalogue.video(video)?.filter(|row| row.url.starts_with("http")) else {
         return Ok(false);
     };
     let Some(assessment) =
-        safety.assess(&row)?.filter(|found| found.can_download_again() || !found.has_any_copy())
+        deps.safety.assess(&row)?.filter(|found| found.can_download_again() || !found.has_any_copy())
     else {
         return Ok(false);
     };
@@ -134,13 +128,13 @@ pub(super) fn download_again(
         let is_recent = known.state != State::Done && now.ms_since(known.updated) < RETRY_MS;
         !known.state.ended() || (is_recent && !is_requested)
     };
-    let joined = catalogue.groups().joined();
+    let joined = deps.catalogue.groups().joined();
     let groups = assessment.versions.iter().flat_map(|copies| &copies.version.groups);
     let groups: Vec<_> = groups.filter(|group| joined.contains(group)).collect();
     if groups.is_empty()
         || queue.get(&job)?.as_ref().is_some_and(blocks)
-        || catalogue.measures().is_taken_down(video)?
-        || (!is_requested && store.get(&DROPPED, key)?.is_some())
+        || deps.catalogue.measures().is_taken_down(video)?
+        || (!is_requested && deps.store.get(&DROPPED, key)?.is_some())
     {
         return Ok(false);
     }

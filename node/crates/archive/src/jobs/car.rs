@@ -10,10 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use horahora_ledger::{
-    catalogue::{Catalogue, Transaction},
-    feeds::FeedsError,
-};
+use horahora_ledger::{catalogue::Transaction, feeds::FeedsError};
 use horahora_protocol::{
     Cid, Codec, VideoId,
     car::{CarError, Part, Reader},
@@ -48,7 +45,7 @@ use super::{
     publish::first_blobs,
     queue::Queue,
 };
-use crate::audience::{Audience, Placement};
+use crate::audience::Placement;
 
 /// Maximum number of missing blobs to look for at the same time. This is enough for the largest manifest whose blobs are
 /// elsewhere in the file.
@@ -104,22 +101,16 @@ impl From<Failure> for TakeError {
 /// Imports CAR files.
 #[derive(Debug)]
 pub(super) struct CarImporter {
-    store: Store,
-    blobs: Blobs,
-    disk: Disk,
-    dir: PathBuf,
-    catalogue: Catalogue,
-    audience: Audience,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     availability: Arc<Availability>,
     pins: Arc<Pins>,
 }
 
 impl CarImporter {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, disk, dir, catalogue, audience, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, availability, pins, .. } = shared.clone();
-        Self { store, blobs, disk, dir, catalogue, audience, queue, availability, pins }
+        Self { deps: deps.clone(), queue, availability, pins }
     }
 
     /// Imports the videos of a CAR file into a group's archive, by default this node's own. For videos that a feed
@@ -129,12 +120,12 @@ impl CarImporter {
         file: impl Stream<Item = io::Result<Bytes>>,
         group: Option<GroupId>,
     ) -> Result<Imported, TakeError> {
-        let placement = self.audience.place("", group).await.map_err(|error| match error {
+        let placement = self.deps.audience.place("", group).await.map_err(|error| match error {
             FeedsError::NotAMember => TakeError::Group,
             error => TakeError::Disk(error.to_string()),
         })?;
         // If the import is interrupted, the garbage collector deletes the leftovers after the next start.
-        let dir = self.dir.join(format!("car-{}", clock::now().0));
+        let dir = self.deps.dir.join(format!("car-{}", clock::now().0));
         fs::create_dir_all(&dir).map_err(BlobError::from)?;
         let journal = Journal::open(&dir.join(journal::NAME)).map_err(BlobError::from)?;
         let mut import = CarImport {
@@ -200,14 +191,14 @@ impl CarImport<'_> {
 
     async fn keep_blob(&mut self, codec: Codec, bytes: Vec<u8>) -> Result<(), TakeError> {
         self.imported.bytes += bytes.len() as u64;
-        self.importer.blobs.put(codec, bytes.into(), Some(&self.journal)).await?;
+        self.importer.deps.blobs.put(codec, bytes.into(), Some(&self.journal)).await?;
         Ok(())
     }
 
     /// Starts to collect the missing blobs of a video, unless the video is skipped.
     async fn begin_video(&mut self, cid: Cid, block: Vec<u8>, manifest: &Manifest) -> Result<(), TakeError> {
-        if self.importer.catalogue.captures.manifest(&cid)?.is_none() {
-            let video: Option<VideoRow> = self.importer.catalogue.video(&manifest.video)?;
+        if self.importer.deps.catalogue.captures.manifest(&cid)?.is_none() {
+            let video: Option<VideoRow> = self.importer.deps.catalogue.video(&manifest.video)?;
             let has = |video: &VideoRow| self.has_copy(video, manifest);
             if manifest.original.is_empty() || video.as_ref().map(has).transpose()? == Some(true) {
                 self.imported.others += 1;
@@ -221,9 +212,9 @@ impl CarImport<'_> {
             self.journal.note(&blob.cid).map_err(BlobError::from)?;
         }
         let missing =
-            blobs.iter().filter(|blob| self.importer.blobs.size(&blob.cid).ok() != Some(blob.bytes));
+            blobs.iter().filter(|blob| self.importer.deps.blobs.size(&blob.cid).ok() != Some(blob.bytes));
         let missing: BTreeMap<_, _> = missing.map(|blob| (blob.cid, blob.bytes)).collect();
-        self.importer.disk.check(missing.values().sum()).map_err(TakeError::Room)?;
+        self.importer.deps.disk.check(missing.values().sum()).map_err(TakeError::Room)?;
         if self.awaited.len() + missing.len() > AWAITED {
             self.awaited.clear();
         }
@@ -251,29 +242,29 @@ impl CarImport<'_> {
         if self.imported.incomplete.is_empty() {
             let _ = fs::remove_dir_all(&self.dir);
         }
-        self.importer.store.durable().await?;
+        self.importer.deps.store.durable().await?;
         self.importer.queue.wake();
         Ok(self.imported)
     }
 
     async fn manifest(&self, cid: &Cid) -> Result<Manifest, TakeError> {
-        let block = self.importer.blobs.read_verified(*cid).await?;
+        let block = self.importer.deps.blobs.read_verified(*cid).await?;
         Manifest::decode(&block).map_err(|error| TakeError::Disk(error.to_string()))
     }
 
     /// Completes a video if all its blobs are here. Returns whether they are.
     async fn finish_video(&mut self, cid: &Cid) -> Result<bool, TakeError> {
         let manifest = self.manifest(cid).await?;
-        let known = self.importer.catalogue.captures.manifest(cid)?;
-        let whole = manifest.blobs().iter().all(|blob| self.importer.blobs.has(&blob.cid));
+        let known = self.importer.deps.catalogue.captures.manifest(cid)?;
+        let whole = manifest.blobs().iter().all(|blob| self.importer.deps.blobs.has(&blob.cid));
         if !whole && known.is_none() {
             return Ok(false);
         }
-        self.importer.blobs.sync().await?;
-        match known.and(self.importer.catalogue.video(&manifest.video)?) {
+        self.importer.deps.blobs.sync().await?;
+        match known.and(self.importer.deps.catalogue.video(&manifest.video)?) {
             // The job finds the blobs that are here, and fetches the others from other nodes.
             Some(video) if video.manifest == Some(*cid) => self.importer.pins.pin(&video).await?,
-            Some(_) => _ = self.importer.catalogue.holdings.count(*cid, &manifest)?,
+            Some(_) => _ = self.importer.deps.catalogue.holdings.count(*cid, &manifest)?,
             None => self.adopt(*cid, &manifest)?,
         }
         if whole && self.complete.insert(manifest.video) {
@@ -285,12 +276,12 @@ impl CarImport<'_> {
     /// Whether the group has a copy of a video with the same original files, or as many copies as a video can have.
     fn has_copy(&self, video: &VideoRow, manifest: &Manifest) -> Result<bool, StoreError> {
         let original = first_blobs(manifest);
-        let captures = self.importer.catalogue.captures.of(video)?;
+        let captures = self.importer.deps.catalogue.captures.of(video)?;
         let is_full = captures.len() >= limits::CAPTURES_SHOWN;
         for (capture, row) in captures {
             let is_here = row.groups.is_empty() || row.groups.contains(&self.placement.group);
             let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
-            let known = self.importer.catalogue.captures.original_of(&capture, latest)?;
+            let known = self.importer.deps.catalogue.captures.original_of(&capture, latest)?;
             if (known.is_empty() || known == original)
                 && self.importer.availability.has_copy_of(video, &capture)?
             {
@@ -302,20 +293,17 @@ impl CarImport<'_> {
 
     /// Makes a video that no feed lists a capture of this node.
     fn adopt(&self, cid: Cid, manifest: &Manifest) -> Result<(), TakeError> {
-        let video = self.importer.catalogue.video(&manifest.video)?;
-        let mut tx = Transaction::begin(&self.importer.store);
+        let video = self.importer.deps.catalogue.video(&manifest.video)?;
+        let mut tx = Transaction::begin(&self.importer.deps.store);
         let local = Local {
             is_further: video.is_some_and(|video| video.manifest.is_some()),
             title: manifest.meta.title.clone(),
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
-            group: self.placement.group_for(&self.importer.audience, &manifest.video, &manifest.source_url),
+            group: self.placement.group_for(&self.importer.deps.audience, &manifest.video, &manifest.source_url),
         };
-        let waits = has_other_car_copy(&self.importer.store, &manifest.video, cid)?
-            || !note_local(
-                &self.importer.store,
-                &self.importer.catalogue,
-                &self.importer.audience,
+        let waits = has_other_car_copy(&self.importer.deps.store, &manifest.video, cid)?
+            || !note_local(&self.importer.deps,
                 &self.importer.availability,
                 &manifest.video,
                 local,

@@ -7,13 +7,13 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::events::{Event, Events};
+use horahora_ledger::events::Event;
 use horahora_protocol::VideoId;
 use horahora_storage::{
-    db::{Batch, Store, if_readable},
+    db::{Batch, if_readable},
     tables::{DROPPED, DroppedRow, JobKey, JobRow, KEPT, MIRRORED, OPEN_JOBS, State, VideoRow},
 };
-use horahora_system::{clock, tasks::Tasks};
+use horahora_system::clock;
 use tokio::sync::oneshot;
 
 use super::{
@@ -23,27 +23,23 @@ use super::{
     queue::Queue,
 };
 use crate::{
-    deletion::{Cause, Clearance, DeleteError, Gate},
+    deletion::{Cause, Clearance, DeleteError},
     gc::{self, GarbageCollector, GarbageError},
 };
 
 /// Deletes videos from this node.
 #[derive(Debug)]
 pub(super) struct Deleter {
-    store: Store,
-    gate: Gate,
-    events: Events,
-    tasks: Tasks,
+    deps: Arc<Deps>,
     garbage: Arc<GarbageCollector>,
     queue: Arc<Queue>,
     copies: Arc<WaitingCopies>,
 }
 
 impl Deleter {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, gate, events, tasks, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { garbage, queue, copies, .. } = shared.clone();
-        Self { store, gate, events, tasks, garbage, queue, copies }
+        Self { deps: deps.clone(), garbage, queue, copies }
     }
 
     /// Deletes everything of a video except its manifests. It is not fetched again until somebody wants to keep it.
@@ -59,12 +55,12 @@ impl Deleter {
         if reason.is_empty() {
             return Err(DeleteError::Reason);
         }
-        let clearance = self.gate.clear(video, cause).await?;
+        let clearance = self.deps.gate.clear(video, cause).await?;
         let row = DroppedRow { at: clock::now(), by: by.to_owned(), reason: reason.to_owned() };
         let deleter = Arc::clone(self);
         // Runs in a separate task, so that it finishes even if the caller is gone.
         let (sender, deleted) = oneshot::channel();
-        self.tasks.spawn("delete", async move {
+        self.deps.tasks.spawn("delete", async move {
             let _ = sender.send(deleter.delete_now(&clearance, &row).await);
         });
         deleted.await.unwrap_or(Err(GarbageError::Stopped.into()))
@@ -74,7 +70,7 @@ impl Deleter {
     /// watched and mirrored again later. Returns the number of deleted bytes.
     pub(super) async fn delete_copies(&self, mut cleared: Vec<Clearance>) -> Result<u64, DeleteError> {
         let busy = self.queue.worked_on()?;
-        cleared.retain(|one| !busy.contains(&one.video.id) && self.gate.confirm(one).is_ok());
+        cleared.retain(|one| !busy.contains(&one.video.id) && self.deps.gate.confirm(one).is_ok());
         let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
         let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
         let undo = self.stop_mirroring(&cleared)?;
@@ -92,14 +88,14 @@ impl Deleter {
             // The state of the video follows from the states of its jobs.
             self.queue.set(job)?;
         }
-        self.events.emit(Event::Video(video.id.clone()));
+        self.deps.events.emit(Event::Video(video.id.clone()));
         Ok(freed)
     }
 
     /// Returns the open jobs of a video. Fails if one of them is running, except for fetching a copy.
     fn open_jobs_of(&self, video: &VideoRow) -> Result<Vec<JobRow>, DeleteError> {
         let mut jobs = Vec::new();
-        for (_, job) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+        for (_, job) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
             let row = if_readable(self.queue.get(&job))?;
             let Some(row) = row.filter(|row| row.video.as_ref() == Some(&video.id)) else {
                 continue;
@@ -119,9 +115,9 @@ impl Deleter {
         clearance: &Clearance,
         row: &DroppedRow,
     ) -> Result<(Batch, Option<JobRow>), DeleteError> {
-        let (store, video) = (&self.store, &clearance.video);
+        let (store, video) = (&self.deps.store, &clearance.video);
         let _changing = store.changing();
-        self.gate.confirm(clearance)?;
+        self.deps.gate.confirm(clearance)?;
         let key = video.id.as_str().as_bytes();
         let (mut batch, mut undo) = (Batch::default(), Batch::default());
         let mut refused = None;
@@ -137,7 +133,7 @@ impl Deleter {
             }
             batch.remove(table, key);
         }
-        forget_car_copies(&self.store, video, &mut batch, &mut undo)?;
+        forget_car_copies(&self.deps.store, video, &mut batch, &mut undo)?;
         self.copies.forget(video, &mut batch, &mut undo)?;
         undo.remove(&DROPPED, key);
         batch.put(&DROPPED, key, row);
@@ -147,11 +143,11 @@ impl Deleter {
 
     /// Records that these videos are no longer mirrored. Returns the changes that undo this.
     fn stop_mirroring(&self, cleared: &[Clearance]) -> Result<Batch, DeleteError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         let _changing = store.changing();
         let (mut batch, mut undo) = (Batch::default(), Batch::default());
         for clearance in cleared {
-            self.gate.confirm(clearance)?;
+            self.deps.gate.confirm(clearance)?;
             let key = clearance.video.id.as_str().as_bytes();
             if let Some(since) = store.get(&MIRRORED, key)? {
                 undo.put(&MIRRORED, key, &since);

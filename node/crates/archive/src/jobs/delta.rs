@@ -3,13 +3,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     Cid, VideoId, limits,
     manifest::{File, Manifest, Rendition},
 };
 use horahora_storage::blobs::{self, BlobError, Blobs};
-use horahora_system::tasks::Tasks;
 use tokio::sync::Mutex;
 
 use super::Deps;
@@ -17,30 +15,27 @@ use super::Deps;
 /// Compresses the original files of complete videos.
 #[derive(Debug)]
 pub(super) struct DeltaCompressor {
-    blobs: Blobs,
-    catalogue: Catalogue,
-    tasks: Tasks,
+    deps: Arc<Deps>,
     /// Held while a video is compressed, so that only one is at a time.
     compressing: Mutex<()>,
 }
 
 impl DeltaCompressor {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { blobs, catalogue, tasks, .. } = deps.clone();
-        Self { blobs, catalogue, tasks, compressing: Mutex::default() }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone(), compressing: Mutex::default() }
     }
 
     /// Compresses the files of a video in the background, one video at a time.
     pub(super) fn compress_soon(self: &Arc<Self>, video: &VideoId) {
         let (compressor, video) = (Arc::clone(self), video.clone());
-        self.tasks.spawn("weave", async move {
+        self.deps.tasks.spawn("weave", async move {
             let _one = compressor.compressing.lock().await;
-            let manifest = compressor.catalogue.video(&video).ok().flatten().and_then(|row| row.manifest);
+            let manifest = compressor.deps.catalogue.video(&video).ok().flatten().and_then(|row| row.manifest);
             let Some(manifest) = manifest else { return };
             // The video was deleted, or its capture is still in progress.
-            let Ok(block) = compressor.blobs.read_verified(manifest).await else { return };
+            let Ok(block) = compressor.deps.blobs.read_verified(manifest).await else { return };
             let Ok(manifest) = Manifest::decode(&block) else { return };
-            match delta_compress(&compressor.blobs, &manifest).await {
+            match delta_compress(&compressor.deps.blobs, &manifest).await {
                 Ok(saved) => {
                     tracing::debug!(%video, saved, "original files compressed as patches against the segments")
                 }

@@ -2,18 +2,13 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{pictures, probe};
 use horahora_protocol::{
     Cid, VideoId,
     manifest::{Manifest, Meta},
 };
 use horahora_sources::read_info;
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Failure, JobKey, JobRow, UploadMetadata, VideoRow},
-};
+use horahora_storage::tables::{Failure, JobKey, JobRow, UploadMetadata, VideoRow};
 use horahora_system::{clock, tools::Tools};
 use serde_json::json;
 
@@ -30,19 +25,15 @@ use super::{
 /// Publishes changed details of this node's captures.
 #[derive(Debug)]
 pub(super) struct DetailsEditor {
-    store: Store,
-    blobs: Blobs,
-    catalogue: Catalogue,
-    tools: Tools,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     publisher: Arc<Publisher>,
 }
 
 impl DetailsEditor {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, catalogue, tools, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, publisher, .. } = shared.clone();
-        Self { store, blobs, catalogue, tools, folders, publisher }
+        Self { deps: deps.clone(), folders, publisher }
     }
 
     /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.
@@ -52,8 +43,8 @@ impl DetailsEditor {
         details: &UploadMetadata,
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
-        let video = video_row(&self.store, video)?;
-        for (capture, row) in self.catalogue.captures.own(&video)? {
+        let video = video_row(&self.deps.store, video)?;
+        for (capture, row) in self.deps.catalogue.captures.own(&video)? {
             if !row.revisions.is_empty() {
                 self.describe_capture(&video, capture, details, thumbnail).await?;
             }
@@ -69,13 +60,13 @@ impl DetailsEditor {
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let (_, journal) = self.folders.open(&capture)?;
-        let tools = self.tools.ready().await;
+        let tools = self.deps.tools.ready().await;
         let mut images = None;
         if let Some(file) = thumbnail
             && let Some(jpeg) = pictures::poster(&tools, Some(file), None).await
         {
-            let poster = store_bytes(&self.blobs, "poster.jpg", "image/jpeg", jpeg, &journal).await?;
-            images = Some((store_file(&self.blobs, file, &journal).await?, poster));
+            let poster = store_bytes(&self.deps.blobs, "poster.jpg", "image/jpeg", jpeg, &journal).await?;
+            images = Some((store_file(&self.deps.blobs, file, &journal).await?, poster));
         }
         let key = JobKey::Rendition { capture, rung: DETAILS.to_owned() };
         let id = Some(video.id.clone());

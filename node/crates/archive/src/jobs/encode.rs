@@ -1,14 +1,15 @@
 //! Encodes one rendition of a capture. Each segment gets a database row as soon as it is stored, so it can be watched at
 //! once.
 
-use horahora_ledger::in_progress::CapturesInProgress;
+use std::sync::Arc;
+
 use horahora_media::{
     encode::{Step, encode},
     ladder::Rung,
 };
 use horahora_protocol::{Cid, manifest::Rendition};
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
+    blobs::journal::Journal,
     db::{Batch, Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, Failure, SEGMENTS, SegmentRow, rung_prefix, segment_key},
 };
@@ -19,15 +20,12 @@ use super::{Deps, local_io, source_media::SourceMedia};
 /// Encodes renditions and stores their segments.
 #[derive(Debug)]
 pub(super) struct Encoder {
-    store: Store,
-    blobs: Blobs,
-    in_progress: CapturesInProgress,
+    deps: Arc<Deps>,
 }
 
 impl Encoder {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { store, blobs, in_progress, .. } = deps.clone();
-        Self { store, blobs, in_progress }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Makes one rendition of a capture, unless an earlier run completed it. `report` receives the progress, from 0 to 1.
@@ -40,7 +38,7 @@ impl Encoder {
         rung: &Rung,
         report: impl Fn(f64) + Send + Sync,
     ) -> Result<Rendition, Failure> {
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
         let draft = row.as_ref().and_then(|row| row.draft.as_ref());
         if let Some(made) = draft.and_then(|draft| draft.renditions.iter().find(|r| r.id == rung.id))
             && self.is_complete(made).await
@@ -76,7 +74,7 @@ impl Encoder {
     /// Whether all blobs of a rendition are on the disk. A power cut may have damaged some.
     async fn is_complete(&self, made: &Rendition) -> bool {
         for cid in std::iter::once(made.init.cid).chain(made.segments.iter().map(|segment| segment.cid)) {
-            if self.blobs.read_verified(cid).await.is_err() {
+            if self.deps.blobs.read_verified(cid).await.is_err() {
                 return false;
             }
         }
@@ -84,9 +82,9 @@ impl Encoder {
     }
 
     fn note_made(&self, capture: &Cid, made: &Rendition) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
+        let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
         if let Some(mut row) = row
             && let Some(draft) = &mut row.draft
         {
@@ -94,7 +92,7 @@ impl Encoder {
             draft.renditions.push(made.clone());
             batch.put(&CAPTURES, &capture.to_bytes(), &row);
         }
-        self.store.write(batch)
+        self.deps.store.write(batch)
     }
 
     /// Runs the encoder, and stores a database row for each segment.
@@ -117,13 +115,13 @@ impl Encoder {
             match step {
                 Step::Begun(head) => {
                     timescale = f64::from(head.timescale);
-                    self.in_progress.head(&capture, head);
+                    self.deps.in_progress.head(&capture, head);
                     let key = segment_key(&capture, &rung.id, None);
                     batch.put(&SEGMENTS, &key, &SegmentRow::Head(Box::new(head.clone())));
                 }
                 Step::Grown(n, segment) => {
                     seconds += segment.duration as f64 / timescale;
-                    self.in_progress.grown(&capture, &rung.id, segment);
+                    self.deps.in_progress.grown(&capture, &rung.id, segment);
                     batch.put(
                         &SEGMENTS,
                         &segment_key(&capture, &rung.id, Some(n)),
@@ -136,18 +134,18 @@ impl Encoder {
                     return Ok(());
                 }
             }
-            self.store.write(batch).map_err(local_io)
+            self.deps.store.write(batch).map_err(local_io)
         };
-        encode(tools, &self.blobs, journal, &job, on_step).await
+        encode(tools, &self.deps.blobs, journal, &job, on_step).await
     }
 
     /// Deletes the segment rows of a rendition that is complete or about to be encoded again.
     fn forget_segments(&self, capture: &Cid, rung: &str) -> Result<(), StoreError> {
         let mut batch = Batch::default();
-        for (key, _) in self.store.scan(&SEGMENTS, &rung_prefix(capture, rung), None, usize::MAX)? {
+        for (key, _) in self.deps.store.scan(&SEGMENTS, &rung_prefix(capture, rung), None, usize::MAX)? {
             batch.remove(&SEGMENTS, &key);
         }
-        self.store.write(batch)
+        self.deps.store.write(batch)
     }
 }
 

@@ -4,14 +4,11 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{
-    apply::requests::videos_of,
-    catalogue::{Catalogue, Transaction},
-};
+use horahora_ledger::{apply::requests::videos_of, catalogue::Transaction};
 use horahora_protocol::{Cid, Codec, VideoId};
 use horahora_sources::{Item, Lister};
 use horahora_storage::{
-    db::{Store, StoreError, Table},
+    db::{StoreError, Table},
     tables::{Code, Failure, JOBS, JobKey, JobRow, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::{
@@ -22,7 +19,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{Deps, local_io, queue::Queue};
-use crate::audience::Audience;
 
 /// The video of each episode. The key is `key/`, the request, and the hash of the episode's GUID, which can be a secret link.
 const VIDEO_OF_KEY: Table<VideoId> = Table::named("episodes");
@@ -64,17 +60,13 @@ impl Unmatched {
 /// Gives episodes stable ids, and stores their details.
 #[derive(Debug)]
 pub(super) struct Episodes {
-    store: Store,
-    catalogue: Catalogue,
-    audience: Audience,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
 }
 
 impl Episodes {
-    pub(super) fn new(deps: &Deps, queue: &Arc<Queue>) -> Self {
-        let Deps { store, catalogue, audience, .. } = deps.clone();
-        let queue = queue.clone();
-        Self { store, catalogue, audience, queue }
+    pub(super) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>) -> Self {
+        Self { deps: deps.clone(), queue: queue.clone() }
     }
 
     /// Gives the episodes on a page the ids that they had before, and stores their current URLs and details.
@@ -84,7 +76,7 @@ impl Episodes {
         page: &mut [Item],
         lister: &Lister<'_>,
     ) -> Result<(), StoreError> {
-        let (store, catalogue) = (&self.store, &self.catalogue);
+        let (store, catalogue) = (&self.deps.store, &self.deps.catalogue);
         let titles: Vec<_> = page.iter().map(|item| item.title.clone()).collect();
         let mut unmatched = None;
         for item in page.iter_mut().filter(|item| item.id.site() == GENERIC) {
@@ -130,14 +122,14 @@ impl Episodes {
 
     /// Returns the videos that may be listed under a new URL, the archived ones first.
     fn unmatched(&self, request: &RequestRow, lister: &Lister<'_>) -> Result<Vec<Unmatched>, StoreError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         let mut found = Vec::new();
         for (_, id) in videos_of(store, &request.id, None, usize::MAX)? {
             let has_key = store.get(&DETAILS, &details_key(&id))?.is_some_and(|details| details.has_key);
             if id.site() == GENERIC
                 && !has_key
                 && !lister.has_listed(&id)
-                && let Some(video) = self.catalogue.video(&id)?
+                && let Some(video) = self.deps.catalogue.video(&id)?
             {
                 let job: Option<JobRow> =
                     store.get(&JOBS, JobKey::Capture { video: id }.text().as_bytes())?;
@@ -150,9 +142,9 @@ impl Episodes {
 
     /// Makes downloads and checks for changes use the current URL of an episode.
     fn update_url(&self, item: &Item, tx: &mut Transaction) -> Result<(), StoreError> {
-        let Some(mut video) = self.catalogue.video(&item.id)? else { return Ok(()) };
+        let Some(mut video) = self.deps.catalogue.video(&item.id)? else { return Ok(()) };
         let key = JobKey::Capture { video: item.id.clone() };
-        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let job: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
         let is_open =
             |job: &JobRow| job.url != item.url && !matches!(job.state, State::Done | State::Running);
         if let Some(mut job) = job.filter(is_open) {
@@ -166,10 +158,10 @@ impl Episodes {
             job.url.clone_from(&item.url);
             self.queue.put_job(tx, job)?;
             self.queue.wake();
-            video = self.store.get_after(tx, &VIDEOS, item.id.as_str().as_bytes())?.unwrap_or(video);
+            video = self.deps.store.get_after(tx, &VIDEOS, item.id.as_str().as_bytes())?.unwrap_or(video);
         }
         // Everybody who may watch a video sees its URL.
-        let is_secret = !self.audience.secret_links(&video)?.is_empty();
+        let is_secret = !self.deps.audience.secret_links(&video)?.is_empty();
         let stripped = Stripped::of(&item.url, true).filter(|_| is_secret);
         let url = stripped.map_or_else(|| item.url.clone(), |stripped| stripped.link);
         if video.url != url && video.url != item.url {
@@ -197,17 +189,16 @@ fn without_secrets(request: &RequestRow, text: &str, item: &Item) -> String {
 
 /// Adds the details from its feed to the downloaded info.json of an episode. The file of an episode has none.
 pub(super) fn describe_episode(
-    store: &Store,
-    catalogue: &Catalogue,
+    deps: &Deps,
     id: &VideoId,
     info: Option<&Path>,
 ) -> Result<(), Failure> {
     let Some(path) = info.filter(|_| id.site() == GENERIC) else { return Ok(()) };
-    let Some(video) = catalogue.video(id)? else { return Ok(()) };
+    let Some(video) = deps.catalogue.video(id)? else { return Ok(()) };
     let Ok(Value::Object(mut info)) = serde_json::from_slice(&std::fs::read(path).map_err(local_io)?) else {
         return Ok(());
     };
-    let details = store.get(&DETAILS, &details_key(id))?;
+    let details = deps.store.get(&DETAILS, &details_key(id))?;
     // If another member read the feed, its listing has the title and the show.
     let is_listed = video.creator.is_some() && info.get("direct") == Some(&Value::Bool(true));
     let Some(details) = details.or_else(|| is_listed.then(Details::default)) else { return Ok(()) };

@@ -3,18 +3,17 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::events::{Events, Step};
+use horahora_ledger::events::Step;
 use horahora_media::{embedded_subtitles, loudness, storyboard};
 use horahora_protocol::{
     Cid,
     manifest::{Loudness, Manifest, MediaKind, Storyboard},
 };
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
-    db::Store,
+    blobs::journal::Journal,
     tables::{Failure, JobRow},
 };
-use horahora_system::tools::{Tools, Toolset};
+use horahora_system::tools::Toolset;
 
 use super::{
     Deps,
@@ -51,36 +50,31 @@ impl Extras {
 /// Runs extras jobs.
 #[derive(Debug)]
 pub(super) struct ExtrasJob {
-    store: Store,
-    blobs: Blobs,
-    tools: Tools,
-    av1: bool,
-    events: Events,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     publisher: Arc<Publisher>,
 }
 
 impl ExtrasJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, tools, av1, events, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, publisher, .. } = shared.clone();
-        Self { store, blobs, tools, av1, events, folders, publisher }
+        Self { deps: deps.clone(), folders, publisher }
     }
 
     /// Makes the extras that a captured video lacks, and publishes the next revision of its manifest.
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();
-        let report = |done: f64, step: Step| self.events.progress(&text, done, step);
-        let mut manifest = last_manifest(&self.blobs, &capture_row(&self.store, &capture)?).await?;
+        let report = |done: f64, step: Step| self.deps.events.progress(&text, done, step);
+        let mut manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
         let mut made = Extras::default();
         if needs_original(&manifest) {
             made = self.extras_of_original(&manifest, &dir, &journal, &report).await?;
             // Subtitles may have been added meanwhile.
-            manifest = last_manifest(&self.blobs, &capture_row(&self.store, &capture)?).await?;
+            manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
         }
         report(0.9, Step::ReadSubtitles);
-        convert_subtitles(&self.blobs, &manifest.subtitles, &manifest, &mut made.texts, &journal).await?;
+        convert_subtitles(&self.deps.blobs, &manifest.subtitles, &manifest, &mut made.texts, &journal).await?;
         report(0.95, Step::Publish);
         self.publisher.publish_changed(&capture, &journal, job, |manifest| made.add_to(manifest)).await
     }
@@ -92,11 +86,11 @@ impl ExtrasJob {
         journal: &Journal,
         report: &(impl Fn(f64, Step) + Sync),
     ) -> Result<Extras, Failure> {
-        let tools = self.tools.ready().await;
+        let tools = self.deps.tools.ready().await;
         report(0.0, Step::ReadOriginal);
         let files = self.folders.restore_originals(dir, &manifest.original).await?;
-        let info = read_json(&self.blobs, manifest.info.as_ref()).await;
-        let sources = SourceMedia::of_files(&tools, &files, &info, self.av1).await?;
+        let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
+        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.av1).await?;
         report(0.1, Step::MakeStoryboard);
         let mut made =
             Extras { storyboard: self.storyboard(&tools, &sources, journal).await?, ..Extras::default() };
@@ -114,7 +108,7 @@ impl ExtrasJob {
             {
                 let lang = lang.unwrap_or_else(|| UNKNOWN.to_owned());
                 let name = format!("inside-{n}.{lang}.vtt");
-                made.texts.made.push(store_vtt(&self.blobs, lang, name, vtt, journal).await?);
+                made.texts.made.push(store_vtt(&self.deps.blobs, lang, name, vtt, journal).await?);
             }
         }
         Ok(made)
@@ -131,7 +125,7 @@ impl ExtrasJob {
         let Some((layout, jpegs)) = made else { return Ok(None) };
         let mut sheets = Vec::new();
         for jpeg in jpegs {
-            sheets.push(store_blob(&self.blobs, jpeg, journal).await?);
+            sheets.push(store_blob(&self.deps.blobs, jpeg, journal).await?);
         }
         let storyboard::Layout { width, height, every_ms, pictures } = layout;
         let (columns, rows) = (storyboard::SIDE, storyboard::SIDE);

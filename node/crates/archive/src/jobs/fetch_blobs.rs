@@ -1,18 +1,15 @@
 //! Fetches blobs from other nodes for a job.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicU64, Ordering},
+};
 
 use futures::{StreamExt, stream};
-use horahora_ledger::events::{Events, Step};
-use horahora_net::{
-    bandwidth::QuietHours,
-    fetch::{Fetch, FetchError, Source},
-};
+use horahora_ledger::events::Step;
+use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::manifest::Blob;
-use horahora_storage::{
-    blobs::Blobs,
-    tables::{Code, Failure},
-};
+use horahora_storage::tables::{Code, Failure};
 
 use super::Deps;
 
@@ -24,16 +21,12 @@ const SYNC: u64 = 64 << 20;
 /// Fetches blobs outside quiet hours, and reports the progress.
 #[derive(Debug)]
 pub(super) struct BlobFetcher {
-    blobs: Blobs,
-    fetch: Fetch,
-    quiet_hours: QuietHours,
-    events: Events,
+    deps: Arc<Deps>,
 }
 
 impl BlobFetcher {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { blobs, fetch, quiet_hours, events, .. } = deps.clone();
-        Self { blobs, fetch, quiet_hours, events }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Fetches those of these blobs that are not on this node yet, as long as `wanted` returns true.
@@ -49,32 +42,32 @@ impl BlobFetcher {
         let (done, unsafe_bytes, came) = (AtomicU64::new(0), AtomicU64::new(0), AtomicBool::new(false));
         let share = |done: u64| done as f64 / total.max(1) as f64;
         let one = async |blob: Blob| {
-            let here = self.blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes);
+            let here = self.deps.blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes);
             if !here {
-                if let Some(period) = self.quiet_hours.now() {
+                if let Some(period) = self.deps.quiet_hours.now() {
                     let step = Step::Paused { message: period.to_string() };
-                    self.events.progress(text, share(done.load(Ordering::Relaxed)), step);
-                    self.quiet_hours.over().await;
+                    self.deps.events.progress(text, share(done.load(Ordering::Relaxed)), step);
+                    self.deps.quiet_hours.over().await;
                 }
                 if !wanted()? {
                     return Ok(());
                 }
-                self.fetch.blob(blob.cid, Some(blob.bytes), source, false).await.map_err(failure)?;
+                self.deps.fetch.blob(blob.cid, Some(blob.bytes), source, false).await.map_err(failure)?;
                 came.store(true, Ordering::Relaxed);
                 if unsafe_bytes.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes >= SYNC {
                     unsafe_bytes.store(0, Ordering::Relaxed);
-                    self.blobs.sync().await?;
+                    self.deps.blobs.sync().await?;
                 }
             }
             let done = done.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes;
-            self.events.progress(text, share(done), Step::Fetch { bytes: done, total });
+            self.deps.events.progress(text, share(done), Step::Fetch { bytes: done, total });
             Ok(())
         };
         let mut fetching = stream::iter(blobs).map(one).buffer_unordered(AT_ONCE);
         while let Some(fetched) = fetching.next().await {
             fetched.map_err(|failure| Failure { went_on: came.load(Ordering::Relaxed), ..failure })?;
         }
-        self.blobs.sync().await?;
+        self.deps.blobs.sync().await?;
         Ok(())
     }
 }

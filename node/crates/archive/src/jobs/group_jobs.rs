@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply, catalogue::Catalogue, feeds::Feeds, in_progress::CapturesInProgress};
-use horahora_net::claims::{Claims, Ended};
-use horahora_protocol::{NodeId, Timestamp, group::GroupId};
+use horahora_ledger::apply;
+use horahora_net::claims::Ended;
+use horahora_protocol::{Timestamp, group::GroupId};
 use horahora_storage::{
-    db::{Store, StoreError, if_readable},
+    db::{StoreError, if_readable},
     tables::{CAPTURES, CaptureRow, JobKey, JobRow, OPEN_JOBS, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
@@ -24,22 +24,15 @@ use super::{
 /// The jobs that a group divides among its members, as the claims task and the workers use them.
 #[derive(Debug)]
 pub(crate) struct GroupJobs {
-    store: Store,
-    me: NodeId,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    in_progress: CapturesInProgress,
-    claims: Claims,
+    deps: Arc<Deps>,
     scheduler: Arc<Scheduler>,
     queue: Arc<Queue>,
 }
 
 impl GroupJobs {
-    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>, queue: &Arc<Queue>) -> Self {
-        let Deps { store, feeds, catalogue, in_progress, claims, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, scheduler: &Arc<Scheduler>, queue: &Arc<Queue>) -> Self {
         let (scheduler, queue) = (scheduler.clone(), queue.clone());
-        Self { store, me, feeds, catalogue, in_progress, claims, scheduler, queue }
+        Self { deps: deps.clone(), scheduler, queue }
     }
 
     /// Returns a receiver that is notified when jobs are added or end.
@@ -52,7 +45,7 @@ impl GroupJobs {
         let mut jobs = Vec::new();
         for kind in [0_u8, 1, 2] {
             // Both ends of the queue are read, so that a new request does not wait behind a long list that is paused.
-            for (_, key) in self.store.ends(&OPEN_JOBS, &[kind], limit)? {
+            for (_, key) in self.deps.store.ends(&OPEN_JOBS, &[kind], limit)? {
                 // Only this node can import local files. Renditions of them can be made by any node that has fetched the
                 // video.
                 let here = |job: &JobRow| kind < 2 && apply::requests::is_local(&job.url);
@@ -67,19 +60,19 @@ impl GroupJobs {
 
     /// Returns the groups that a job is for, and its priority class.
     pub(crate) fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
-        let home = self.feeds.home();
+        let home = self.deps.feeds.home();
         let (groups, class) = match &job.key {
             JobKey::List { request, .. } => {
-                let row = apply::requests::find(&self.store, request)?;
+                let row = apply::requests::find(&self.deps.store, request)?;
                 (vec![row.and_then(|(_, row)| row.group).unwrap_or(home)], PriorityClass::DEFAULT)
             }
             JobKey::Capture { video } => {
-                let row: Option<VideoRow> = self.store.get(&VIDEOS, video.as_str().as_bytes())?;
-                let class = row.as_ref().map(|row| class_of(&self.store, row)).transpose()?;
+                let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, video.as_str().as_bytes())?;
+                let class = row.as_ref().map(|row| class_of(&self.deps.store, row)).transpose()?;
                 (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::DEFAULT))
             }
             JobKey::Rendition { capture, rung } => {
-                (self.catalogue.captures.groups_of(capture)?, class_of_rung(rung))
+                (self.deps.catalogue.captures.groups_of(capture)?, class_of_rung(rung))
             }
             JobKey::Keep { .. } | JobKey::Look { .. } => (Vec::new(), PriorityClass::DEFAULT),
         };
@@ -90,7 +83,7 @@ impl GroupJobs {
     /// is of this kind.
     pub(crate) fn check_reported_result(&self, job: &JobRow) -> Result<bool, StoreError> {
         let JobKey::Rendition { capture, rung } = &job.key else { return Ok(false) };
-        if self.catalogue.captures.rendered(capture, rung)?.is_none() {
+        if self.deps.catalogue.captures.rendered(capture, rung)?.is_none() {
             return Ok(false);
         }
         let name = job.key.text();
@@ -127,17 +120,17 @@ impl GroupJobs {
     pub(super) fn leave_to_other(&self, mut job: JobRow) -> Result<(), StoreError> {
         tracing::info!(job = job.key.text(), "job left to another node");
         if matches!(job.key, JobKey::Capture { .. }) {
-            self.in_progress.end(&capture_id(self.me, &job).0);
+            self.deps.in_progress.end(&capture_id(self.deps.me(), &job).0);
         }
         let done = match (&job.key, &job.video) {
             // The node that made the capture still has to check the rendition of the other node.
             (JobKey::Rendition { capture, rung }, _) => {
-                let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
-                let made = self.catalogue.captures.rendered(capture, rung)?.is_some();
+                let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
+                let made = self.deps.catalogue.captures.rendered(capture, rung)?.is_some();
                 row.is_none_or(|row| row.by.is_some() && (made || !row.rungs.contains(rung)))
             }
             (_, Some(video)) => {
-                let captured: Option<VideoRow> = self.store.get(&VIDEOS, video.as_str().as_bytes())?;
+                let captured: Option<VideoRow> = self.deps.store.get(&VIDEOS, video.as_str().as_bytes())?;
                 captured.is_some_and(|video| video.manifest.is_some())
             }
             _ => false,
@@ -154,7 +147,7 @@ impl GroupJobs {
         }
         let failure = job.code.map(horahora_storage::tables::Code::name).zip(job.reason.clone());
         let not_before = self.scheduler.earliest_start(job);
-        self.claims.ended(Ended { job: name, state: job.state, failure, not_before }).await;
+        self.deps.claims.ended(Ended { job: name, state: job.state, failure, not_before }).await;
     }
 
     /// Ends the claim for a check, and leaves the listing of the same name to the group.
@@ -164,7 +157,7 @@ impl GroupJobs {
             // Blocks the job on this node until the next check or listing adds it again.
             let not_before = clock::now().plus_ms(365 * clock::DAY_MS);
             let ended = Ended { job: name, state: State::Waiting, failure: None, not_before };
-            self.claims.ended(ended).await;
+            self.deps.claims.ended(ended).await;
         }
     }
 }

@@ -7,18 +7,12 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_import::scan;
-use horahora_ledger::{
-    apply,
-    catalogue::Transaction,
-    events::{Events, Step},
-    feeds::Feeds,
-};
+use horahora_ledger::{apply, catalogue::Transaction, events::Step};
 use horahora_protocol::VideoId;
 use horahora_storage::{
-    db::{Batch, Store},
+    db::Batch,
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow},
 };
-use horahora_system::tools::Tools;
 use tokio::task::spawn_blocking;
 use url::Url;
 
@@ -30,7 +24,6 @@ use super::{
     publish::Publisher,
     queue::Queue,
 };
-use crate::audience::Audience;
 
 mod additions;
 pub(super) mod attempt;
@@ -50,11 +43,7 @@ const CHUNK: usize = 100;
 /// Runs the listing jobs of local folders.
 #[derive(Debug)]
 pub(super) struct FolderListing {
-    store: Store,
-    feeds: Feeds,
-    audience: Audience,
-    tools: Tools,
-    events: Events,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     copies: Arc<WaitingCopies>,
     publisher: Arc<Publisher>,
@@ -62,10 +51,9 @@ pub(super) struct FolderListing {
 }
 
 impl FolderListing {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, feeds, audience, tools, events, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, copies, publisher, identifier, .. } = shared.clone();
-        Self { store, feeds, audience, tools, events, queue, copies, publisher, identifier }
+        Self { deps: deps.clone(), queue, copies, publisher, identifier }
     }
 
     /// Lists a folder. Each video whose files are not archived yet gets a job on this node. Files that are not imported
@@ -80,7 +68,7 @@ impl FolderListing {
         };
         let dir = Url::parse(&job.url).ok().and_then(|url| url.to_file_path().ok());
         let dir = dir.ok_or_else(|| gone("its address is not a local path".to_owned()))?;
-        self.events.progress(&text, 0.0, Step::ScanFolder);
+        self.deps.events.progress(&text, 0.0, Step::ScanFolder);
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let found = found.map_err(|error| gone(error.to_string()))?;
@@ -90,17 +78,17 @@ impl FolderListing {
             left.add(&relative(path, &dir), why);
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
-        separate(&self.tools, &mut videos).await?;
+        separate(&self.deps.tools, &mut videos).await?;
         let (mut number, mut identified) = (0, 0);
         while !videos.is_empty() {
             let chunk: Vec<_> = videos.drain(..videos.len().min(CHUNK)).collect();
             let report = |done: usize| {
                 let done = number + done;
                 let fraction = done as f64 / all.max(1) as f64;
-                self.events.progress(&text, fraction, Step::ReadFiles { done, total: all });
+                self.deps.events.progress(&text, fraction, Step::ReadFiles { done, total: all });
             };
             let size = chunk.len();
             let chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
@@ -111,7 +99,7 @@ impl FolderListing {
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
         self.put_left_out(row, left)?;
-        self.store.durable().await?;
+        self.deps.store.durable().await?;
         self.queue.wake();
         if let Some(found) = unfinished.first() {
             let first = found.files.media.first().map(|file| relative(file, &dir)).unwrap_or_default();
@@ -138,18 +126,18 @@ impl FolderListing {
         } else {
             batch.remove(&LEFT_OUT, &row.id.to_bytes());
         }
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 
     /// Adds the found videos to the request. Returns those that were only in another group before.
     fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<VideoId>, Failure> {
-        let mut tx = Transaction::begin(&self.store);
-        let row: Option<RequestRow> = self.store.get(&REQUESTS, key)?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
         let Some(mut row) = row else { return Ok(Vec::new()) };
         let mut shared = Vec::new();
-        let placement = self.audience.placement_of(&row)?;
+        let placement = self.deps.audience.placement_of(&row)?;
         for Identified { id, found, is_archived } in found {
-            let group = &placement.group_for(&self.audience, &id, found.url.as_deref().unwrap_or_default());
+            let group = &placement.group_for(&self.deps.audience, &id, found.url.as_deref().unwrap_or_default());
             let is_new = self.copies.add(&id, found, is_archived, (group, Some(&mut row)), &mut tx)?;
             shared.extend(is_new.then_some(id));
         }

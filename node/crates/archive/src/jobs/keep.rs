@@ -3,15 +3,12 @@
 use std::sync::Arc;
 
 use horahora_ledger::{
-    catalogue::{Catalogue, StoredCapture, Version},
-    events::{Event, Events, Step},
+    catalogue::{StoredCapture, Version},
+    events::{Event, Step},
 };
-use horahora_net::fetch::{Fetch, FetchError, Source};
+use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};
-use horahora_storage::{
-    db::Store,
-    tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, MIRRORED},
-};
+use horahora_storage::tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, MIRRORED};
 
 use super::{
     Deps,
@@ -20,26 +17,21 @@ use super::{
     parts::Shared,
     rows::video_row,
 };
-use crate::{gc::GarbageCollector, safety::Safety};
+use crate::gc::GarbageCollector;
 
 /// Runs keep jobs.
 #[derive(Debug)]
 pub(super) struct KeepJob {
-    store: Store,
-    catalogue: Catalogue,
-    safety: Safety,
-    fetch: Fetch,
-    events: Events,
+    deps: Arc<Deps>,
     garbage: Arc<GarbageCollector>,
     availability: Arc<Availability>,
     fetcher: Arc<BlobFetcher>,
 }
 
 impl KeepJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, catalogue, safety, fetch, events, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { garbage, availability, fetcher, .. } = shared.clone();
-        Self { store, catalogue, safety, fetch, events, garbage, availability, fetcher }
+        Self { deps: deps.clone(), garbage, availability, fetcher }
     }
 
     /// Fetches every version of a video. One that nobody has does not fail the others, and a user does not wait for one whose holders
@@ -47,14 +39,14 @@ impl KeepJob {
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         // A deletion that is under way would remove blobs that this job has already found.
         drop(self.garbage.lock_revisions().await);
-        let row = video_row(&self.store, video)?;
-        let Some(assessment) = self.safety.assess(&row)? else {
+        let row = video_row(&self.deps.store, video)?;
+        let Some(assessment) = self.deps.safety.assess(&row)? else {
             return Err(Failure::new(
                 Code::NotYet,
                 "Another node is still archiving this video. The copy is made when that is done.",
             ));
         };
-        let is_pinned = self.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
+        let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
         let (mut failures, mut missing, mut has_one) = (Vec::new(), Vec::new(), false);
         for copies in &assessment.versions {
             match self.fetch_version(video, &copies.version, &job.key.text()).await {
@@ -67,7 +59,7 @@ impl KeepJob {
                 Err(failure) => failures.push(failure),
             }
         }
-        self.events.emit(Event::Video(video.clone()));
+        self.deps.events.emit(Event::Video(video.clone()));
         failures.into_iter().chain(missing.into_iter().filter(|_| !has_one)).next().map_or(Ok(()), Err)
     }
 
@@ -92,21 +84,21 @@ impl KeepJob {
         text: &str,
     ) -> Result<(), Failure> {
         let StoredCapture { manifest: cid, author, bytes: reported, .. } = *capture;
-        self.events.progress(text, 0.0, Step::FindHolders);
-        let manifest = self.fetch.manifest(cid).await.map_err(failure)?;
+        self.deps.events.progress(text, 0.0, Step::FindHolders);
+        let manifest = self.deps.fetch.manifest(cid).await.map_err(failure)?;
         // The group chose this node because of the reported size, so refuse a larger video.
         let bytes: u64 = manifest.blobs().iter().map(|blob| blob.bytes).sum();
-        let is_pinned = self.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
-        if bytes > reported && !is_pinned && author != self.catalogue.me() {
+        let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
+        if bytes > reported && !is_pinned && author != self.deps.catalogue.me() {
             let why = format!(
                 "This video takes {bytes} bytes, but {reported} were reported. To copy it anyway, choose “Keep a copy here”."
             );
             return Err(Failure::new(Code::Damaged, why));
         }
         let source = Source { manifest: Some(cid), capture: None, maker: Some(author) };
-        self.fetch.holders(cid).await;
+        self.deps.fetch.holders(cid).await;
         self.fetcher.fetch_all(text, source, manifest.blobs(), || self.is_wanted(video)).await?;
-        self.catalogue.holdings.count(cid, &manifest)?;
+        self.deps.catalogue.holdings.count(cid, &manifest)?;
         self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 
@@ -119,10 +111,10 @@ impl KeepJob {
         last: Cid,
         video: &VideoId,
     ) -> Result<(), Failure> {
-        let made: Option<CaptureRow> = self.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
+        let made: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
         let Some(made) = made.filter(|made| made.by.is_none()) else { return Ok(()) };
         for cid in made.revisions.into_iter().filter(|cid| *cid != last) {
-            let earlier = match self.fetch.manifest(cid).await {
+            let earlier = match self.deps.fetch.manifest(cid).await {
                 Ok(earlier) => earlier,
                 Err(error @ (FetchError::Disk(_) | FetchError::Full)) => return Err(failure(error)),
                 Err(_) => continue,
@@ -137,11 +129,11 @@ impl KeepJob {
     }
 
     fn is_wanted(&self, video: &VideoId) -> Result<bool, Failure> {
-        let (store, key) = (&self.store, video.as_str().as_bytes());
+        let (store, key) = (&self.deps.store, video.as_str().as_bytes());
         if store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some() {
             return Ok(true);
         }
-        let is_own = !self.catalogue.captures.own(&video_row(&self.store, video)?)?.is_empty();
+        let is_own = !self.deps.catalogue.captures.own(&video_row(&self.deps.store, video)?)?.is_empty();
         Ok(is_own && store.get(&DROPPED, key)?.is_none())
     }
 }

@@ -4,8 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_ledger::{
     apply,
-    catalogue::{Catalogue, Transaction, introduce},
-    feeds::Feeds,
+    catalogue::{Transaction, introduce},
 };
 use horahora_protocol::{
     Cid, VideoId, codec,
@@ -16,10 +15,9 @@ use horahora_protocol::{
 };
 use horahora_sources::Item;
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, StoreError},
     tables::{
-        Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VIDEOS_BY_AGE,
-        VideoRow, aged_key,
+        Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
     },
 };
 use horahora_system::clock;
@@ -28,7 +26,6 @@ use super::{
     Deps, availability::Availability, local::same::Matcher, local_io, publish::Publisher, queue::Queue,
     rows::video_row,
 };
-use crate::audience::Audience;
 
 /// When a followed list is listed automatically, failed videos are retried only after this time. New ones have their own
 /// schedule: see `requests::new_videos`.
@@ -94,10 +91,7 @@ impl ListingParts {
 /// Adds listed videos to their requests, and creates their capture jobs.
 #[derive(Debug)]
 pub(super) struct ListedVideos {
-    store: Store,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    audience: Audience,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     availability: Arc<Availability>,
     matcher: Arc<Matcher>,
@@ -106,16 +100,14 @@ pub(super) struct ListedVideos {
 
 impl ListedVideos {
     pub(super) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         queue: &Arc<Queue>,
         availability: &Arc<Availability>,
         matcher: &Arc<Matcher>,
         publisher: &Arc<Publisher>,
     ) -> Self {
-        let Deps { store, feeds, catalogue, audience, .. } = deps.clone();
         let (queue, availability, matcher) = (queue.clone(), availability.clone(), matcher.clone());
-        let publisher = publisher.clone();
-        Self { store, feeds, catalogue, audience, queue, availability, matcher, publisher }
+        Self { deps: deps.clone(), queue, availability, matcher, publisher: publisher.clone() }
     }
 
     /// Adds listed videos to a request and makes sure that each of them gets captured.
@@ -127,8 +119,8 @@ impl ListedVideos {
         now: Option<&Reached<'_>>,
     ) -> Result<(), Failure> {
         let shared = {
-            let mut tx = Transaction::begin(&self.store);
-            let row: Option<RequestRow> = self.store.get(&REQUESTS, key)?;
+            let mut tx = Transaction::begin(&self.deps.store);
+            let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
             let Some(mut row) = row.filter(|row| row.stand != RequestStatus::Removed) else { return Ok(()) };
             let (mut shared, before) = (Vec::new(), row.count);
             let list = row.is_list() || now.is_some_and(|now| now.list);
@@ -145,8 +137,8 @@ impl ListedVideos {
                     shared.push(item.id.clone());
                 }
                 // This request may pause the video, or end its pause.
-                let approvals = self.catalogue.approvals();
-                apply::admission::update_video(&self.store, approvals, &mut tx, Some(&row), &item.id)?;
+                let approvals = self.deps.catalogue.approvals();
+                apply::admission::update_video(&self.deps.store, approvals, &mut tx, Some(&row), &item.id)?;
             }
             row.news |= row.count > before;
             if let Some(now) = now {
@@ -168,10 +160,10 @@ impl ListedVideos {
         row: &RequestRow,
         items: &[Item],
     ) -> Result<(), Failure> {
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.add(key, items, &group, None).await?;
         // Stored first, so that the group never waits for videos that this node has forgotten.
-        self.store.durable().await?;
+        self.deps.store.durable().await?;
         let mut listing = ListingParts::new(row.id, row.listings - 1);
         listing.part.title.clone_from(&row.title);
         let full: Vec<_> = items.iter().filter_map(|item| listing.add(item)).collect();
@@ -191,8 +183,8 @@ impl ListedVideos {
         for part in &mut parts {
             self.matcher.use_known_id(part)?;
         }
-        for request in video_row(&self.store, video)?.requests {
-            let Some((key, row)) = apply::requests::find(&self.store, &request)? else {
+        for request in video_row(&self.deps.store, video)?.requests {
+            let Some((key, row)) = apply::requests::find(&self.deps.store, &request)? else {
                 continue;
             };
             self.add_found(&key, &row, &parts).await?;
@@ -206,8 +198,8 @@ impl ListedVideos {
         if let Some(title) = &mut part.title {
             title.truncate(title.floor_char_boundary(limits::NAME_BYTES));
         }
-        if self.catalogue.members(group) > 1 {
-            self.feeds.publish(&[*group], Body::Listing(part), |_, _| ()).await.map_err(local_io)?;
+        if self.deps.catalogue.members(group) > 1 {
+            self.deps.feeds.publish(&[*group], Body::Listing(part), |_, _| ()).await.map_err(local_io)?;
         }
         Ok(())
     }
@@ -221,11 +213,11 @@ impl ListedVideos {
         group: GroupId,
     ) -> Result<bool, StoreError> {
         let id = item.id.as_str().as_bytes();
-        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, id)?;
+        let known: Option<VideoRow> = self.deps.store.get_after(tx, &VIDEOS, id)?;
         let Some(mut video) = known else { return Ok(false) };
         let listed = apply::requests::add_video(row, &mut video, tx);
         let introduced = self.introduce(&mut video, item, tx)?;
-        let news = self.audience.add(&mut video, group)?;
+        let news = self.deps.audience.add(&mut video, group)?;
         if listed || news || introduced {
             tx.put_video(&video);
         }
@@ -233,22 +225,22 @@ impl ListedVideos {
     }
 
     fn introduce(&self, video: &mut VideoRow, item: &Item, batch: &mut Batch) -> Result<bool, StoreError> {
-        introduce(&self.store, video, item.title.as_deref(), item.about().as_ref(), batch)
+        introduce(&self.deps.store, video, item.title.as_deref(), item.about().as_ref(), batch)
     }
 
     /// Whether a group needs no capture of its own. For this node's own groups, the copy of a followed node is enough. For
     /// other groups it is not, because their members do not see that copy.
     fn is_captured(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
-        let row: Option<VideoRow> = self.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
+        let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
         let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
-        let is_own = [self.feeds.home(), self.audience.local()].contains(group);
-        Ok(is_own || self.catalogue.captures.has_in(&video, group, batch)?)
+        let is_own = [self.deps.feeds.home(), self.deps.audience.local()].contains(group);
+        Ok(is_own || self.deps.catalogue.captures.has_in(&video, group, batch)?)
     }
 
     /// Whether the video is captured for a group, or was captured by this node, which can then share it.
     fn is_here(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
-        let own = match self.catalogue.video(&item.id)? {
-            Some(video) => !self.catalogue.captures.own(&video)?.is_empty(),
+        let own = match self.deps.catalogue.video(&item.id)? {
+            Some(video) => !self.deps.catalogue.captures.own(&video)?.is_empty(),
             None => false,
         };
         Ok(own || self.is_captured(batch, item, group)?)
@@ -265,10 +257,10 @@ impl ListedVideos {
     ) -> Result<(), Failure> {
         let key = JobKey::Capture { video: item.id.clone() };
         let now = clock::now();
-        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let known: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
         // Only a request for this single video captures a lost video again. Lists are checked again automatically.
         let video =
-            if listing_reason == ListingReason::Video { self.catalogue.video(&item.id)? } else { None };
+            if listing_reason == ListingReason::Video { self.deps.catalogue.video(&item.id)? } else { None };
         let lost = video.map(|video| self.availability.is_lost(&video)).transpose()? == Some(true);
         let job = match known {
             Some(job) if !job.state.ended() => return Ok(()),
@@ -300,13 +292,13 @@ impl ListedVideos {
                 JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
             }
         };
-        if self.store.get(&VIDEOS, item.id.as_str().as_bytes())?.is_none() {
+        if self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?.is_none() {
             let mut video = VideoRow::queued(item.id.clone(), job.title.clone(), item.url.clone(), now);
             self.introduce(&mut video, item, tx)?;
             tx.put_video(&video);
             tx.put(&VIDEOS_BY_AGE, &aged_key(now, item.id.as_str().as_bytes()), &item.id);
             job.put(tx);
-            self.catalogue.notify_pages(&video);
+            self.deps.catalogue.notify_pages(&video);
             return Ok(());
         }
         self.queue.put_job(tx, job).map_err(local_io)
@@ -314,9 +306,9 @@ impl ListedVideos {
 
     /// Retries failed renditions when somebody requests the video again.
     fn want_renditions(&self, tx: &mut Transaction, item: &Item) -> Result<(), Failure> {
-        let video = video_row(&self.store, &item.id)?;
+        let video = video_row(&self.deps.store, &item.id)?;
         for key in self.queue.rendition_jobs(&video)? {
-            let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+            let job: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
             if let Some(mut job) = job.filter(|job| job.state.ended() && job.state != State::Done) {
                 (job.state, job.code, job.reason, job.attempts) = (State::Queued, None, None, 0);
                 self.queue.put_job(tx, job)?;

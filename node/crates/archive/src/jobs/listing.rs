@@ -4,22 +4,21 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply,
-    catalogue::Catalogue,
-    events::{Event, Events, Step},
-    feeds::Feeds,
+    events::{Event, Step},
 };
 use horahora_protocol::{
-    Cid, NodeId, VideoId,
+    Cid,
+    VideoId,
     approval::{self, Approve},
     group::GroupId,
     limits,
 };
-use horahora_sources::{Ingest, Item, Kind, ListRange, is_arranged, of_link};
+use horahora_sources::{Item, Kind, ListRange, is_arranged, of_link};
 use horahora_storage::{
-    db::{Batch, Store},
+    db::Batch,
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, RequestRow},
 };
-use horahora_system::{clock, tools::Tools};
+use horahora_system::clock;
 
 use super::{
     Deps,
@@ -49,13 +48,7 @@ const OVERLAP: usize = 200;
 /// Runs listing jobs.
 #[derive(Debug)]
 pub(super) struct ListingJob {
-    store: Store,
-    me: NodeId,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    tools: Tools,
-    events: Events,
+    deps: Arc<Deps>,
     matcher: Arc<Matcher>,
     listed: Arc<ListedVideos>,
     source_site: Arc<SourceSite>,
@@ -66,20 +59,12 @@ pub(super) struct ListingJob {
 }
 
 impl ListingJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, feeds, catalogue, ingest, tools, events, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { matcher, listed, source_site, selection, approval_details, .. } = shared.clone();
         let quick_check = QuickCheck::new(deps, shared);
         let folder_listing = FolderListing::new(deps, shared);
         Self {
-            store,
-            me,
-            feeds,
-            catalogue,
-            ingest,
-            tools,
-            events,
+            deps: deps.clone(),
             matcher,
             listed,
             source_site,
@@ -91,13 +76,13 @@ impl ListingJob {
     }
 
     pub(super) async fn run(&self, request: Cid, n: u32, job: &JobRow) -> Result<(), Failure> {
-        self.events.progress(&job.key.text(), 0.0, Step::ReadLink);
-        let Some((key, row)) = apply::requests::find(&self.store, &request)? else {
+        self.deps.events.progress(&job.key.text(), 0.0, Step::ReadLink);
+        let Some((key, row)) = apply::requests::find(&self.deps.store, &request)? else {
             return Ok(());
         };
         if apply::requests::is_local(&job.url) {
             // Older versions stored requests of other members without checking them.
-            if row.by.is_some_and(|by| by != self.me) {
+            if row.by.is_some_and(|by| by != self.deps.me()) {
                 let why =
                     "Another member requested a folder on this computer. Only this node's admin may do that.";
                 return Err(Failure::new(Code::Unsupported, why));
@@ -118,15 +103,15 @@ impl ListingJob {
     /// double the requests, which YouTube limits strictly.
     async fn named_in_link(&self, row: &RequestRow) -> Result<Option<Item>, Failure> {
         let Some(id) = of_link(&row.url).filter(|id| id.site() == "youtube") else { return Ok(None) };
-        let (options, approvals) = (apply::requests::options_of(row), self.catalogue.approvals());
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let (options, approvals) = (apply::requests::options_of(row), self.deps.catalogue.approvals());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let has_rules = approvals.rules(&group).approve != Approve::Never
             || !approvals.standing(&group, approval::Step::Fetch, 1)?.is_empty();
         if has_rules || options.title.is_some() || options.since.is_some() {
             return Ok(None);
         }
-        self.tools.ready().await;
-        let link = self.ingest.inspect(&row.url).await?;
+        self.deps.tools.ready().await;
+        let link = self.deps.ingest.inspect(&row.url).await?;
         // Clips and embedded lists have links of the same form.
         let is_video = link.is_some_and(|link| link.kind == Kind::Video && link.id == Some(id.to_string()));
         Ok(is_video.then(|| Item {
@@ -148,7 +133,7 @@ impl ListingJob {
         n: u32,
         mut video: Item,
     ) -> Result<(), Failure> {
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.matcher.use_known_id(&mut video)?;
         let mut page = [video];
         self.matcher.find_uploaded(&mut page, &group)?;
@@ -165,17 +150,17 @@ impl ListingJob {
         // Videos added or deleted in the middle of a list are found by the occasional complete listing. After an
         // interrupted listing, unknown videos may follow the known ones.
         let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0;
-        let known = |id: &VideoId| stops && is_listed(&self.catalogue, &request, id);
+        let known = |id: &VideoId| stops && is_listed(&self.deps.catalogue, &request, id);
         let max = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
         // An interrupted listing continues slightly before the place where it stopped.
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
         let range = ListRange { skip, most: max.saturating_sub(skip).max(1), since: options.since };
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let (mut parts, mut title) = (ListingParts::new(request, n), row.title.clone());
-        let mut lister = self.ingest.list(&job.url, range).await?;
+        let mut lister = self.deps.ingest.list(&job.url, range).await?;
         let mut reached = 0;
         loop {
-            let mut page = self.ingest.next(&mut lister, known).await?;
+            let mut page = self.deps.ingest.next(&mut lister, known).await?;
             if page.is_empty() {
                 break;
             }
@@ -188,7 +173,7 @@ impl ListingJob {
             let now = Reached { title: &title, list: lister.list, videos: lister.skipped + reached };
             self.listed.add(key, &page, &group, Some(&now)).await?;
             // Stored first, so that the site never has to be asked for this page again.
-            self.store.durable().await?;
+            self.deps.store.durable().await?;
             parts.part.title.clone_from(&title);
             for part in page.iter().filter_map(|item| parts.add(item)).collect::<Vec<_>>() {
                 self.listed.publish_listing(&group, part).await?;
@@ -213,24 +198,24 @@ impl ListingJob {
     }
 
     async fn publish_last(&self, group: &GroupId, mut parts: ListingParts) -> Result<(), Failure> {
-        self.store.durable().await?;
+        self.deps.store.durable().await?;
         let request = parts.part.request;
         parts.part.last = true;
         self.listed.publish_listing(group, parts.part).await?;
-        self.events.emit(Event::Request(request));
+        self.deps.events.emit(Event::Request(request));
         Ok(())
     }
 
     fn report_progress(&self, job: &str, videos: u64, count: Option<u64>) {
         let fraction = count.map_or(0.0, |count| videos as f64 / count.max(1) as f64).min(1.0);
-        self.events.progress(job, fraction, Step::List { videos, total: count });
+        self.deps.events.progress(job, fraction, Step::List { videos, total: count });
     }
 
     /// Records that a source was listed to its end, and which parts were skipped. If not everything was `seen` again,
     /// earlier skipped parts stay recorded.
     fn finish_listing(&self, request: &Cid, left_out: LeftOut, seen: bool) -> Result<(), Failure> {
-        let _changing = self.store.changing();
-        let Some((key, mut row)) = apply::requests::find(&self.store, request)? else {
+        let _changing = self.deps.store.changing();
+        let Some((key, mut row)) = apply::requests::find(&self.deps.store, request)? else {
             return Ok(());
         };
         let news = std::mem::take(&mut row.news);
@@ -238,13 +223,13 @@ impl ListingJob {
         apply::requests::schedule_next_listing(&mut row, clock::now(), news);
         let mut batch = Batch::default();
         apply::requests::put(&mut batch, &key, &row);
-        let known: Option<LeftOut> = self.store.get(&LEFT_OUT, &request.to_bytes())?;
+        let known: Option<LeftOut> = self.deps.store.get(&LEFT_OUT, &request.to_bytes())?;
         let stays = !seen && known.is_some_and(|known| known.count >= left_out.count);
         if left_out.count > 0 && !stays {
             batch.put(&LEFT_OUT, &request.to_bytes(), &left_out);
         } else if seen {
             batch.remove(&LEFT_OUT, &request.to_bytes());
         }
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 }

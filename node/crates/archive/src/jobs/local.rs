@@ -6,10 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use horahora_import::{Field, Found};
-use horahora_ledger::{
-    apply,
-    catalogue::{Catalogue, Transaction},
-};
+use horahora_ledger::{apply, catalogue::Transaction};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_sources::Fetched;
 use horahora_storage::{
@@ -21,8 +18,7 @@ use horahora_storage::{
 };
 use horahora_system::{clock, read_text};
 
-use super::{availability::Availability, queue::Queue};
-use crate::audience::Audience;
+use super::{Deps, availability::Availability, queue::Queue};
 
 pub(super) mod car_copies;
 pub(super) mod copies;
@@ -58,9 +54,7 @@ pub(super) fn is_imported(store: &Store, queue: &Queue, video: &VideoId) -> Resu
 
 /// Adds a video of a CAR file to the transaction, with a job if the group does not have it. Returns whether it gets a job.
 pub(super) fn note_local(
-    store: &Store,
-    catalogue: &Catalogue,
-    audience: &Audience,
+    deps: &Deps,
     availability: &Availability,
     id: &VideoId,
     local: Local,
@@ -68,13 +62,13 @@ pub(super) fn note_local(
 ) -> Result<bool, Failure> {
     let Local { title, url, source, is_further, group } = local;
     let (bytes, now) = (id.as_str().as_bytes(), clock::now());
-    let (mut video, _) = enlist(store, audience, id, (&title, url), &group, None, tx)?;
+    let (mut video, _) = enlist(deps, id, (&title, url), &group, None, tx)?;
     // If no node has the video any more, it is captured again, as if somebody had requested its link.
     let lost = availability.is_lost(&video)?;
     let is_wanted = lost || is_further;
-    let has = !is_wanted && catalogue.captures.has_in(&video, &group, tx)?;
+    let has = !is_wanted && deps.catalogue.captures.has_in(&video, &group, tx)?;
     let key = JobKey::Capture { video: id.clone() };
-    let job: Option<JobRow> = store.get_after(tx, &JOBS, key.text().as_bytes())?;
+    let job: Option<JobRow> = deps.store.get_after(tx, &JOBS, key.text().as_bytes())?;
     let begun = job
         .as_ref()
         .is_some_and(|job| job.state == State::Running || (job.state == State::Done && !is_wanted));
@@ -95,8 +89,7 @@ pub(super) fn note_local(
 /// Returns the row of a video after adding it to a group, and to the request that lists it. The caller has to store the
 /// row. Also returns whether the video is new in the group.
 pub(super) fn enlist(
-    store: &Store,
-    audience: &Audience,
+    deps: &Deps,
     id: &VideoId,
     (title, url): (&str, String),
     group: &GroupId,
@@ -104,7 +97,7 @@ pub(super) fn enlist(
     batch: &mut Batch,
 ) -> Result<(VideoRow, bool), Failure> {
     let (bytes, now) = (id.as_str().as_bytes(), clock::now());
-    let known: Option<VideoRow> = store.get_after(batch, &VIDEOS, bytes)?;
+    let known: Option<VideoRow> = deps.store.get_after(batch, &VIDEOS, bytes)?;
     if known.is_none() {
         batch.put(&VIDEOS_BY_AGE, &aged_key(now, bytes), id);
     }
@@ -112,7 +105,7 @@ pub(super) fn enlist(
     if let Some(request) = request {
         apply::requests::add_video(request, &mut video, batch);
     }
-    let is_new_here = audience.add(&mut video, *group)?;
+    let is_new_here = deps.audience.add(&mut video, *group)?;
     Ok((video, is_new_here))
 }
 

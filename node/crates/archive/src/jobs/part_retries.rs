@@ -2,15 +2,19 @@
 //!
 //! An attempt is a `look` job that leaves out the parts which the capture has.
 
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds, missing_parts};
+use std::sync::Arc;
+
+use horahora_ledger::missing_parts;
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, VideoId,
+    Cid,
+    Timestamp,
+    VideoId,
     entry::Body,
     group::GroupId,
     missing::{MAX_PARTS, MissingPart, MissingParts},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{Failure, JOBS, JobKey, JobRow, OPEN_JOBS, State, VideoRow, open_job_key},
 };
 use horahora_system::clock;
@@ -29,17 +33,12 @@ const LASTING: [&str; 3] = ["login", "gone", "geo"];
 /// The missing parts of this node's captures.
 #[derive(Debug)]
 pub(super) struct PartRetries {
-    store: Store,
-    me: NodeId,
-    feeds: Feeds,
-    catalogue: Catalogue,
+    deps: Arc<Deps>,
 }
 
 impl PartRetries {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { store, feeds, catalogue, .. } = deps.clone();
-        let me = deps.key.node_id();
-        Self { store, me, feeds, catalogue }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     pub(super) fn missing(&self, capture: &Cid) -> Result<Vec<MissingPart>, Failure> {
@@ -63,9 +62,9 @@ impl PartRetries {
             return Ok(());
         }
         let since = if parts.iter().all(|part| earlier(part).is_some()) { since } else { clock::now() };
-        let (entry, me) = (MissingParts { v: 1, capture, since, parts }, self.me);
-        let groups = self.feeds.places(self.catalogue.captures.groups_of(&capture)?, false).await;
-        let publish = self.feeds.publish(&groups, Body::MissingParts(entry.clone()), |_, batch| {
+        let (entry, me) = (MissingParts { v: 1, capture, since, parts }, self.deps.me());
+        let groups = self.deps.feeds.places(self.deps.catalogue.captures.groups_of(&capture)?, false).await;
+        let publish = self.deps.feeds.publish(&groups, Body::MissingParts(entry.clone()), |_, batch| {
             missing_parts::apply(&me, &entry, batch);
         });
         publish.await.map(|_| ()).map_err(local_io)
@@ -74,7 +73,7 @@ impl PartRetries {
     /// Repeats the latest entry about a capture in groups that get the capture now.
     pub(super) async fn share(&self, capture: &Cid, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(entry) = self.entry(capture)? else { return Ok(()) };
-        self.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(local_io)
+        self.deps.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(local_io)
     }
 
     /// Creates the job for the next attempt, if one is due. `current` is the job that made the last one.
@@ -83,9 +82,9 @@ impl PartRetries {
         let Some(at) = self.entry(capture)?.and_then(|entry| next_attempt(&entry, now)) else {
             return Ok(());
         };
-        let _changing = self.store.changing();
+        let _changing = self.deps.store.changing();
         let key = JobKey::Look { video: video.id.clone() };
-        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let known: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
         if known.as_ref().is_some_and(|known| !known.state.ended() && known.created != current.created) {
             return Ok(());
         }
@@ -104,16 +103,16 @@ impl PartRetries {
         }
         batch.put(&PART_RETRIES, video.id.as_str().as_bytes(), &job.created);
         job.put(&mut batch);
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 
     /// Whether a `look` job is only for the missing parts.
     pub(super) fn is_retry(&self, video: &VideoId, job: &JobRow) -> Result<bool, StoreError> {
-        Ok(self.store.get(&PART_RETRIES, video.as_str().as_bytes())? == Some(job.created))
+        Ok(self.deps.store.get(&PART_RETRIES, video.as_str().as_bytes())? == Some(job.created))
     }
 
     fn entry(&self, capture: &Cid) -> Result<Option<MissingParts>, Failure> {
-        missing_parts::of_capture(&self.store, capture, &self.me).map_err(local_io)
+        missing_parts::of_capture(&self.deps.store, capture, &self.deps.me()).map_err(local_io)
     }
 }
 

@@ -33,7 +33,7 @@ use crate::gc::GarbageCollector;
 /// The parts behind [`Jobs`](super::Jobs).
 #[derive(Debug)]
 pub(super) struct Parts {
-    pub(super) deps: Deps,
+    pub(super) deps: Arc<Deps>,
     pub(super) shared: Shared,
     pub(super) previewer: Previewer,
     pub(super) uploads: UploadImporter,
@@ -47,7 +47,7 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    pub(super) fn new(deps: Deps) -> Self {
+    pub(super) fn new(deps: Arc<Deps>) -> Self {
         let shared = Shared::new(&deps);
         Self {
             previewer: Previewer::new(&deps, &shared),
@@ -92,13 +92,8 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    fn new(deps: &Deps) -> Self {
-        let scheduler = Arc::new(Scheduler::new(
-            deps.store.clone(),
-            deps.ingest.clone(),
-            deps.quiet_hours.clone(),
-            deps.disk.clone(),
-        ));
+    fn new(deps: &Arc<Deps>) -> Self {
+        let scheduler = Arc::new(Scheduler::new(deps));
         let garbage = Arc::new(GarbageCollector::new(
             deps.store.clone(),
             deps.blobs.clone(),

@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply,
-    catalogue::{Captures, Catalogue, Transaction, describe},
-    feeds::{Feeds, membership},
-    in_progress::CapturesInProgress,
+    catalogue::{Captures, Transaction, describe},
+    feeds::membership,
 };
 use horahora_media::ladder::Plan;
 use horahora_protocol::{
-    Cid, Codec, NodeId, VideoId, codec,
+    Cid,
+    Codec,
+    VideoId,
+    codec,
     entry::{Body, Capture},
     group::GroupId,
     limits,
@@ -19,11 +21,10 @@ use horahora_protocol::{
     summary::Summary,
 };
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
-    db::{Batch, Store, StoreError},
+    blobs::journal::Journal,
+    db::{Batch, StoreError},
     tables::{
-        CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
-        RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
+        CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
     },
 };
 use horahora_system::clock;
@@ -39,18 +40,12 @@ use super::{
     recheck_times::plan_recheck,
     rows::{capture_row, video_row},
 };
-use crate::{audience::Audience, gc::GarbageCollector};
+use crate::gc::GarbageCollector;
 
 /// Stores drafts and publishes the revisions of this node's captures.
 #[derive(Debug)]
 pub(super) struct Publisher {
-    store: Store,
-    blobs: Blobs,
-    me: NodeId,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    in_progress: CapturesInProgress,
-    audience: Audience,
+    deps: Arc<Deps>,
     garbage: Arc<GarbageCollector>,
     queue: Arc<Queue>,
     part_retries: Arc<PartRetries>,
@@ -59,36 +54,21 @@ pub(super) struct Publisher {
 
 impl Publisher {
     pub(super) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         garbage: &Arc<GarbageCollector>,
         queue: &Arc<Queue>,
         part_retries: &Arc<PartRetries>,
         copies: &Arc<WaitingCopies>,
     ) -> Self {
-        let Deps { store, blobs, feeds, catalogue, in_progress, audience, .. } = deps.clone();
-        let me = deps.key.node_id();
         let (garbage, queue, part_retries) = (garbage.clone(), queue.clone(), part_retries.clone());
-        let copies = copies.clone();
-        Self {
-            store,
-            blobs,
-            me,
-            feeds,
-            catalogue,
-            in_progress,
-            audience,
-            garbage,
-            queue,
-            part_retries,
-            copies,
-        }
+        Self { deps: deps.clone(), garbage, queue, part_retries, copies: copies.clone() }
     }
 
     /// Stores that this capture is in progress, with the metadata from the site. Renditions of an earlier run are kept.
     pub(super) fn begin(&self, mut draft: Manifest) -> Result<Manifest, Failure> {
         let capture = draft.capture;
-        let mut tx = Transaction::begin(&self.store);
-        let known: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let known: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
         let mut row = known.unwrap_or(CaptureRow {
             video: draft.video.clone(),
             started: clock::now(),
@@ -103,36 +83,36 @@ impl Publisher {
             draft.renditions = earlier.renditions;
         }
         row.draft = Some(draft.clone());
-        let mut video = video_row(&self.store, &draft.video)?;
-        row.groups = self.audience.groups_for(&video, &[], true)?;
+        let mut video = video_row(&self.deps.store, &draft.video)?;
+        row.groups = self.deps.audience.groups_for(&video, &[], true)?;
         // A complete capture stays visible until this one is complete and better.
         if video.manifest.is_none() {
-            describe(&self.store, &mut video, &Summary::of(&draft), &mut tx)?;
+            describe(&self.deps.store, &mut video, &Summary::of(&draft), &mut tx)?;
             video.capture = Some(capture);
         }
         tx.put(&CAPTURES, &capture.to_bytes(), &row);
         tx.put_video(&video);
         tx.commit()?;
-        self.catalogue.notify_pages(&video);
+        self.deps.catalogue.notify_pages(&video);
         Ok(draft)
     }
 
     /// Publishes the poster of a capture that is in progress.
     pub(super) fn note_poster(&self, capture: &Cid, poster: &File) -> Result<(), Failure> {
-        let mut tx = Transaction::begin(&self.store);
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
         let Some(mut row) = row else { return Ok(()) };
         let Some(draft) = &mut row.draft else { return Ok(()) };
         draft.poster = Some(poster.clone());
-        self.in_progress.poster(draft);
-        let mut video = video_row(&self.store, &row.video)?;
+        self.deps.in_progress.poster(draft);
+        let mut video = video_row(&self.deps.store, &row.video)?;
         if video.manifest.is_none() {
-            describe(&self.store, &mut video, &Summary::of(draft), &mut tx)?;
+            describe(&self.deps.store, &mut video, &Summary::of(draft), &mut tx)?;
             tx.put_video(&video);
         }
         tx.put(&CAPTURES, &capture.to_bytes(), &row);
         tx.commit()?;
-        self.catalogue.notify_pages(&video);
+        self.deps.catalogue.notify_pages(&video);
         Ok(())
     }
 
@@ -144,19 +124,19 @@ impl Publisher {
         journal: &Journal,
         job: &JobRow,
     ) -> Result<(), Failure> {
-        let mut row = capture_row(&self.store, &manifest.capture)?;
+        let mut row = capture_row(&self.deps.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
         row.rungs = later_jobs(plan);
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
-            && !self.audience.secret_links(&video_row(&self.store, &manifest.video)?)?.is_empty();
+            && !self.deps.audience.secret_links(&video_row(&self.deps.store, &manifest.video)?)?.is_empty();
         let is_checked = (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some();
         if is_checked {
             let mut batch = Batch::default();
             plan_recheck(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
-            self.store.write(batch)?;
+            self.deps.store.write(batch)?;
         }
-        let video = video_row(&self.store, &manifest.video)?;
+        let video = video_row(&self.deps.store, &manifest.video)?;
         let later: Vec<_> =
             row.rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
         let (id, missing_ms) =
@@ -169,7 +149,7 @@ impl Publisher {
         let capture = manifest.capture;
         self.publish(manifest, row, video, journal, job, &later).await?;
         if is_checked {
-            self.part_retries.schedule(&video_row(&self.store, &id)?, &capture, job)?;
+            self.part_retries.schedule(&video_row(&self.deps.store, &id)?, &capture, job)?;
         }
         Ok(())
     }
@@ -198,11 +178,11 @@ impl Publisher {
         change: impl FnOnce(&mut Manifest),
     ) -> Result<(), Failure> {
         let _revisions = self.garbage.lock_revisions().await;
-        let row = capture_row(&self.store, capture)?;
-        let mut manifest = last_manifest(&self.blobs, &row).await?;
+        let row = capture_row(&self.deps.store, capture)?;
+        let mut manifest = last_manifest(&self.deps.blobs, &row).await?;
         manifest.previous = row.revisions.last().copied();
         change(&mut manifest);
-        let video = video_row(&self.store, &row.video)?;
+        let video = video_row(&self.deps.store, &row.video)?;
         self.publish(manifest, row, video, journal, job, &[]).await
     }
 
@@ -225,18 +205,18 @@ impl Publisher {
             );
             return Err(Failure::new(Code::Damaged, reason));
         }
-        let cid = self.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
-        self.blobs.sync().await?;
+        let cid = self.deps.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
+        self.deps.blobs.sync().await?;
         row.revisions.push(cid);
         let done = job.clone().done(clock::now());
         let body = capture_entry(&manifest, cid, &row.rungs);
         let summary = ManifestSummary::of(&body);
-        let (_groups, is_first) = (self.audience.lock_groups().await, row.revisions.len() == 1);
+        let (_groups, is_first) = (self.deps.audience.lock_groups().await, row.revisions.len() == 1);
         let groups = self.groups_for(&mut row, is_first).await?;
         let mut written = Ok(());
         let write = |_: Option<&_>, tx: &mut Transaction| {
             tx.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
-            let made = ManifestRow { capture: manifest.capture, video: video.id.clone(), by: self.me };
+            let made = ManifestRow { capture: manifest.capture, video: video.id.clone(), by: self.deps.me() };
             tx.put(&MANIFESTS, &cid.to_bytes(), &made);
             done.put(tx);
             if let JobKey::Rendition { capture, rung } = &done.key {
@@ -258,12 +238,12 @@ impl Publisher {
         };
         // Counted before publishing, so that the video is never visible without its stored blobs, and again afterwards,
         // for the manifests that it replaces.
-        self.catalogue.holdings.count(cid, &manifest)?;
-        self.feeds.publish(&groups, Body::Capture(body), write).await.map_err(local_io)?;
+        self.deps.catalogue.holdings.count(cid, &manifest)?;
+        self.deps.feeds.publish(&groups, Body::Capture(body), write).await.map_err(local_io)?;
         written.map_err(local_io)?;
-        self.catalogue.holdings.count(cid, &manifest)?;
+        self.deps.catalogue.holdings.count(cid, &manifest)?;
         self.recount_earlier_captures(&video).await?;
-        self.catalogue.notify_pages(&video);
+        self.deps.catalogue.notify_pages(&video);
         Ok(())
     }
 
@@ -277,20 +257,20 @@ impl Publisher {
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
         // Read again, because captures of other nodes may have arrived meanwhile.
-        if let Some(known) = self.store.get(&VIDEOS, video.id.as_str().as_bytes())? {
+        if let Some(known) = self.deps.store.get(&VIDEOS, video.id.as_str().as_bytes())? {
             *video = known;
         }
         Captures::note(video, capture, &manifest, summary, batch);
-        self.catalogue.captures.show(video, batch).map(|_| ())
+        self.deps.catalogue.captures.show(video, batch).map(|_| ())
     }
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
     async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
-        row.groups = self.audience.groups_for(&video_row(&self.store, &row.video)?, &row.groups, is_new)?;
-        if row.groups.contains(&self.audience.local()) {
-            membership::local_group(&self.feeds).await.map_err(local_io)?;
+        row.groups = self.deps.audience.groups_for(&video_row(&self.deps.store, &row.video)?, &row.groups, is_new)?;
+        if row.groups.contains(&self.deps.audience.local()) {
+            membership::local_group(&self.deps.feeds).await.map_err(local_io)?;
         }
-        Ok(self.feeds.places(row.groups.clone(), false).await)
+        Ok(self.deps.feeds.places(row.groups.clone(), false).await)
     }
 
     /// Publishes captures of this node in groups that requested the videos later.
@@ -299,24 +279,24 @@ impl Publisher {
         for video in videos {
             shared |= self.share_one(video).await?;
         }
-        if shared { self.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
+        if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
     async fn share_one(&self, video: &VideoId) -> Result<bool, Failure> {
         let _revisions = self.garbage.lock_revisions().await;
-        let _groups = self.audience.lock_groups().await;
-        let mut video = video_row(&self.store, video)?;
+        let _groups = self.deps.audience.lock_groups().await;
+        let mut video = video_row(&self.deps.store, video)?;
         let mut shared = false;
-        for (capture, mut row) in self.catalogue.captures.own(&video)? {
+        for (capture, mut row) in self.deps.catalogue.captures.own(&video)? {
             let before = row.groups.clone();
             let groups = self.groups_for(&mut row, true).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.
-            if !self.catalogue.holdings.get(&last)?.is_whole() {
+            if !self.deps.catalogue.holdings.get(&last)?.is_whole() {
                 continue;
             }
-            let manifest = last_manifest(&self.blobs, &row).await?;
+            let manifest = last_manifest(&self.deps.blobs, &row).await?;
             let body = capture_entry(&manifest, last, &row.rungs);
             let summary = ManifestSummary::of(&body);
             let mut written = Ok(());
@@ -326,7 +306,7 @@ impl Publisher {
                 tx.put_video(&video);
             };
             self.part_retries.share(&capture, &new).await?;
-            self.feeds.publish(&new, Body::Capture(body), write).await.map_err(local_io)?;
+            self.deps.feeds.publish(&new, Body::Capture(body), write).await.map_err(local_io)?;
             written.map_err(local_io)?;
             shared = true;
         }
@@ -336,13 +316,13 @@ impl Publisher {
     /// Counts the blobs of earlier captures again. A new capture may have restored missing ones, because sites usually
     /// send the same data.
     async fn recount_earlier_captures(&self, video: &VideoRow) -> Result<(), Failure> {
-        for (_, row) in self.catalogue.captures.own(video)? {
+        for (_, row) in self.deps.catalogue.captures.own(video)? {
             let Some(last) = row.revisions.last() else { continue };
-            let stored = self.catalogue.holdings.get(last)?;
+            let stored = self.deps.catalogue.holdings.get(last)?;
             if stored.of_blobs > 0 && !stored.is_whole() {
                 // Unreadable manifests are handled by the next scrub.
-                let Ok(manifest) = last_manifest(&self.blobs, &row).await else { continue };
-                self.catalogue.holdings.count(*last, &manifest)?;
+                let Ok(manifest) = last_manifest(&self.deps.blobs, &row).await else { continue };
+                self.deps.catalogue.holdings.count(*last, &manifest)?;
             }
         }
         Ok(())

@@ -2,18 +2,15 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use horahora_ledger::{
-    apply,
-    catalogue::{Catalogue, Transaction},
-    events::{Event, Events},
-};
+use horahora_ledger::{apply, catalogue::Transaction, events::Event};
 use horahora_protocol::{Cid, Timestamp, VideoId};
-use horahora_sources::Ingest;
 use horahora_storage::{
-    db::{Store, StoreError, Table, if_readable},
-    tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
+    db::{StoreError, Table, if_readable},
+    tables::{
+        CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow,
+    },
 };
-use horahora_system::{clock, disk::Disk, secrets, tasks::Tasks, tools::Tools};
+use horahora_system::{clock, secrets, tasks::Tasks};
 
 use super::{
     Deps,
@@ -35,20 +32,13 @@ const PAGE: usize = 1_000;
 /// The stored jobs, and the changes of their states.
 #[derive(Debug)]
 pub(super) struct Queue {
-    store: Store,
-    disk: Disk,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    tools: Tools,
-    events: Events,
+    deps: Arc<Deps>,
     scheduler: Arc<Scheduler>,
 }
 
 impl Queue {
-    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>) -> Self {
-        let Deps { store, disk, catalogue, ingest, tools, events, .. } = deps.clone();
-        let scheduler = scheduler.clone();
-        Self { store, disk, catalogue, ingest, tools, events, scheduler }
+    pub(super) fn new(deps: &Arc<Deps>, scheduler: &Arc<Scheduler>) -> Self {
+        Self { deps: deps.clone(), scheduler: scheduler.clone() }
     }
 
     /// Returns a job.
@@ -58,7 +48,7 @@ impl Queue {
 
     /// Returns the job with this name.
     pub(super) fn named(&self, name: &str) -> Result<Option<JobRow>, StoreError> {
-        self.store.get(&JOBS, name.as_bytes())
+        self.deps.store.get(&JOBS, name.as_bytes())
     }
 
     /// Returns jobs that have not ended: first the running ones, then the oldest of each kind.
@@ -68,7 +58,7 @@ impl Queue {
             jobs.extend(self.named(&name)?);
         }
         let at_work: BTreeSet<_> = jobs.iter().map(|job: &JobRow| job.key.clone()).collect();
-        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, limit)? {
+        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, limit)? {
             if !at_work.contains(&key) {
                 jobs.extend(if_readable(self.get(&key))?);
             }
@@ -81,7 +71,7 @@ impl Queue {
     /// Whether the capture of a video is still to be made.
     pub(super) fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
         let key = JobKey::Capture { video: video.clone() };
-        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let job: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
         Ok(job.is_some_and(|job| !job.state.ended()))
     }
 
@@ -89,7 +79,7 @@ impl Queue {
     /// count: any node with the video can make them.
     pub(super) fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
         let mut videos = BTreeSet::new();
-        for (_, job) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+        for (_, job) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
             let Some(row) = if_readable(self.get(&job))? else { continue };
             if row.state == State::Running || !matches!(row.key, JobKey::Rendition { .. }) {
                 videos.extend(row.video);
@@ -103,7 +93,7 @@ impl Queue {
         let jobs_of = |(capture, row): (Cid, CaptureRow)| {
             row.rungs.into_iter().map(move |rung| JobKey::Rendition { capture, rung })
         };
-        Ok(self.catalogue.captures.own(video)?.into_iter().flat_map(jobs_of).collect())
+        Ok(self.deps.catalogue.captures.own(video)?.into_iter().flat_map(jobs_of).collect())
     }
 
     /// Makes idle workers check for new jobs.
@@ -117,7 +107,7 @@ impl Queue {
         if matches!(job.state, State::Running | State::Done) {
             return Ok(());
         }
-        self.ingest.reopen(&job.url);
+        self.deps.ingest.reopen(&job.url);
         (job.state, job.code, job.reason) = (State::Queued, None, None);
         (job.attempts, job.not_before) = (0, Timestamp::default());
         self.set(job)?;
@@ -141,7 +131,7 @@ impl Queue {
     /// Retries jobs that wait for a node with a copy, because a node has connected.
     pub(super) fn retry_waiting_copies(&self) -> Result<(), StoreError> {
         let lane = [JobKey::KEEP_LANE];
-        for (_, key) in self.store.scan(&OPEN_JOBS, &lane, None, usize::MAX)? {
+        for (_, key) in self.deps.store.scan(&OPEN_JOBS, &lane, None, usize::MAX)? {
             if self
                 .get(&key)?
                 .is_some_and(|job| job.state == State::Waiting && job.code == Some(Code::NoHolder))
@@ -154,7 +144,7 @@ impl Queue {
 
     /// Immediately retries jobs that failed because of a tool, whenever the tools change.
     pub(super) fn follow_tools(self: &Arc<Self>, tasks: &Tasks) {
-        let (queue, mut changed) = (Arc::clone(self), self.tools.changed());
+        let (queue, mut changed) = (Arc::clone(self), self.deps.tools.changed());
         tasks.spawn("tools-mended", async move {
             while changed.changed().await.is_ok() {
                 let Some(tools) = changed.borrow_and_update().clone() else { continue };
@@ -173,7 +163,7 @@ impl Queue {
 
     /// Gives each job that failed with another version of yt-dlp one more attempt, even if the job had ended.
     fn retry_after_update(&self, version: &String) -> Result<(), StoreError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         if store.get(&RETRIED_WITH, RETRIED_WITH_KEY)?.as_ref() == Some(version) {
             return Ok(());
         }
@@ -213,14 +203,14 @@ impl Queue {
 
     /// Stores the new state of a job, and updates its video.
     pub(super) fn set(&self, job: JobRow) -> Result<(), StoreError> {
-        let mut tx = Transaction::begin(&self.store);
+        let mut tx = Transaction::begin(&self.deps.store);
         self.put_job(&mut tx, job)?;
         tx.commit()
     }
 
     /// Stores the end of a job, unless a new job with the same name was requested meanwhile.
     pub(super) fn end(&self, job: &JobRow) -> Result<(), StoreError> {
-        let mut tx = Transaction::begin(&self.store);
+        let mut tx = Transaction::begin(&self.deps.store);
         if self.get(&job.key)?.is_some_and(|known| known.created != job.created) {
             return Ok(());
         }
@@ -230,14 +220,14 @@ impl Queue {
 
     /// Handles the failure of a job: schedules the next attempt or gives the job up.
     pub(super) fn fail(&self, job: &mut JobRow, failure: &Failure) -> Result<(), StoreError> {
-        let mut tx = Transaction::begin(&self.store);
+        let mut tx = Transaction::begin(&self.deps.store);
         let now = clock::now();
         // If the disk is full, report that instead of the failed write, because the solution is to free up space.
-        let full = check_space(&self.disk, 0).err().filter(|_| failure.code == Code::LocalIo);
+        let full = check_space(&self.deps.disk, 0).err().filter(|_| failure.code == Code::LocalIo);
         let failure = full.as_ref().unwrap_or(failure);
         match failure.code {
-            Code::ToolBroken => self.tools.broken(),
-            Code::ExtractorBroken => self.tools.outdated(),
+            Code::ToolBroken => self.deps.tools.broken(),
+            Code::ExtractorBroken => self.deps.tools.outdated(),
             _ => {}
         }
         tracing::warn!(job = job.key.text(), code = ?failure.code, "{failure}");
@@ -259,7 +249,7 @@ impl Queue {
             // The pause applies to the whole site, not only to this job.
             Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
                 job.attempts += u32::from(failure.code == Code::RateLimited);
-                let closed = self.ingest.closed(&job.url).map(|closed| closed.until);
+                let closed = self.deps.ingest.closed(&job.url).map(|closed| closed.until);
                 job.not_before = closed.unwrap_or_else(|| now.plus_ms(pause_ms));
                 State::Waiting
             }
@@ -286,7 +276,7 @@ impl Queue {
     fn reaction(&self, job: &JobRow, failure: &Failure) -> Result<Reaction, StoreError> {
         // The next complete listing of a followed source is days away, and sites answer 404 by mistake.
         if let (JobKey::List { request, n }, Code::Gone) = (&job.key, failure.code)
-            && let Some((_, row)) = apply::requests::find(&self.store, request)?
+            && let Some((_, row)) = apply::requests::find(&self.deps.store, request)?
             && row.by_itself
             && *n < row.listings
         {
@@ -298,10 +288,10 @@ impl Queue {
     /// Whether neither a later listing nor a capture of another member has replaced a job.
     fn is_still_needed(&self, job: &JobRow) -> Result<bool, StoreError> {
         Ok(match &job.key {
-            JobKey::List { request, n } => apply::requests::find(&self.store, request)?
+            JobKey::List { request, n } => apply::requests::find(&self.deps.store, request)?
                 .is_some_and(|(_, row)| n.saturating_add(1) >= row.listings),
             JobKey::Capture { video } => {
-                let video = self.catalogue.video(video)?;
+                let video = self.deps.catalogue.video(video)?;
                 job.state == State::Waiting || video.is_some_and(|video| video.manifest.is_none())
             }
             _ => true,
@@ -310,17 +300,17 @@ impl Queue {
 
     /// Adds a job and the resulting state of its video to the transaction, and updates open pages.
     pub(super) fn put_job(&self, tx: &mut Transaction, job: JobRow) -> Result<(), StoreError> {
-        let job = apply::admission::admit(&self.store, self.catalogue.approvals(), job)?;
+        let job = apply::admission::admit(&self.deps.store, self.deps.catalogue.approvals(), job)?;
         job.put(tx);
         if let Some(id) = &job.video
             && !matches!(job.key, JobKey::Keep { .. } | JobKey::Look { .. })
-            && let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())?
+            && let Some(mut video) = self.deps.store.get(&VIDEOS, id.as_str().as_bytes())?
         {
             self.update_state(&mut video, &job)?;
             tx.put_video(&video);
-            self.catalogue.notify_pages(&video);
+            self.deps.catalogue.notify_pages(&video);
         }
-        self.events.emit(Event::JobState { id: job.key.text(), state: job.state, video: job.video.clone() });
+        self.deps.events.emit(Event::JobState { id: job.key.text(), state: job.state, video: job.video.clone() });
         Ok(())
     }
 
@@ -331,14 +321,14 @@ impl Queue {
             if *key == changed.key {
                 Ok(Some(changed.clone()))
             } else {
-                self.store.get(&JOBS, key.text().as_bytes())
+                self.deps.store.get(&JOBS, key.text().as_bytes())
             }
         };
         let Some(mut capture) = state_of(&capture_key)? else { return Ok(()) };
         // If another node made the shown capture, a failure of this node's own capture job does not matter.
         let others = video
             .capture
-            .map(|shown| is_from_other_node(&self.store, &shown))
+            .map(|shown| is_from_other_node(&self.deps.store, &shown))
             .transpose()?
             .unwrap_or_default();
         if others && capture.state.ended() && changed.key != capture_key {

@@ -4,21 +4,20 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{
-    catalogue::{Catalogue, Transaction},
-    events::{Events, Step},
-};
+use horahora_ledger::{catalogue::Transaction, events::Step};
 use horahora_protocol::{
-    Cid, NodeId, VideoId, limits,
+    Cid,
+    VideoId,
+    limits,
     manifest::{File, Manifest, Recheck},
 };
-use horahora_sources::{DownloadOutcome, Downloaded, Ingest};
+use horahora_sources::{DownloadOutcome, Downloaded};
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
-    db::{Batch, Store},
+    blobs::journal::Journal,
+    db::Batch,
     tables::{CAPTURES, Code, Failure, JobRow, OPEN_JOBS, Reaction, VideoRow, open_job_key},
 };
-use horahora_system::{clock, disk::Disk, tools::Tools};
+use horahora_system::clock;
 
 use super::{
     Deps,
@@ -36,7 +35,6 @@ use super::{
     source_site::SourceSite,
     work_folder::WorkFolders,
 };
-use crate::audience::Audience;
 
 mod changes;
 pub(super) mod schedule;
@@ -46,15 +44,7 @@ use changes::{Archived, Changes, Offered};
 /// Runs the checks for changes.
 #[derive(Debug)]
 pub(super) struct RecheckJob {
-    store: Store,
-    blobs: Blobs,
-    disk: Disk,
-    me: NodeId,
-    catalogue: Catalogue,
-    audience: Audience,
-    ingest: Ingest,
-    tools: Tools,
-    events: Events,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     part_retries: Arc<PartRetries>,
     publisher: Arc<Publisher>,
@@ -63,31 +53,14 @@ pub(super) struct RecheckJob {
 }
 
 impl RecheckJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, disk, catalogue, audience, ingest, tools, events, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, part_retries, publisher, source_site, archiver, .. } = shared.clone();
-        Self {
-            store,
-            blobs,
-            disk,
-            me,
-            catalogue,
-            audience,
-            ingest,
-            tools,
-            events,
-            folders,
-            part_retries,
-            publisher,
-            source_site,
-            archiver,
-        }
+        Self { deps: deps.clone(), folders, part_retries, publisher, source_site, archiver }
     }
 
     /// Checks a video that this node captured for changes on its original site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        let row = video_row(&self.store, video)?;
+        let row = video_row(&self.deps.store, video)?;
         let Some(capture) = self.last_capture(&row)? else { return Ok(()) };
 
         let is_retry = self.part_retries.is_retry(video, job)?;
@@ -98,13 +71,13 @@ impl RecheckJob {
             Ok(_) | Err(Reaction::Stop(_)) => true,
         };
         // If the video was captured again, the new capture has its own schedule.
-        if again && self.last_capture(&video_row(&self.store, video)?)? == Some(capture) {
+        if again && self.last_capture(&video_row(&self.deps.store, video)?)? == Some(capture) {
             self.plan_next(&row, &capture, is_retry, job).await?;
             if checked.is_ok() {
                 self.part_retries.schedule(&row, &capture, job)?;
             }
         }
-        let groups = capture_row(&self.store, &capture)?.groups;
+        let groups = capture_row(&self.deps.store, &capture)?.groups;
         match checked {
             Err(failure) if failure.is_removal() => {
                 if row.gone.is_none() {
@@ -127,8 +100,8 @@ impl RecheckJob {
         was_retry: bool,
         job: &JobRow,
     ) -> Result<(), Failure> {
-        let fetched = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?.fetched_at;
-        let _changing = self.store.changing();
+        let fetched = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?.fetched_at;
+        let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
         if !was_retry {
             plan_recheck(&mut batch, capture, fetched, clock::now());
@@ -145,12 +118,12 @@ impl RecheckJob {
             .put(&mut batch);
         }
         unmark_retry(&video.id, &mut batch);
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 
     /// Returns the latest capture that this node made of a video.
     fn last_capture(&self, video: &VideoRow) -> Result<Option<Cid>, Failure> {
-        let own = self.catalogue.captures.own(video)?;
+        let own = self.deps.catalogue.captures.own(video)?;
         Ok(own.into_iter().max_by_key(|(_, row)| row.started).map(|(capture, _)| capture))
     }
 
@@ -163,26 +136,26 @@ impl RecheckJob {
         job: &JobRow,
     ) -> Result<bool, Failure> {
         let text = job.key.text();
-        self.events.progress(&text, 0.0, Step::CheckSite);
-        let (making, _) = capture_id(self.me, job);
+        self.deps.events.progress(&text, 0.0, Step::CheckSite);
+        let (making, _) = capture_id(self.deps.me(), job);
         // An earlier run started to capture a better version, so continue with that.
-        if self.store.get(&CAPTURES, &making.to_bytes())?.is_some() {
+        if self.deps.store.get(&CAPTURES, &making.to_bytes())?.is_some() {
             return self.archiver.capture(&row.id, job).await.map(|()| true);
         }
         let (dir, journal) = self.folders.open(&making)?;
         let dir = dir.join("look");
         std::fs::create_dir_all(&dir).map_err(local_io)?;
         let archived = self.archived(&capture, Manifest::last_info).await?;
-        let (quality, wanted) = (wanted_quality(&self.store, &row.id)?, archived.wanted_parts(is_retry));
+        let (quality, wanted) = (wanted_quality(&self.deps.store, &row.id)?, archived.wanted_parts(is_retry));
         let report = |at: Downloaded| {
             if let Some(part) = at.part {
-                self.events.progress(&text, 0.4, Step::DownloadPart { part, requests: at.requests });
+                self.deps.events.progress(&text, 0.4, Step::DownloadPart { part, requests: at.requests });
             }
-            check_space(&self.disk, 0)
+            check_space(&self.deps.disk, 0)
         };
-        let offered = match self.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
+        let offered = match self.deps.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
             DownloadOutcome::Files(fetched) => {
-                describe_episode(&self.store, &self.catalogue, &row.id, fetched.info.as_deref())?;
+                describe_episode(&self.deps, &row.id, fetched.info.as_deref())?;
                 Offered::read(*fetched)
             }
             DownloadOutcome::Parts(_) => return self.give_up_pending(capture, archived).await,
@@ -196,7 +169,7 @@ impl RecheckJob {
             self.want_in_groups_of(&row.id, &capture)?;
             return self.archiver.capture(&row.id, job).await.map(|()| true);
         }
-        self.events.progress(&text, 0.8, Step::StoreChanges);
+        self.deps.events.progress(&text, 0.8, Step::StoreChanges);
         let changes = archived.changes(&offered).map_err(local_io)?;
         self.publish_changes(changes, &archived.manifest, &journal, job).await?;
         self.part_retries.report(capture, &archived.still_missing(&wanted, &offered)).await?;
@@ -205,10 +178,10 @@ impl RecheckJob {
 
     /// Makes the next capture of a video go to the groups of an earlier one. After a rebuild, only the capture has them.
     fn want_in_groups_of(&self, video: &VideoId, capture: &Cid) -> Result<(), Failure> {
-        let mut tx = Transaction::begin(&self.store);
-        let mut video = video_row(&self.store, video)?;
-        for group in capture_row(&self.store, capture)?.groups {
-            self.audience.add(&mut video, group)?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let mut video = video_row(&self.deps.store, video)?;
+        for group in capture_row(&self.deps.store, capture)?.groups {
+            self.deps.audience.add(&mut video, group)?;
         }
         tx.put_video(&video);
         tx.commit().map_err(local_io)
@@ -227,15 +200,15 @@ impl RecheckJob {
         capture: &Cid,
         info_of: fn(&Manifest) -> Option<&File>,
     ) -> Result<Archived, Failure> {
-        let manifest = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
-        let info = read_json(&self.blobs, info_of(&manifest)).await;
+        let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?;
+        let info = read_json(&self.deps.blobs, info_of(&manifest)).await;
         Ok(Archived { manifest, info, missing: self.part_retries.missing(capture)? })
     }
 
     /// Whether the site offers a better version than every copy of this node. Some copies may have been imported from a
     /// folder.
     async fn is_better_than_all(&self, video: &VideoRow, offered: &Offered) -> Result<bool, Failure> {
-        for (capture, _) in self.catalogue.captures.own(video)? {
+        for (capture, _) in self.deps.catalogue.captures.own(video)? {
             if !self.archived(&capture, |manifest| manifest.info.as_ref()).await?.is_surpassed_by(offered) {
                 return Ok(false);
             }
@@ -253,20 +226,20 @@ impl RecheckJob {
     ) -> Result<(), Failure> {
         let Changes { meta, chapters, info, thumbnail, text_tracks } = changes;
         let mut files =
-            store_later_files(&self.blobs, &self.tools, last, thumbnail.as_deref(), &text_tracks, journal)
+            store_later_files(&self.deps.blobs, &self.deps.tools, last, thumbnail.as_deref(), &text_tracks, journal)
                 .await?;
         if files.is_empty() && info.is_none() {
             return Ok(());
         }
         let mut look = Recheck { at: clock::now(), info: None, danmaku: std::mem::take(&mut files.danmaku) };
         if let Some(info) = info {
-            let path = self.folders.path(&capture_id(self.me, job).0).join("media.info.json");
+            let path = self.folders.path(&capture_id(self.deps.me(), job).0).join("media.info.json");
             std::fs::write(&path, info.to_string()).map_err(local_io)?;
-            look.info = Some(store_file(&self.blobs, &path, journal).await?);
+            look.info = Some(store_file(&self.deps.blobs, &path, journal).await?);
             // A later capture in this folder would take the file for its own.
             std::fs::remove_file(&path).map_err(local_io)?;
         }
-        self.events.progress(&job.key.text(), 0.9, Step::Publish);
+        self.deps.events.progress(&job.key.text(), 0.9, Step::Publish);
         let change = |manifest: &mut Manifest| {
             (manifest.meta, manifest.chapters) = (meta, chapters);
             files.add_to(manifest);

@@ -4,20 +4,16 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
-    events::{Events, Step},
+    events::Step,
 };
 use horahora_media::{encode::recipe, ladder::Rung, recipe::is_equivalent};
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
-    blobs::Blobs,
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{CAPTURES, Failure, JobKey, JobRow, VideoRow},
 };
 use horahora_subtitles::texts;
-use horahora_system::{
-    clock,
-    tools::{Tools, Toolset},
-};
+use horahora_system::{clock, tools::Toolset};
 
 use super::{
     Deps,
@@ -35,34 +31,29 @@ use super::{
 /// Runs the jobs that find outdated renditions.
 #[derive(Debug)]
 pub(super) struct RedoJob {
-    store: Store,
-    blobs: Blobs,
-    tools: Tools,
-    av1: bool,
-    events: Events,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     folders: Arc<WorkFolders>,
 }
 
 impl RedoJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, tools, av1, events, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, folders, .. } = shared.clone();
-        Self { store, blobs, tools, av1, events, queue, folders }
+        Self { deps: deps.clone(), queue, folders }
     }
 
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.tools.ready().await;
+        let tools = self.deps.tools.ready().await;
         let (dir, _journal) = self.folders.open(&capture)?;
-        self.events.progress(&job.key.text(), 0.0, Step::ReadOriginal);
-        let manifest = last_manifest(&self.blobs, &capture_row(&self.store, &capture)?).await?;
+        self.deps.events.progress(&job.key.text(), 0.0, Step::ReadOriginal);
+        let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
         let files = self.folders.restore_originals(&dir, &manifest.original).await?;
-        let info = read_json(&self.blobs, manifest.info.as_ref()).await;
-        let sources = SourceMedia::of_files(&tools, &files, &info, self.av1).await?;
+        let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
+        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.av1).await?;
         let names = stale(&manifest, &sources, &tools);
         tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
-        let mut tx = Transaction::begin(&self.store);
-        let mut row = capture_row(&self.store, &capture)?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let mut row = capture_row(&self.deps.store, &capture)?;
         let known: BTreeSet<String> = row.rungs.iter().cloned().collect();
         row.rungs.extend(names.iter().filter(|name| !known.contains(*name)).cloned());
         tx.put(&CAPTURES, &capture.to_bytes(), &row);

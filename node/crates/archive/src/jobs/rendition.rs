@@ -3,25 +3,21 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{
-    apply::renditions::note_rendered,
-    catalogue::Transaction,
-    events::{Events, Step},
-    feeds::Feeds,
-};
+use horahora_ledger::{apply::renditions::note_rendered, catalogue::Transaction, events::Step};
 use horahora_media::recipe::is_framed;
-use horahora_net::fetch::{Fetch, Source};
+use horahora_net::fetch::Source;
 use horahora_protocol::{
-    Cid, Codec, NodeId, codec,
+    Cid,
+    Codec,
+    codec,
     entry::{Body, Rendered},
     manifest::{Manifest, Rendition},
 };
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
-    db::Store,
+    blobs::journal::Journal,
     tables::{CaptureRow, Code, Failure, JobRow, picture},
 };
-use horahora_system::{clock, disk::Disk, tools::Tools};
+use horahora_system::clock;
 
 use super::{
     Deps,
@@ -44,15 +40,7 @@ use check::RenditionChecker;
 /// Runs rendition jobs.
 #[derive(Debug)]
 pub(super) struct RenditionJob {
-    store: Store,
-    blobs: Blobs,
-    disk: Disk,
-    me: NodeId,
-    feeds: Feeds,
-    fetch: Fetch,
-    tools: Tools,
-    av1: bool,
-    events: Events,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     fetcher: Arc<BlobFetcher>,
     encoder: Arc<Encoder>,
@@ -61,43 +49,26 @@ pub(super) struct RenditionJob {
 }
 
 impl RenditionJob {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, disk, feeds, fetch, tools, av1, events, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, fetcher, encoder, publisher, .. } = shared.clone();
         let checker = RenditionChecker::new(deps, shared);
-        Self {
-            store,
-            blobs,
-            disk,
-            me,
-            feeds,
-            fetch,
-            tools,
-            av1,
-            events,
-            folders,
-            fetcher,
-            encoder,
-            publisher,
-            checker,
-        }
+        Self { deps: deps.clone(), folders, fetcher, encoder, publisher, checker }
     }
 
     pub(super) async fn run(&self, capture: Cid, rung: &str, job: &JobRow) -> Result<(), Failure> {
-        let tools = self.tools.ready().await;
+        let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();
-        self.events.progress(&text, 0.0, Step::ReadOriginal);
-        let row = capture_row(&self.store, &capture)?;
+        self.deps.events.progress(&text, 0.0, Step::ReadOriginal);
+        let row = capture_row(&self.deps.store, &capture)?;
         let manifest = match row.by {
-            None => last_manifest(&self.blobs, &row).await?,
+            None => last_manifest(&self.deps.blobs, &row).await?,
             Some(_) => self.fetch_original(&row, &text).await?,
         };
         let files = self.folders.restore_originals(&dir, &manifest.original).await?;
         // If the requested rendition is AV1, the node that made the capture wants AV1.
-        let av1 = self.av1 || picture(rung).is_some_and(|(_, av1)| av1);
-        let info = read_json(&self.blobs, manifest.info.as_ref()).await;
+        let av1 = self.deps.av1 || picture(rung).is_some_and(|(_, av1)| av1);
+        let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
         let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
         // Nodes of the first release stretch all parts of a video to one aspect ratio. They compare renditions of other
         // nodes with their own result.
@@ -118,10 +89,10 @@ impl RenditionJob {
             return self.publisher.publish_next(made, &capture, &journal, job).await;
         }
         let report = |done: f64| {
-            self.events.progress(&text, done * 0.98, Step::Encode { done });
+            self.deps.events.progress(&text, done * 0.98, Step::Encode { done });
         };
         let made = self.encoder.make_rendition(&tools, capture, &journal, &sources, planned, report).await?;
-        self.events.progress(&text, 0.99, Step::Publish);
+        self.deps.events.progress(&text, 0.99, Step::Publish);
         match row.by {
             None => self.publisher.publish_next(made, &capture, &journal, job).await,
             Some(_) => self.publish_rendered(made, (&capture, &row), &journal, job).await,
@@ -132,10 +103,10 @@ impl RenditionJob {
     #[tracing::instrument(name = "bring_original", skip_all)]
     async fn fetch_original(&self, row: &CaptureRow, text: &str) -> Result<Manifest, Failure> {
         let last = *row.revisions.last().ok_or_else(|| local_io("the capture has no manifest"))?;
-        let manifest = self.fetch.manifest(last).await.map_err(failure)?;
+        let manifest = self.deps.fetch.manifest(last).await.map_err(failure)?;
         let bytes = manifest.original.iter().map(|file| file.bytes).sum::<u64>();
         // The data needs space twice: as blobs, and as files for ffmpeg.
-        check_space(&self.disk, bytes.saturating_mul(2))?;
+        check_space(&self.deps.disk, bytes.saturating_mul(2))?;
         let chunks = manifest.original.iter().flat_map(|file| file.chunks.iter().copied()).collect();
         let source = Source { manifest: Some(last), capture: None, maker: row.by };
         self.fetcher.fetch_all(text, source, chunks, || Ok(true)).await?;
@@ -151,18 +122,18 @@ impl RenditionJob {
         job: &JobRow,
     ) -> Result<(), Failure> {
         let block = codec::encode(&made);
-        let rendition = self.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
-        self.blobs.sync().await?;
+        let rendition = self.deps.blobs.put(Codec::DagCbor, block.into(), Some(journal)).await?;
+        self.deps.blobs.sync().await?;
         let rendered = Rendered { v: 1, capture: *capture, id: made.id, rendition };
-        let writable = self.feeds.writable().await;
+        let writable = self.deps.feeds.writable().await;
         let groups: Vec<_> = row.groups.iter().copied().filter(|group| writable.contains(group)).collect();
         let done = job.clone().done(clock::now());
-        let me = self.me;
+        let me = self.deps.me();
         let body = Body::Rendition(rendered.clone());
         let write = |_: Option<&_>, tx: &mut Transaction| {
             note_rendered(row, &rendered, me, tx);
             done.put(tx);
         };
-        self.feeds.publish(&groups, body, write).await.map(|_| ()).map_err(local_io)
+        self.deps.feeds.publish(&groups, body, write).await.map(|_| ()).map_err(local_io)
     }
 }

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
-use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, NodeId};
+use horahora_protocol::Cid;
 use horahora_storage::{
-    blobs::Blobs,
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{DROPPED, HOLDINGS, KEPT, MANIFESTS, MIRRORED, VIDEOS, VideoRow},
 };
 use horahora_system::tasks::Tasks;
@@ -18,21 +15,13 @@ use super::{Deps, parts::Shared, pins::Pins};
 /// Follows the new revisions in the catalogue.
 #[derive(Debug)]
 pub(super) struct Revisions {
-    store: Store,
-    blobs: Blobs,
-    me: NodeId,
-    catalogue: Catalogue,
-    in_progress: CapturesInProgress,
-    fetch: Fetch,
+    deps: Arc<Deps>,
     pins: Arc<Pins>,
 }
 
 impl Revisions {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, catalogue, in_progress, fetch, .. } = deps.clone();
-        let me = deps.key.node_id();
-        let Shared { pins, .. } = shared.clone();
-        Self { store, blobs, me, catalogue, in_progress, fetch, pins }
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        Self { deps: deps.clone(), pins: shared.pins.clone() }
     }
 
     /// Reacts to new revisions in the catalogue. Those of kept videos are fetched. For others, the blobs that are already
@@ -40,7 +29,7 @@ impl Revisions {
     pub(super) fn follow(self: &Arc<Self>, tasks: &Tasks) {
         let revisions = Arc::clone(self);
         tasks.spawn("revisions", async move {
-            let mut learned = revisions.catalogue.new_manifests();
+            let mut learned = revisions.deps.catalogue.new_manifests();
             if let Err(error) = revisions.count_uncounted().await {
                 tracing::error!("could not count the stored blobs of videos: {error}");
             }
@@ -59,24 +48,24 @@ impl Revisions {
 
     async fn note_revision(&self, manifest: Cid) -> Result<(), StoreError> {
         // The message arrives while the database is still being written. Taking the lock waits for that.
-        drop(self.store.changing());
-        let Some(made) = self.catalogue.captures.manifest(&manifest)? else { return Ok(()) };
-        let grew_here = self.in_progress.elsewhere(&made.capture).is_some();
-        self.in_progress.end(&made.capture);
-        let video: Option<VideoRow> = self.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
-        let is_latest = self.catalogue.captures.revisions(&made.capture)?.last() == Some(&manifest);
+        drop(self.deps.store.changing());
+        let Some(made) = self.deps.catalogue.captures.manifest(&manifest)? else { return Ok(()) };
+        let grew_here = self.deps.in_progress.elsewhere(&made.capture).is_some();
+        self.deps.in_progress.end(&made.capture);
+        let video: Option<VideoRow> = self.deps.store.get(&VIDEOS, made.video.as_str().as_bytes())?;
+        let is_latest = self.deps.catalogue.captures.revisions(&made.capture)?.last() == Some(&manifest);
         let Some(video) = video.filter(|_| is_latest) else { return Ok(()) };
         let key = video.id.as_str().as_bytes();
-        let dropped = self.store.get(&DROPPED, key)?.is_some();
+        let dropped = self.deps.store.get(&DROPPED, key)?.is_some();
         // If this node made the video but no longer has it, the data was lost.
-        let lost = made.by == self.me && !dropped && !self.blobs.has(&manifest);
-        if lost || self.store.get(&KEPT, key)?.or(self.store.get(&MIRRORED, key)?).is_some() {
+        let lost = made.by == self.deps.me() && !dropped && !self.deps.blobs.has(&manifest);
+        if lost || self.deps.store.get(&KEPT, key)?.or(self.deps.store.get(&MIRRORED, key)?).is_some() {
             self.pins.queue_job(None, &video).await?;
         } else if grew_here
-            || self.blobs.has(&manifest)
-            || self.catalogue.holdings.has_earlier(&made.capture, &manifest)?
+            || self.deps.blobs.has(&manifest)
+            || self.deps.catalogue.holdings.has_earlier(&made.capture, &manifest)?
         {
-            let fetch = self.fetch.clone();
+            let fetch = self.deps.fetch.clone();
             if let Err(error) = fetch.manifest(manifest).await {
                 tracing::debug!(%manifest, "new revision not fetched until the video is watched: {error}");
             }
@@ -86,9 +75,9 @@ impl Revisions {
 
     /// Counts manifests that were not counted yet, for example after the database was rebuilt.
     async fn count_uncounted(&self) -> Result<(), StoreError> {
-        for (key, _) in self.store.scan(&MANIFESTS, b"", None, usize::MAX)? {
+        for (key, _) in self.deps.store.scan(&MANIFESTS, b"", None, usize::MAX)? {
             let Ok(manifest) = Cid::from_bytes(&key) else { continue };
-            if self.store.get(&HOLDINGS, &key)?.is_none() && self.blobs.has(&manifest) {
+            if self.deps.store.get(&HOLDINGS, &key)?.is_none() && self.deps.blobs.has(&manifest) {
                 self.note_revision(manifest).await?;
             }
         }

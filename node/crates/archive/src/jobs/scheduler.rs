@@ -21,12 +21,15 @@ use horahora_storage::{
     db::{Store, StoreError, if_readable},
     tables::{Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, picture},
 };
-use horahora_system::{clock, disk::Disk};
+use horahora_system::clock;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::disk_space::{FULL_DISK_MS, SpaceWaits};
+use super::{
+    Deps,
+    disk_space::{FULL_DISK_MS, SpaceWaits},
+};
 
 /// Maximum number of open jobs of a kind to search for a free worker. This is enough to look past four complete listings
 /// of a site that is paused.
@@ -84,7 +87,8 @@ struct KnownJobs {
 }
 
 impl Scheduler {
-    pub(super) fn new(store: Store, ingest: Ingest, quiet_hours: QuietHours, disk: Disk) -> Self {
+    pub(super) fn new(deps: &Deps) -> Self {
+        let Deps { store, ingest, quiet_hours, disk, .. } = deps.clone();
         let (space, changed) = (SpaceWaits::new(disk), watch::Sender::new(()));
         Self { store, ingest, quiet_hours, space, changed, jobs: Mutex::default() }
     }

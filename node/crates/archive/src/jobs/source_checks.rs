@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_ledger::{apply::requests::find, catalogue::Catalogue, feeds::Feeds};
-use horahora_net::claims::{Claims, JobView};
+use horahora_ledger::apply::requests::find;
+use horahora_net::claims::JobView;
 use horahora_protocol::Timestamp;
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, StoreError},
     tables::{JobKey, JobRow, RequestRow, State},
 };
 use horahora_system::clock;
@@ -16,29 +16,24 @@ use super::{Deps, parts::Shared, queue::Queue};
 /// Creates and records the quick checks of followed sources.
 #[derive(Debug)]
 pub(crate) struct SourceChecks {
-    store: Store,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    claims: Claims,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
 }
 
 impl SourceChecks {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, feeds, catalogue, claims, .. } = deps.clone();
-        let Shared { queue, .. } = shared.clone();
-        Self { store, feeds, catalogue, claims, queue }
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        Self { deps: deps.clone(), queue: shared.queue.clone() }
     }
 
     /// Returns the claims of the members of all groups for these jobs.
     pub(crate) async fn claims_of(&self, names: Vec<String>) -> BTreeMap<String, JobView> {
-        self.claims.views(names).await
+        self.deps.claims.views(names).await
     }
 
     /// Number of members that share the checks of a source.
     pub(crate) fn members_for(&self, row: &RequestRow) -> usize {
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
-        self.catalogue.members(&group)
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        self.deps.catalogue.members(&group)
     }
 
     /// Checks a source for new videos, unless a listing began meanwhile.
@@ -54,7 +49,7 @@ impl SourceChecks {
     }
 
     fn put_check(&self, row: &RequestRow, state: State, at: Timestamp) -> Result<(), StoreError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         let _changing = store.changing();
         if find(store, &row.id)?.is_none_or(|(_, now)| now.listings != row.listings) {
             return Ok(());

@@ -1,25 +1,18 @@
 //! Checks whether archived videos still exist on their original site. Videos that their source no longer lists, or lists
 //! again, are looked up one by one: a list alone is no evidence.
 
-use horahora_ledger::{
-    apply,
-    catalogue::Catalogue,
-    events::{Events, Step},
-    feeds::Feeds,
-};
+use std::sync::Arc;
+
+use horahora_ledger::{apply, events::Step};
 use horahora_protocol::{
     Cid, VideoId,
     entry::{Body, Origin},
     group::GroupId,
 };
-use horahora_sources::{Ingest, Kind, Lister};
-use horahora_storage::{
-    db::Store,
-    tables::{Code, Failure, VideoRow},
-};
+use horahora_sources::{Kind, Lister};
+use horahora_storage::tables::{Code, Failure, VideoRow};
 
 use super::{Deps, local_io, rows::video_row};
-use crate::audience::Audience;
 
 /// Maximum number of videos to look up after one listing. The others follow after the next listings.
 const MAX_LOOKUPS: usize = 50;
@@ -36,18 +29,12 @@ pub(super) struct Missed {
 /// Looks up videos on their original site, and publishes which ones are gone.
 #[derive(Debug)]
 pub(super) struct SourceSite {
-    store: Store,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    audience: Audience,
-    ingest: Ingest,
-    events: Events,
+    deps: Arc<Deps>,
 }
 
 impl SourceSite {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { store, feeds, catalogue, audience, ingest, events, .. } = deps.clone();
-        Self { store, feeds, catalogue, audience, ingest, events }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Looks up the videos that are no longer listed or listed again, and reports to the group which ones are gone or back.
@@ -59,8 +46,8 @@ impl SourceSite {
     ) -> Result<(), Failure> {
         let total = lost.len() + back.len();
         for (number, video) in (1..).zip(lost.iter().chain(&back)) {
-            self.events.progress(job, 1.0, Step::LookUpMissed { done: number, total });
-            match self.ingest.ask(&video.url).await {
+            self.deps.events.progress(job, 1.0, Step::LookUpMissed { done: number, total });
+            match self.deps.ingest.ask(&video.url).await {
                 Err(failure) if failure.is_removal() && video.gone.is_none() => {
                     self.publish_availability(&[*group], video.id.clone(), true).await?;
                 }
@@ -79,11 +66,11 @@ impl SourceSite {
     pub(super) fn find_missed(&self, request: &Cid, lister: &Lister<'_>) -> Result<Missed, Failure> {
         let (mut missed, mut after): (_, Option<Vec<u8>>) = (Missed::default(), None);
         loop {
-            let page = apply::requests::videos_of(&self.store, request, after.as_deref(), PAGE)?;
+            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(missed) };
             after = Some(last.clone());
             for (_, id) in page {
-                let row = self.catalogue.video(&id)?;
+                let row = self.deps.catalogue.video(&id)?;
                 let Some(row) = row.filter(|row| row.manifest.is_some()) else { continue };
                 match (lister.has_listed(&id), row.gone) {
                     (true, Some(_)) if missed.back.len() < MAX_LOOKUPS => missed.back.push(row),
@@ -104,19 +91,19 @@ impl SourceSite {
         // The stored URL of a file from a paid feed lacks its key, so the site's refusal is no evidence.
         if gone
             && video.site() == "generic"
-            && !self.audience.secret_links(&video_row(&self.store, &video)?)?.is_empty()
+            && !self.deps.audience.secret_links(&video_row(&self.deps.store, &video)?)?.is_empty()
         {
             return Ok(());
         }
-        let writable = self.feeds.writable().await;
+        let writable = self.deps.feeds.writable().await;
         let groups: Vec<_> = groups.iter().copied().filter(|group| writable.contains(group)).collect();
         tracing::info!(%video, gone, "video availability on the original site changed");
         let origin = Origin { v: 1, video, gone };
         let mut learned = Ok(());
         let body = Body::Origin(origin.clone());
-        let publish = self.feeds.publish(&groups, body, |entry, tx| {
+        let publish = self.deps.feeds.publish(&groups, body, |entry, tx| {
             let Some(entry) = entry else { return };
-            learned = self.catalogue.apply_origin((entry.at, entry.node), &origin, tx);
+            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &origin, tx);
         });
         publish.await.map_err(local_io)?;
         learned.map_err(local_io)

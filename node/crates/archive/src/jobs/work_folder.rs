@@ -9,14 +9,11 @@ use std::{
     time::Duration,
 };
 
-use horahora_protocol::{Cid, NodeId, manifest::File};
+use horahora_protocol::{Cid, manifest::File};
 use horahora_sources::Fetched;
 use horahora_storage::{
-    blobs::{
-        Blobs,
-        journal::{self, Journal},
-    },
-    db::{Batch, Store, StoreError, if_readable},
+    blobs::journal::{self, Journal},
+    db::{Batch, StoreError, if_readable},
     tables::{CAPTURES, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, SEGMENTS, State},
 };
 use horahora_system::{file_name, tasks::Tasks};
@@ -37,10 +34,7 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The folders of all unfinished jobs.
 #[derive(Debug)]
 pub(super) struct WorkFolders {
-    store: Store,
-    blobs: Blobs,
-    dir: PathBuf,
-    me: NodeId,
+    deps: Arc<Deps>,
     scheduler: Arc<Scheduler>,
     garbage: Arc<GarbageCollector>,
     /// Held while original files are restored, because two jobs of one capture need the same files.
@@ -48,11 +42,9 @@ pub(super) struct WorkFolders {
 }
 
 impl WorkFolders {
-    pub(super) fn new(deps: &Deps, scheduler: &Arc<Scheduler>, garbage: &Arc<GarbageCollector>) -> Self {
-        let Deps { store, blobs, dir, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, scheduler: &Arc<Scheduler>, garbage: &Arc<GarbageCollector>) -> Self {
         let (scheduler, garbage) = (scheduler.clone(), garbage.clone());
-        Self { store, blobs, dir, me, scheduler, garbage, restoring: Mutex::default() }
+        Self { deps: deps.clone(), scheduler, garbage, restoring: Mutex::default() }
     }
 
     /// Deletes the leftovers of ended folders, at the start and once a day.
@@ -74,7 +66,7 @@ impl WorkFolders {
     /// Returns the folder of a capture.
     pub(super) fn path(&self, capture: &Cid) -> PathBuf {
         let name = data_encoding::HEXLOWER.encode(&capture.hash()[..12]);
-        self.dir.join(name)
+        self.deps.dir.join(name)
     }
 
     /// Creates the folder of a capture if necessary, and opens its journal.
@@ -101,7 +93,7 @@ impl WorkFolders {
                 let temporary = dir.join(format!("{name}.part-restored"));
                 let mut out = tokio::fs::File::create(&temporary).await.map_err(local_io)?;
                 for chunk in &file.chunks {
-                    let bytes = self.blobs.read_verified(chunk.cid).await?;
+                    let bytes = self.deps.blobs.read_verified(chunk.cid).await?;
                     tokio::io::AsyncWriteExt::write_all(&mut out, &bytes).await.map_err(local_io)?;
                 }
                 tokio::io::AsyncWriteExt::flush(&mut out).await.map_err(local_io)?;
@@ -117,10 +109,10 @@ impl WorkFolders {
     pub(super) fn close(&self, job: &JobRow) {
         let capture = match &job.key {
             JobKey::List { .. } | JobKey::Keep { .. } => return,
-            JobKey::Capture { .. } | JobKey::Look { .. } => capture_id(self.me, job).0,
+            JobKey::Capture { .. } | JobKey::Look { .. } => capture_id(self.deps.me(), job).0,
             JobKey::Rendition { capture, .. } => *capture,
         };
-        let Ok(others) = is_from_other_node(&self.store, &capture) else { return };
+        let Ok(others) = is_from_other_node(&self.deps.store, &capture) else { return };
         // For a capture of another member, this node only makes the renditions that it was assigned.
         let open = if others {
             Ok(self.scheduler.makes_other_rendition(&capture, &job.key.text()))
@@ -132,7 +124,7 @@ impl WorkFolders {
         if open || !dir.exists() {
             return;
         }
-        let published = self.store.get(&CAPTURES, &capture.to_bytes()).ok().flatten();
+        let published = self.deps.store.get(&CAPTURES, &capture.to_bytes()).ok().flatten();
         // After a finished check for changes, all stored blobs are linked by a manifest.
         let is_checked = matches!(job.key, JobKey::Look { .. }) && job.state == State::Done;
         let removed = if is_checked
@@ -149,13 +141,13 @@ impl WorkFolders {
 
     /// Whether a capture has open jobs.
     fn has_open_jobs(&self, capture: &Cid, job: &JobRow) -> Result<bool, StoreError> {
-        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
             let is_open = match &key {
                 JobKey::Rendition { capture: of, .. } => of == capture,
                 // The next copy of a video is a separate capture.
                 JobKey::Capture { video } if Some(video) == job.video.as_ref() => {
-                    let open = if_readable(self.store.get(&JOBS, key.text().as_bytes()))?;
-                    open.is_some_and(|open: JobRow| capture_id(self.me, &open).0 == *capture)
+                    let open = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))?;
+                    open.is_some_and(|open: JobRow| capture_id(self.deps.me(), &open).0 == *capture)
                 }
                 JobKey::Capture { .. } | JobKey::List { .. } | JobKey::Keep { .. } | JobKey::Look { .. } => {
                     false
@@ -172,10 +164,10 @@ impl WorkFolders {
     /// the workers start.
     pub(super) fn clear(&self) -> anyhow::Result<()> {
         let mut batch = Batch::default();
-        for key in self.store.keys(&SEGMENTS, None, usize::MAX)? {
+        for key in self.deps.store.keys(&SEGMENTS, None, usize::MAX)? {
             batch.remove(&SEGMENTS, &key);
         }
-        self.store.write(batch)?;
+        self.deps.store.write(batch)?;
         let needed = self.needed()?;
         for folder in self.all()? {
             // A job that continues starts a new journal.
@@ -206,19 +198,19 @@ impl WorkFolders {
     }
 
     fn all(&self) -> io::Result<Vec<PathBuf>> {
-        let entries = fs::read_dir(&self.dir)?.flatten().map(|entry| entry.path());
+        let entries = fs::read_dir(&self.deps.dir)?.flatten().map(|entry| entry.path());
         Ok(entries.filter(|path| path.is_dir()).collect())
     }
 
     /// Returns the folders of open jobs.
     fn needed(&self) -> Result<BTreeSet<PathBuf>, StoreError> {
         let mut needed = BTreeSet::new();
-        for (_, key) in self.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            if let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? {
+        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
+            if let Some(job) = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))? {
                 match &job.key {
                     JobKey::List { .. } | JobKey::Keep { .. } => {}
                     JobKey::Capture { .. } | JobKey::Look { .. } => {
-                        _ = needed.insert(self.path(&capture_id(self.me, &job).0))
+                        _ = needed.insert(self.path(&capture_id(self.deps.me(), &job).0))
                     }
                     JobKey::Rendition { capture, .. } => _ = needed.insert(self.path(capture)),
                 }

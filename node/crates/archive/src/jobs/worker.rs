@@ -3,13 +3,11 @@
 use std::{iter::repeat_n, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
-use horahora_ledger::{events::Events, in_progress::CapturesInProgress};
-use horahora_protocol::NodeId;
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{Code, Failure, JobKey, JobRow, State},
 };
-use horahora_system::{clock, disk::Disk, tasks::Tasks};
+use horahora_system::{clock, tasks::Tasks};
 
 use super::{
     Deps,
@@ -48,12 +46,7 @@ const FAILED_STORE: Duration = Duration::from_secs(10);
 /// Runs jobs of all kinds and stores their results.
 #[derive(Debug)]
 pub(super) struct Workers {
-    store: Store,
-    disk: Disk,
-    me: NodeId,
-    in_progress: CapturesInProgress,
-    encoders: usize,
-    events: Events,
+    deps: Arc<Deps>,
     scheduler: Arc<Scheduler>,
     queue: Arc<Queue>,
     folders: Arc<WorkFolders>,
@@ -69,9 +62,7 @@ pub(super) struct Workers {
 }
 
 impl Workers {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, disk, in_progress, encoders, events, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { scheduler, queue, folders, group_jobs, .. } = shared.clone();
         let listing = ListingJob::new(deps, shared);
         let capture = CaptureJob::new(deps, shared);
@@ -82,12 +73,7 @@ impl Workers {
         let recheck = RecheckJob::new(deps, shared);
         let compressor = Arc::new(DeltaCompressor::new(deps));
         Self {
-            store,
-            disk,
-            me,
-            in_progress,
-            encoders,
-            events,
+            deps: deps.clone(),
             scheduler,
             queue,
             folders,
@@ -107,7 +93,7 @@ impl Workers {
         let workers = [
             (WorkerKind::Fetch, FETCHERS + LISTERS),
             // Even with 0 encoders, audio tracks and preview images are made on this node.
-            (WorkerKind::Encode, self.encoders.max(1)),
+            (WorkerKind::Encode, self.deps.encoders.max(1)),
             (WorkerKind::Keep, KEEPERS),
             (WorkerKind::Recheck, RECHECKERS),
             (WorkerKind::Import, IMPORTERS),
@@ -129,7 +115,7 @@ impl Workers {
                         // The database cannot be written, so an immediate retry would fail as well.
                         tokio::time::sleep(FAILED_STORE).await;
                     }
-                    self.events.end(&name);
+                    self.deps.events.end(&name);
                     self.scheduler.finished(&name);
                 }
                 Ok(Next::Wait(pause)) => {
@@ -159,7 +145,7 @@ impl Workers {
     #[tracing::instrument(name = "job", parent = None, skip_all, fields(id = job.key.text()))]
     async fn run(&self, mut job: JobRow) -> Result<(), StoreError> {
         let name = job.key.text();
-        let is_check = is_quick_check(&self.store, &job.key)?;
+        let is_check = is_quick_check(&self.deps.store, &job.key)?;
         // Each followed source is checked a hundred times a day.
         if is_check {
             tracing::debug!(job = name, "check started");
@@ -179,7 +165,7 @@ impl Workers {
             };
         };
         if matches!(job.key, JobKey::Capture { .. } | JobKey::Look { .. }) {
-            self.in_progress.end(&capture_id(self.me, &job).0);
+            self.deps.in_progress.end(&capture_id(self.deps.me(), &job).0);
         }
         let ended = match done {
             Ok(()) => {
@@ -208,7 +194,7 @@ impl Workers {
 
     async fn do_job(&self, job: &JobRow) -> Result<(), Failure> {
         if !matches!(job.key, JobKey::List { .. }) {
-            check_space(&self.disk, 0)?;
+            check_space(&self.deps.disk, 0)?;
         }
         match JobKind::of(&job.key) {
             JobKind::Listing { request, n } => self.listing.run(request, n, job).await,

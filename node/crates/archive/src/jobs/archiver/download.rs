@@ -2,19 +2,10 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{
-    apply,
-    catalogue::Catalogue,
-    events::{Events, Step},
-};
+use horahora_ledger::{apply, events::Step};
 use horahora_protocol::VideoId;
-use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Ingest};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Code, Failure, JobRow},
-};
-use horahora_system::disk::Disk;
+use horahora_sources::{DownloadOutcome, Downloaded, Fetched};
+use horahora_storage::tables::{Code, Failure, JobRow};
 
 use crate::jobs::{
     Deps,
@@ -31,25 +22,19 @@ pub(in crate::jobs) const DOWNLOAD: f64 = 0.7;
 /// Gets the original files of a video from its site or from this computer.
 #[derive(Debug)]
 pub(in crate::jobs) struct Downloader {
-    store: Store,
-    blobs: Blobs,
-    disk: Disk,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    events: Events,
+    deps: Arc<Deps>,
     local_files: Arc<LocalFiles>,
     listed: Arc<ListedVideos>,
 }
 
 impl Downloader {
     pub(in crate::jobs) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         local_files: &Arc<LocalFiles>,
         listed: &Arc<ListedVideos>,
     ) -> Self {
-        let Deps { store, blobs, disk, catalogue, ingest, events, .. } = deps.clone();
         let (local_files, listed) = (local_files.clone(), listed.clone());
-        Self { store, blobs, disk, catalogue, ingest, events, local_files, listed }
+        Self { deps: deps.clone(), local_files, listed }
     }
 
     #[tracing::instrument(skip_all)]
@@ -64,18 +49,18 @@ impl Downloader {
         }
         if apply::requests::is_local(&job.url) {
             let files = self.local_files.prepare(video, dir).await?;
-            check_space_for_files(&self.blobs, &self.disk, &files.media, dir)?;
+            check_space_for_files(&self.deps.blobs, &self.deps.disk, &files.media, dir)?;
             return Ok(files);
         }
         let text = job.key.text();
-        self.events.progress(&text, 0.0, Step::ContactSite);
-        let quality = wanted_quality(&self.store, video)?;
+        self.deps.events.progress(&text, 0.0, Step::ContactSite);
+        let quality = wanted_quality(&self.deps.store, video)?;
         let report = |at: Downloaded| {
             if let Some(part) = at.part {
-                self.events.progress(&text, DOWNLOAD, Step::DownloadPart { part, requests: at.requests });
-                return check_space(&self.disk, 0);
+                self.deps.events.progress(&text, DOWNLOAD, Step::DownloadPart { part, requests: at.requests });
+                return check_space(&self.deps.disk, 0);
             }
-            self.events.progress(
+            self.deps.events.progress(
                 &text,
                 DOWNLOAD * at.fraction,
                 Step::Download { bytes: at.bytes, total: at.total },
@@ -88,15 +73,15 @@ impl Downloader {
             }
             // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
             // the free space; it might never end.
-            if at.endless && check_space(&self.disk, 0).is_ok() && check_space(&self.disk, at.bytes).is_err()
+            if at.endless && check_space(&self.deps.disk, 0).is_ok() && check_space(&self.deps.disk, at.bytes).is_err()
             {
                 let reason = "Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.";
                 return Err(Failure::new(Code::TooLarge, reason));
             }
-            check_space(&self.disk, at.total.map_or(0, |total| total.saturating_sub(at.bytes)))
+            check_space(&self.deps.disk, at.total.map_or(0, |total| total.saturating_sub(at.bytes)))
         };
         let known = |names: &[VideoId]| self.refuse_known(video, names);
-        let fetched = match self.ingest.fetch(&job.url, dir, quality, known, report).await? {
+        let fetched = match self.deps.ingest.fetch(&job.url, dir, quality, known, report).await? {
             DownloadOutcome::Files(fetched) => *fetched,
             DownloadOutcome::Parts(parts) => return Err(self.listed.add_parts(video, parts).await?),
         };
@@ -106,10 +91,10 @@ impl Downloader {
 
     /// Refuses to download a video that its groups already have under another id.
     fn refuse_known(&self, video: &VideoId, names: &[VideoId]) -> Result<(), Failure> {
-        let wanted = video_row(&self.store, video)?.groups;
+        let wanted = video_row(&self.deps.store, video)?.groups;
         for name in names.iter().filter(|name| *name != video) {
-            let Some(other) = self.catalogue.video(name)? else { continue };
-            if self.catalogue.captures.has_in_all(&other, &wanted)? {
+            let Some(other) = self.deps.catalogue.video(name)? else { continue };
+            if self.deps.catalogue.captures.has_in_all(&other, &wanted)? {
                 let reason = format!("This is the same video as {name}, which is already archived.");
                 return Err(Failure::new(Code::Duplicate, reason));
             }

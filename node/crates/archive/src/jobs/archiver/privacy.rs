@@ -1,25 +1,18 @@
 //! Protects a download that was not public on its site, before any other node learns of its capture.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{
-    apply::requests::is_local,
-    catalogue::{Catalogue, Transaction},
-    feeds::Feeds,
-};
+use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::VideoId;
-use horahora_sources::{Fetched, Ingest};
+use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, Store},
+    db::Batch,
     tables::{Failure, JobRow, VideoRow},
 };
 use horahora_system::secrets::{KnownSecrets, Stripped};
 use serde_json::Value;
 
-use crate::{
-    audience::Audience,
-    jobs::{Deps, episodes::describe_episode, local_io},
-};
+use crate::jobs::{Deps, episodes::describe_episode, local_io};
 
 /// Values of `availability` in the metadata of yt-dlp for videos that not everybody can find and watch.
 const RESTRICTED: [&str; 5] = ["private", "premium_only", "subscriber_only", "needs_auth", "unlisted"];
@@ -29,17 +22,12 @@ const MAX_INFO_BYTES: u64 = 256 << 20;
 /// Keeps restricted videos out of the public group, and secrets out of their metadata.
 #[derive(Debug)]
 pub(super) struct Privacy {
-    store: Store,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    audience: Audience,
-    ingest: Ingest,
+    deps: Arc<Deps>,
 }
 
 impl Privacy {
-    pub(super) fn new(deps: &Deps) -> Self {
-        let Deps { store, feeds, catalogue, audience, ingest, .. } = deps.clone();
-        Self { store, feeds, catalogue, audience, ingest }
+    pub(super) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Sets the groups of a video after its download, and removes secrets from its link and its metadata. `dir` is the job's folder.
@@ -50,13 +38,11 @@ impl Privacy {
         fetched: &mut Fetched,
         dir: &Path,
     ) -> Result<(), Failure> {
-        let Some(video) = self.catalogue.video(id)? else { return Ok(()) };
-        let (audience, home) = (&self.audience, self.feeds.home());
+        let Some(video) = self.deps.catalogue.video(id)? else { return Ok(()) };
+        let (audience, home) = (&self.deps.audience, self.deps.feeds.home());
         let (links, chosen) = (audience.secret_links(&video)?, audience.chosen_groups(&video)?);
         // The details from a feed can contain secrets as well, so they are added first.
-        describe_episode(
-            &self.store,
-            &self.catalogue,
+        describe_episode(&self.deps,
             id,
             fetched.info.as_deref().filter(|_| !is_local(&job.url)),
         )?;
@@ -66,7 +52,7 @@ impl Privacy {
         let is_decided = chosen.contains(&home)
             || video.requests.is_empty()
             || !(groups.contains(&home) || groups.contains(&audience.local()))
-            || self.catalogue.captures.has_in(&video, &home, &Batch::default())?;
+            || self.deps.catalogue.captures.has_in(&video, &home, &Batch::default())?;
         if !is_decided
             && (!links.is_empty() || self.is_restricted(job, &info, groups.contains(&home), dir).await)
         {
@@ -88,8 +74,8 @@ impl Privacy {
             .transpose()
             .map_err(local_io)?;
 
-        let mut tx = Transaction::begin(&self.store);
-        let Some(mut video): Option<VideoRow> = self.catalogue.video(id)? else { return Ok(()) };
+        let mut tx = Transaction::begin(&self.deps.store);
+        let Some(mut video): Option<VideoRow> = self.deps.catalogue.video(id)? else { return Ok(()) };
         video.url = own.map_or(video.url, |own| own.link);
         video.title = known.hide(&video.title);
         for group in chosen {
@@ -104,8 +90,8 @@ impl Privacy {
         match info["availability"].as_str() {
             Some(availability) if RESTRICTED.contains(&availability) => true,
             Some("public") => false,
-            _ if is_local(&job.url) || !self.ingest.has_login(&job.url) => false,
-            _ => !may_ask || !self.ingest.works_without_login(&job.url, &dir.join("without-login")).await,
+            _ if is_local(&job.url) || !self.deps.ingest.has_login(&job.url) => false,
+            _ => !may_ask || !self.deps.ingest.works_without_login(&job.url, &dir.join("without-login")).await,
         }
     }
 }

@@ -2,19 +2,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{
-    catalogue::Catalogue,
-    events::{Events, Step},
-    feeds::Feeds,
-};
+use horahora_ledger::events::Step;
 use horahora_media::ladder::Plan;
-use horahora_net::fetch::{Fetch, Source, find_captures};
+use horahora_net::fetch::{Source, find_captures};
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{CAPTURES, Code, Failure, JobRow},
-};
+use horahora_storage::tables::{CAPTURES, Code, Failure, JobRow};
 use horahora_system::settings::Adopt;
 
 use crate::jobs::{
@@ -31,14 +23,7 @@ use crate::jobs::{
 /// Makes another node's capture a capture of this node.
 #[derive(Debug)]
 pub(super) struct PeerCopier {
-    store: Store,
-    blobs: Blobs,
-    me: NodeId,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    fetch: Fetch,
-    adopt: Adopt,
-    events: Events,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     availability: Arc<Availability>,
     fetcher: Arc<BlobFetcher>,
@@ -46,24 +31,9 @@ pub(super) struct PeerCopier {
 }
 
 impl PeerCopier {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, feeds, catalogue, fetch, adopt, events, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, availability, fetcher, publisher, .. } = shared.clone();
-        Self {
-            store,
-            blobs,
-            me,
-            feeds,
-            catalogue,
-            fetch,
-            adopt,
-            events,
-            folders,
-            availability,
-            fetcher,
-            publisher,
-        }
+        Self { deps: deps.clone(), folders, availability, fetcher, publisher }
     }
 
     /// Tries to do without a download. Returns true if a capture from outside the groups was mirrored, or if none is
@@ -74,24 +44,24 @@ impl PeerCopier {
         job: &JobRow,
         anybody: bool,
     ) -> Result<bool, Failure> {
-        let row = video_row(&self.store, video)?;
+        let row = video_row(&self.deps.store, video)?;
         // If the video is only for this node's own group, the existing copies are enough: it can be watched and kept from
         // there.
-        let mut found = self.catalogue.captures.of_others(&row)?;
+        let mut found = self.deps.catalogue.captures.of_others(&row)?;
         let lost = self.availability.is_lost(&row)?;
-        if !found.is_empty() && row.groups == [self.feeds.home()] && !lost {
+        if !found.is_empty() && row.groups == [self.deps.feeds.home()] && !lost {
             return Ok(true);
         }
-        let private = row.groups.iter().any(|group| !self.catalogue.groups().is_public(group));
-        if self.adopt == Adopt::Never || private || self.has_begun(job)? {
+        let private = row.groups.iter().any(|group| !self.deps.catalogue.groups().is_public(group));
+        if self.deps.adopt == Adopt::Never || private || self.has_begun(job)? {
             return Ok(false);
         }
-        self.events.progress(&job.key.text(), 0.0, Step::FindExistingCopy);
-        let reported = find_captures(&self.fetch, video).await.into_iter();
-        found.extend(reported.filter(|(node, _)| anybody || self.catalogue.trusts(node)));
+        self.deps.events.progress(&job.key.text(), 0.0, Step::FindExistingCopy);
+        let reported = find_captures(&self.deps.fetch, video).await.into_iter();
+        found.extend(reported.filter(|(node, _)| anybody || self.deps.catalogue.trusts(node)));
         for (node, manifest) in found {
             // The groups have this capture already, and may have found it invalid.
-            if self.catalogue.is_in_groups(&manifest, &row.groups)? {
+            if self.deps.catalogue.is_in_groups(&manifest, &row.groups)? {
                 continue;
             }
             match self.copy_from_peer(video, job, node, manifest).await {
@@ -109,8 +79,8 @@ impl PeerCopier {
 
     /// Whether this job has already started to process the site's own files. It then continues with them.
     fn has_begun(&self, job: &JobRow) -> Result<bool, Failure> {
-        let (capture, _) = capture_id(self.me, job);
-        Ok(self.store.get(&CAPTURES, &capture.to_bytes())?.is_some())
+        let (capture, _) = capture_id(self.deps.me(), job);
+        Ok(self.deps.store.get(&CAPTURES, &capture.to_bytes())?.is_some())
     }
 
     /// Copies another node's capture to this node and publishes it as the result of this job.
@@ -123,8 +93,8 @@ impl PeerCopier {
     ) -> Result<(), Failure> {
         let text = job.key.text();
         let source = Source { manifest: Some(cid), capture: None, maker: Some(node) };
-        self.fetch.blob(cid, None, source, false).await.map_err(failure)?;
-        let block = self.blobs.read_verified(cid).await?;
+        self.deps.fetch.blob(cid, None, source, false).await.map_err(failure)?;
+        let block = self.deps.blobs.read_verified(cid).await?;
         let theirs =
             Manifest::decode(&block).map_err(|error| Failure::new(Code::Damaged, error.to_string()))?;
         if theirs.video != *video || theirs.original.is_empty() {
@@ -133,18 +103,18 @@ impl PeerCopier {
                 "The copy on the other node is incomplete or of a different video.",
             ));
         }
-        let (capture, start) = capture_id(self.me, job);
+        let (capture, start) = capture_id(self.deps.me(), job);
         let (_, journal) = self.folders.open(&capture)?;
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
         theirs.blobs().iter().try_for_each(|blob| journal.note(&blob.cid)).map_err(local_io)?;
         self.fetcher.fetch_all(&text, source, theirs.blobs(), || Ok(true)).await?;
         // A clip that becomes a separate video comes from a capture of this node.
-        let origin = self.store.get(&CAPTURES, &theirs.capture.to_bytes())?;
+        let origin = self.deps.store.get(&CAPTURES, &theirs.capture.to_bytes())?;
         let is_clip = origin.is_some_and(|origin| origin.by.is_none() && origin.video != *video);
         let ours = Manifest { capture, previous: None, adopted: (!is_clip).then_some(cid), ..theirs };
         let draft = self.publisher.begin(ours)?;
-        self.events.progress(&text, 0.98, Step::Publish);
-        self.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
+        self.deps.events.progress(&text, 0.98, Step::Publish);
+        self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         tracing::info!(%video, %node, from = %cid, "video mirrored from another node instead of downloaded");
         let complete = Plan { first: Vec::new(), later: Vec::new() };
         self.publisher.publish_first(draft, &complete, &journal, job).await

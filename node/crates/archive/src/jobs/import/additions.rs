@@ -7,17 +7,12 @@ use std::{
 };
 
 use horahora_protocol::{
-    Cid, NodeId,
+    Cid,
     manifest::{File, Manifest, Meta},
 };
 use horahora_sources::{Fetched, TrackFile, add_details, read_info};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Failure, JobRow, VideoRow},
-};
+use horahora_storage::tables::{Failure, JobRow, VideoRow};
 use horahora_subtitles::replies::with_earlier;
-use horahora_system::tools::Tools;
 use serde_json::Value;
 
 use crate::jobs::{
@@ -83,21 +78,16 @@ impl Additions {
 /// Adds metadata and other small files to captures that lack them.
 #[derive(Debug)]
 pub(super) struct Supplements {
-    store: Store,
-    blobs: Blobs,
-    me: NodeId,
-    tools: Tools,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     local_files: Arc<LocalFiles>,
     publisher: Arc<Publisher>,
 }
 
 impl Supplements {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, tools, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, local_files, publisher, .. } = shared.clone();
-        Self { store, blobs, me, tools, folders, local_files, publisher }
+        Self { deps: deps.clone(), folders, local_files, publisher }
     }
 
     /// Publishes an archived capture again with the files next to the video that it lacks. Returns false if there are none.
@@ -107,13 +97,13 @@ impl Supplements {
         capture: &Cid,
         job: &JobRow,
     ) -> Result<bool, Failure> {
-        let (making, _) = capture_id(self.me, job);
+        let (making, _) = capture_id(self.deps.me(), job);
         let (dir, journal) = self.folders.open(&making)?;
         let files = self.local_files.prepare(&video.id, &dir).await?;
         let link = Some(video.url.as_str()).filter(|link| !link.starts_with("file:"));
         let json = files.info.as_ref().and_then(|info| std::fs::read(info).ok()).unwrap_or_default();
         let additions =
-            find_additions(&self.store, &self.blobs, capture, &files, link, &read_info(&json).0.title)
+            find_additions(&self.deps, capture, &files, link, &read_info(&json).0.title)
                 .await?;
         if additions.is_empty() {
             return Ok(false);
@@ -121,15 +111,15 @@ impl Supplements {
         let Additions { info, thumbnail, text_tracks, has_link, .. } = additions;
         let mut details = None;
         if let Some(path) = &info {
-            let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
-            let json = with_comments(json, read_json(&self.blobs, last.last_info()).await);
+            let last = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?;
+            let json = with_comments(json, read_json(&self.deps.blobs, last.last_info()).await);
             std::fs::write(path, &json).map_err(local_io)?;
             let (meta, chapters) = read_info(&json);
-            details = Some((store_file(&self.blobs, path, &journal).await?, meta, chapters));
+            details = Some((store_file(&self.deps.blobs, path, &journal).await?, meta, chapters));
         }
-        let last = last_manifest(&self.blobs, &capture_row(&self.store, capture)?).await?;
+        let last = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?;
         let later =
-            store_later_files(&self.blobs, &self.tools, &last, thumbnail.as_deref(), &text_tracks, &journal)
+            store_later_files(&self.deps.blobs, &self.deps.tools, &last, thumbnail.as_deref(), &text_tracks, &journal)
                 .await?;
         let change = |manifest: &mut Manifest| {
             if let Some((file, meta, chapters)) = details {
@@ -153,19 +143,18 @@ impl Supplements {
 
 /// Returns the files next to a video that an archived capture of it lacks. Captures of other nodes are not changed.
 pub(super) async fn find_additions(
-    store: &Store,
-    blobs: &Blobs,
+    deps: &Deps,
     capture: &Cid,
     files: &Fetched,
     link: Option<&str>,
     title: &str,
 ) -> Result<Additions, Failure> {
-    let row = capture_row(store, capture)?;
+    let row = capture_row(&deps.store, capture)?;
     if row.by.is_some() || row.revisions.is_empty() {
         return Ok(Additions::default());
     }
-    let manifest = last_manifest(blobs, &row).await?;
-    let info = if files.info.is_some() { read_json(blobs, manifest.last_info()).await } else { Value::Null };
+    let manifest = last_manifest(&deps.blobs, &row).await?;
+    let info = if files.info.is_some() { read_json(&deps.blobs, manifest.last_info()).await } else { Value::Null };
     let (files, link, title) = (files.clone(), link.map(str::to_owned), title.to_owned());
     let compared =
         tokio::task::spawn_blocking(move || Additions::of(&manifest, info, &files, link.as_deref(), &title));

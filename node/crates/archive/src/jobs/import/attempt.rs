@@ -3,13 +3,12 @@
 use std::{fs, io, path::PathBuf, sync::Arc};
 
 use horahora_ledger::catalogue::Transaction;
-use horahora_protocol::{NodeId, VideoId, limits};
+use horahora_protocol::{VideoId, limits};
 use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, Store},
+    db::Batch,
     tables::{Code, Failure, JobRow, Reaction, VideoRow},
 };
-use horahora_system::disk::Disk;
 use tokio::task::spawn_blocking;
 
 use super::{additions::Supplements, combine::Combiner};
@@ -32,9 +31,7 @@ use crate::jobs::{
 /// Imports one copy of a video at a time.
 #[derive(Debug)]
 pub(in crate::jobs) struct CopyImporter {
-    store: Store,
-    disk: Disk,
-    me: NodeId,
+    deps: Arc<Deps>,
     availability: Arc<Availability>,
     copies: Arc<WaitingCopies>,
     known_files: Arc<KnownFiles>,
@@ -44,18 +41,16 @@ pub(in crate::jobs) struct CopyImporter {
 }
 
 impl CopyImporter {
-    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, disk, .. } = deps.clone();
-        let me = deps.key.node_id();
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { availability, copies, known_files, archiver, .. } = shared.clone();
         let supplements = Supplements::new(deps, shared);
         let combiner = Combiner::new(deps, shared);
-        Self { store, disk, me, availability, copies, known_files, archiver, supplements, combiner }
+        Self { deps: deps.clone(), availability, copies, known_files, archiver, supplements, combiner }
     }
 
     /// Imports the next copy of a video.
     pub(in crate::jobs) async fn import(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
-        let files: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
+        let files: Option<Fetched> = self.deps.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let media = files.map(|files| files.media).unwrap_or_default();
         let Err(failure) = self.import_media(video, &media, job).await else { return Ok(()) };
         let failure = match failure.code {
@@ -70,7 +65,7 @@ impl CopyImporter {
     }
 
     async fn import_media(&self, video: &VideoId, media: &[PathBuf], job: &JobRow) -> Result<(), Failure> {
-        let row = video_row(&self.store, video)?;
+        let row = video_row(&self.deps.store, video)?;
         check_files_exist(media)?;
         for path in media {
             fs::File::open(path).map_err(|error| unreadable(path, &error))?;
@@ -99,7 +94,7 @@ impl CopyImporter {
         let captured = self.archiver.capture(video, job).await;
         if before == versions_of(media) {
             captured?;
-            self.known_files.remember_capture(media, capture_id(self.me, job).0)?;
+            self.known_files.remember_capture(media, capture_id(self.deps.me(), job).0)?;
             self.combiner.combine_copies(video).await;
             return Ok(());
         }
@@ -108,7 +103,7 @@ impl CopyImporter {
         }
         // The file changed while it was read. The next attempt starts with its new content.
         self.change_video(video, |row, batch| {
-            forget_unpublished(&self.store, self.me, row, job, batch).map_err(local_io)
+            forget_unpublished(&self.deps.store, self.deps.me(), row, job, batch).map_err(local_io)
         })?;
         let why = format!(
             "Another program is still writing {first}. The import continues when the file is complete."
@@ -118,7 +113,7 @@ impl CopyImporter {
 
     /// Whether a job is not retried automatically after this failure.
     fn is_last_try(&self, failure: &Failure, job: &JobRow) -> bool {
-        let is_full = failure.code == Code::LocalIo && check_space(&self.disk, 0).is_err();
+        let is_full = failure.code == Code::LocalIo && check_space(&self.deps.disk, 0).is_err();
         let is_last = match failure.reaction() {
             Reaction::Stop(state) => state.ended(),
             Reaction::Retry { tries, .. } => job.attempts + 1 >= tries,
@@ -135,7 +130,7 @@ impl CopyImporter {
         job: &JobRow,
         failure: Failure,
     ) -> Result<(), Failure> {
-        let row = video_row(&self.store, video)?;
+        let row = video_row(&self.deps.store, video)?;
         let is_archived = row.manifest.is_some() && !self.availability.is_lost(&row)?;
         if !is_archived && !self.copies.other_copies_wait(video, media)? {
             self.copies.mark_failed(video, media)?;
@@ -147,7 +142,7 @@ impl CopyImporter {
         let why = format!("{}{}", about(video), failure.reason.trim_end_matches('.'));
         self.change_video(video, |row, batch| {
             self.copies.leave_out(row, request, &first, &why, batch)?;
-            forget_unpublished(&self.store, self.me, row, job, batch)?;
+            forget_unpublished(&self.deps.store, self.deps.me(), row, job, batch)?;
             self.copies.start_next(row, job, batch).map_err(local_io)
         })?;
         Ok(())
@@ -174,8 +169,8 @@ impl CopyImporter {
         video: &VideoId,
         change: impl FnOnce(&mut VideoRow, &mut Batch) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let mut tx = Transaction::begin(&self.store);
-        let mut row = video_row(&self.store, video)?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let mut row = video_row(&self.deps.store, video)?;
         let done = change(&mut row, &mut tx)?;
         tx.put_video(&row);
         tx.commit()?;

@@ -3,55 +3,43 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{
-    catalogue::{Catalogue, Transaction, id_of_clip, is_excerpt},
-    feeds::Feeds,
-};
+use horahora_ledger::catalogue::{Transaction, id_of_clip, is_excerpt};
 use horahora_protocol::{Codec, VideoId, codec, group::GroupId, manifest::Manifest};
-use horahora_storage::{blobs::Blobs, db::Store, tables::Failure};
+use horahora_storage::tables::Failure;
 
 use super::separate::are_equal;
-use crate::{
-    audience::Audience,
-    jobs::{
-        Deps,
-        availability::Availability,
-        files::{last_manifest, read_json},
-        local::{IMPORTS, Local, car_copies::add_car_copy, enlist, name, note_local},
-        rows::video_row,
-    },
+use crate::jobs::{
+    Deps,
+    availability::Availability,
+    files::{last_manifest, read_json},
+    local::{IMPORTS, Local, car_copies::add_car_copy, enlist, name, note_local},
+    rows::video_row,
 };
 
 /// Turns archived clips into separate videos.
 #[derive(Debug)]
 pub(super) struct Clips {
-    store: Store,
-    blobs: Blobs,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    audience: Audience,
+    deps: Arc<Deps>,
     availability: Arc<Availability>,
 }
 
 impl Clips {
-    pub(super) fn new(deps: &Deps, availability: &Arc<Availability>) -> Self {
-        let Deps { store, blobs, feeds, catalogue, audience, .. } = deps.clone();
-        let availability = availability.clone();
-        Self { store, blobs, feeds, catalogue, audience, availability }
+    pub(super) fn new(deps: &Arc<Deps>, availability: &Arc<Availability>) -> Self {
+        Self { deps: deps.clone(), availability: availability.clone() }
     }
 
     /// Makes this node's captures of a video separate videos if they are shorter than the whole of `whole_s` seconds.
     pub(super) async fn separate(&self, video: &VideoId, whole_s: f64) -> Result<(), Failure> {
-        let row = video_row(&self.store, video)?;
+        let row = video_row(&self.deps.store, video)?;
         // A separate video would escape the decision of the moderators.
-        if row.unseen.is_some() || self.catalogue.measures().of_video(&row)?.is_some() {
+        if row.unseen.is_some() || self.deps.catalogue.measures().of_video(&row)?.is_some() {
             return Ok(());
         }
-        for (capture, made) in self.catalogue.captures.own(&row)? {
+        for (capture, made) in self.deps.catalogue.captures.own(&row)? {
             if !self.availability.has_copy_of(&row, &capture)? {
                 continue;
             }
-            let manifest = last_manifest(&self.blobs, &made).await?;
+            let manifest = last_manifest(&self.deps.blobs, &made).await?;
             if self.is_clip(&manifest, whole_s).await? {
                 self.publish_clip(manifest, &made.groups).await?;
             }
@@ -65,12 +53,12 @@ impl Clips {
         if is_damaged || !is_excerpt(manifest.meta.duration_ms, (whole_s * 1_000.0) as u64) {
             return Ok(false);
         }
-        let info = read_json(&self.blobs, manifest.last_info()).await;
+        let info = read_json(&self.deps.blobs, manifest.last_info()).await;
         if let Some(stated_s) = info["duration"].as_f64() {
             return Ok(!are_equal(stated_s, manifest.meta.duration_ms as f64 / 1_000.0));
         }
         // Imports create an info.json for files that have none. Only that of the latest import is recorded.
-        let latest = self.store.get(&IMPORTS, manifest.video.as_str().as_bytes())?;
+        let latest = self.deps.store.get(&IMPORTS, manifest.video.as_str().as_bytes())?;
         let is_original = |file: &Path| manifest.original.iter().any(|original| original.name == name(file));
         let had_info = latest
             .is_some_and(|files| files.info.is_some() && files.media.iter().any(|file| is_original(file)));
@@ -81,18 +69,18 @@ impl Clips {
     async fn publish_clip(&self, clip: Manifest, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(file) = clip.original.first() else { return Ok(()) };
         let (id, url) = (id_of_clip(&clip.capture), format!("file:{}", file.name));
-        let writable = self.feeds.writable().await;
+        let writable = self.deps.feeds.writable().await;
         let mut groups = groups.iter().copied().filter(|group| writable.contains(group));
-        let first = groups.next().unwrap_or_else(|| self.audience.local());
+        let first = groups.next().unwrap_or_else(|| self.deps.audience.local());
         let title = clip.meta.title.clone();
         let manifest = Manifest { video: id.clone(), source_url: url.clone(), previous: None, ..clip };
         let block = codec::encode(&manifest).into();
-        let cid = self.blobs.put(Codec::DagCbor, block, None).await?;
-        self.blobs.sync().await?;
+        let cid = self.deps.blobs.put(Codec::DagCbor, block, None).await?;
+        self.deps.blobs.sync().await?;
 
-        let mut tx = Transaction::begin(&self.store);
+        let mut tx = Transaction::begin(&self.deps.store);
         // The clip is already separate, or somebody has deleted it.
-        if self.catalogue.video(&id)?.is_some() {
+        if self.deps.catalogue.video(&id)?.is_some() {
             return Ok(());
         }
         let local = Local {
@@ -102,10 +90,10 @@ impl Clips {
             is_further: false,
             group: first,
         };
-        note_local(&self.store, &self.catalogue, &self.audience, &self.availability, &id, local, &mut tx)?;
+        note_local(&self.deps, &self.availability, &id, local, &mut tx)?;
         for group in groups {
             let (row, _) =
-                enlist(&self.store, &self.audience, &id, (&title, url.clone()), &group, None, &mut tx)?;
+                enlist(&self.deps, &id, (&title, url.clone()), &group, None, &mut tx)?;
             tx.put_video(&row);
         }
         add_car_copy(&id, cid, false, &mut tx);

@@ -3,16 +3,11 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     Cid, VideoId,
     manifest::{Manifest, Meta, TextTrack},
 };
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Failure, JobKey, JobRow},
-};
+use horahora_storage::tables::{Failure, JobKey, JobRow};
 use horahora_subtitles::replies::with_earlier;
 use horahora_system::clock;
 use serde_json::Value;
@@ -34,18 +29,15 @@ use crate::jobs::{
 /// Gives each copy of a video what only the others have.
 #[derive(Debug)]
 pub(super) struct Combiner {
-    store: Store,
-    blobs: Blobs,
-    catalogue: Catalogue,
+    deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     publisher: Arc<Publisher>,
 }
 
 impl Combiner {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, catalogue, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { folders, publisher, .. } = shared.clone();
-        Self { store, blobs, catalogue, folders, publisher }
+        Self { deps: deps.clone(), folders, publisher }
     }
 
     /// Publishes each capture of this node again with what only the other captures of the video have. The import of a copy
@@ -58,9 +50,9 @@ impl Combiner {
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Manifest)> = Vec::new();
-        for (capture, row) in self.catalogue.captures.without_clips(&video_row(&self.store, video)?)? {
+        for (capture, row) in self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)? {
             if row.by.is_none() {
-                all.push((capture, last_manifest(&self.blobs, &row).await?));
+                all.push((capture, last_manifest(&self.deps.blobs, &row).await?));
             }
         }
         for (capture, known) in &all {
@@ -77,10 +69,10 @@ impl Combiner {
             if let Some(json) = comments {
                 let path = dir.join("media.info.json");
                 std::fs::write(&path, json.to_string()).map_err(local_io)?;
-                info = Some(store_file(&self.blobs, &path, &journal).await?);
+                info = Some(store_file(&self.deps.blobs, &path, &journal).await?);
             }
             let mut made = Texts::default();
-            convert_subtitles(&self.blobs, &subtitles, &complete, &mut made, &journal).await?;
+            convert_subtitles(&self.deps.blobs, &subtitles, &complete, &mut made, &journal).await?;
             let key = JobKey::Rendition { capture: *capture, rung: DETAILS.to_owned() };
             let (url, title) = (known.source_url.clone(), complete.meta.title.clone());
             let job = JobRow::queued(key, Some(video.clone()), url, title, clock::now());
@@ -99,9 +91,9 @@ impl Combiner {
 
     /// Returns the info.json of a copy with the comments of all copies, if it lacks some of them.
     async fn comments_of(&self, copy: &Manifest, others: &[&Manifest]) -> Option<Value> {
-        let mut infos = vec![read_json(&self.blobs, copy.last_info()).await];
+        let mut infos = vec![read_json(&self.deps.blobs, copy.last_info()).await];
         for other in others {
-            infos.push(read_json(&self.blobs, other.last_info()).await);
+            infos.push(read_json(&self.deps.blobs, other.last_info()).await);
         }
         let comments = with_earlier(&infos).filter(|_| infos[0].is_object())?;
         let mut info = infos.swap_remove(0);

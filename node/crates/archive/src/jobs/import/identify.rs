@@ -12,20 +12,12 @@ use std::{
 
 use futures::{StreamExt, stream};
 use horahora_import::{Field, Found, Metadata};
-use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe};
 use horahora_protocol::{VideoId, group::GroupId};
-use horahora_sources::{Fetched, Ingest, TrackFile};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Code, Failure},
-};
+use horahora_sources::{Fetched, TrackFile};
+use horahora_storage::tables::{Code, Failure};
 use horahora_subtitles::{danmaku, texts};
-use horahora_system::{
-    clock, read_text,
-    tools::{Tools, Toolset},
-};
+use horahora_system::{clock, read_text, tools::Toolset};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use super::{
@@ -70,11 +62,7 @@ pub(in crate::jobs) struct Identified {
 /// Identifies the videos in local files.
 #[derive(Debug)]
 pub(in crate::jobs) struct Identifier {
-    store: Store,
-    blobs: Blobs,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    tools: Tools,
+    deps: Arc<Deps>,
     known_files: Arc<KnownFiles>,
     matcher: Arc<Matcher>,
     clips: Clips,
@@ -82,15 +70,14 @@ pub(in crate::jobs) struct Identifier {
 
 impl Identifier {
     pub(in crate::jobs) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         availability: &Arc<Availability>,
         known_files: &Arc<KnownFiles>,
         matcher: &Arc<Matcher>,
     ) -> Self {
-        let Deps { store, blobs, catalogue, ingest, tools, .. } = deps.clone();
         let clips = Clips::new(deps, availability);
         let (known_files, matcher) = (known_files.clone(), matcher.clone());
-        Self { store, blobs, catalogue, ingest, tools, known_files, matcher, clips }
+        Self { deps: deps.clone(), known_files, matcher, clips }
     }
 
     /// Identifies the videos of a folder. `report` receives the number of finished ones, and `leave_out` each unreadable
@@ -110,7 +97,7 @@ impl Identifier {
             let mut found = found;
             let mut result = self.identify_one(&found, group, &mut originals).await;
             if let Ok((id, false)) = &result {
-                match separate_from(&self.store, &self.catalogue, &self.tools, id, &mut found).await? {
+                match separate_from(&self.deps, id, &mut found).await? {
                     Relation::Copy => {}
                     Relation::Whole(seconds) => {
                         if let Err(failure) = self.clips.separate(id, seconds).await {
@@ -142,10 +129,10 @@ impl Identifier {
             Some(id) => id,
             None => self.known_files.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
         };
-        let Some(row) = self.catalogue.video(&id)? else { return Ok((id, false)) };
+        let Some(row) = self.deps.catalogue.video(&id)? else { return Ok((id, false)) };
         let is_archived = match self.known_files.original_of(&row, media, &[*group]).await? {
             Some(capture) => {
-                find_additions(&self.store, &self.blobs, &capture, &found.files, link_of(found), &found.title)
+                find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
                     .await?
                     .is_empty()
             }
@@ -161,7 +148,7 @@ impl Identifier {
             let Some(file) = found.files.media.first() else { continue };
             // The tags of a new video are still needed for its link and its title.
             if let Some(id) = self.known_files.known_id(file)?
-                && self.catalogue.video(&id)?.is_some()
+                && self.deps.catalogue.video(&id)?.is_some()
             {
                 found.id = Some(id);
             }
@@ -169,7 +156,7 @@ impl Identifier {
         if found.iter().all(|found| found.id.is_some()) {
             return Ok(());
         }
-        let tools = self.tools.ready().await;
+        let tools = self.deps.tools.ready().await;
         let unnamed = found.iter_mut().filter(|found| found.id.is_none());
         let reads: Vec<_> = unnamed.map(|found| read_tags(&tools, found)).collect();
         stream::iter(reads).buffer_unordered(PROBES).collect::<Vec<()>>().await;
@@ -182,7 +169,7 @@ impl Identifier {
             return Ok(());
         }
         let urls: Vec<_> = links.iter().map(|(_, link)| link.as_str()).collect();
-        let ids = self.ingest.video_ids(&urls).await?;
+        let ids = self.deps.ingest.video_ids(&urls).await?;
         // Films with different titles only mention the video that they all link to.
         let mut titles = HashMap::<VideoId, BTreeSet<String>>::new();
         for ((number, _), id) in links.iter().zip(&ids) {
@@ -201,7 +188,7 @@ impl Identifier {
             found.url.get_or_insert(link);
             linked.push(number);
         }
-        separate(&self.tools, found).await?;
+        separate(&self.deps.tools, found).await?;
         for found in linked.into_iter().map(|number| &found[number]) {
             if let Some((file, id)) = found.files.media.first().zip(found.id.as_ref()) {
                 self.known_files.remember_id(file, id)?;

@@ -7,19 +7,12 @@ use std::{
 
 use futures::{StreamExt, stream};
 use horahora_import::{Found, padding, scan};
-use horahora_ledger::{
-    catalogue::{Catalogue, is_excerpt},
-    events::{Event, Events},
-};
+use horahora_ledger::{catalogue::is_excerpt, events::Event};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_sources::Fetched;
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Code, Failure, SUMMARIES, VideoRow, summary_key},
-};
-use horahora_system::tools::{Tools, Toolset};
+use horahora_storage::tables::{Code, Failure, SUMMARIES, VideoRow, summary_key};
+use horahora_system::tools::Toolset;
 use tokio::task::spawn_blocking;
 
 use super::{
@@ -95,21 +88,16 @@ pub enum Standing {
 /// Compares the videos of a folder with the archive.
 #[derive(Debug)]
 pub(in crate::jobs) struct Previewer {
-    store: Store,
-    blobs: Blobs,
-    catalogue: Catalogue,
-    tools: Tools,
-    events: Events,
+    deps: Arc<Deps>,
     known_files: Arc<KnownFiles>,
     matcher: Arc<Matcher>,
     identifier: Arc<Identifier>,
 }
 
 impl Previewer {
-    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, catalogue, tools, events, .. } = deps.clone();
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { known_files, matcher, identifier, .. } = shared.clone();
-        Self { store, blobs, catalogue, tools, events, known_files, matcher, identifier }
+        Self { deps: deps.clone(), known_files, matcher, identifier }
     }
 
     /// Returns what the import of a folder or file into a group would do.
@@ -133,7 +121,7 @@ impl Previewer {
         for file in unfinished.iter().filter_map(|found| found.files.media.first()) {
             leave_out(file, "another program is still writing it; the import will wait until it is complete");
         }
-        separate(&self.tools, &mut remaining).await?;
+        separate(&self.deps.tools, &mut remaining).await?;
         let (mut videos, mut originals) = (Vec::new(), Originals::default());
         while !remaining.is_empty() {
             let chunk = remaining.drain(..remaining.len().min(CHUNK)).collect();
@@ -143,7 +131,7 @@ impl Previewer {
             for mut found in chunk {
                 let mut result = self.preview_one(&found, group, &mut originals).await;
                 if let Ok((Some(id), _, Standing::Worse | Standing::Better)) = &result
-                    && separate_from(&self.store, &self.catalogue, &self.tools, id, &mut found).await?
+                    && separate_from(&self.deps, id, &mut found).await?
                         == Relation::Other
                 {
                     result = self.preview_one(&found, group, &mut originals).await;
@@ -151,7 +139,7 @@ impl Previewer {
                 compared.push((found, result));
             }
             // Check that new videos can be opened. Archived ones were opened when they were imported.
-            let tools = self.tools.ready().await;
+            let tools = self.deps.tools.ready().await;
             let check = async |(found, result): (Found, Result<Previewed, Failure>)| match result {
                 Ok((.., Standing::New)) => {
                     let opened = check_all(&tools, &found.files.media).await;
@@ -173,7 +161,7 @@ impl Previewer {
                 }
             }
             if !remaining.is_empty() {
-                self.events.emit(Event::ImportPreview { checked: all - remaining.len(), found: all });
+                self.deps.events.emit(Event::ImportPreview { checked: all - remaining.len(), found: all });
             }
         }
         let reason = videos.is_empty().then(|| why_nothing(dir, all, left.len() as u64));
@@ -190,12 +178,10 @@ impl Previewer {
     ) -> Result<Previewed, Failure> {
         let media = &found.files.media;
         let id = self.matcher.id_in_archive(found, group, originals).await?;
-        let row = id.as_ref().map(|id| self.catalogue.video(id)).transpose()?.flatten();
+        let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
         let Some(row) = row else { return Ok((id, None, Standing::New)) };
         let standing = if let Some(capture) = self.known_files.original_of(&row, media, &[*group]).await? {
-            let additions = find_additions(
-                &self.store,
-                &self.blobs,
+            let additions = find_additions(&self.deps,
                 &capture,
                 &found.files,
                 link_of(found),
@@ -218,10 +204,10 @@ impl Previewer {
     async fn is_better(&self, video: &VideoRow, media: &[PathBuf]) -> Result<bool, Failure> {
         let shown =
             video.capture.zip(video.manifest).map(|(capture, manifest)| summary_key(&capture, &manifest));
-        let announced = shown.map(|key| self.store.get(&SUMMARIES, &key)).transpose()?.flatten();
+        let announced = shown.map(|key| self.deps.store.get(&SUMMARIES, &key)).transpose()?.flatten();
         let summary = announced.map(|announced| announced.summary).unwrap_or_default();
         let (archived, archived_ms) = (summary.height.unwrap_or(0), summary.duration_ms);
-        let (tools, mut height, mut duration_ms) = (self.tools.ready().await, 0, 0);
+        let (tools, mut height, mut duration_ms) = (self.deps.tools.ready().await, 0, 0);
         for file in media {
             // A complete copy is better than any damaged one.
             if archived > 0 && is_cut_off(file).map_err(Failure::local)? {

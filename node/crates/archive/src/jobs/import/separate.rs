@@ -5,18 +5,17 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
 use horahora_import::{Field, Found, Metadata, without_quality};
-use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::VideoId;
-use horahora_storage::{
-    db::Store,
-    tables::{Failure, SUMMARIES, summary_key},
-};
+use horahora_storage::tables::{Failure, SUMMARIES, summary_key};
 use horahora_system::tools::{Tools, Toolset};
 use serde_json::json;
 
 use super::identify::PROBES;
-use crate::jobs::local::{info, name};
+use crate::jobs::{
+    Deps,
+    local::{info, name},
+};
 
 /// Copies differ in length by at most this part, or by a second.
 const DIFFERENCE: f64 = 0.02;
@@ -108,22 +107,20 @@ pub(super) async fn separate(tools: &Tools, found: &mut [Found]) -> Result<(), F
 
 /// Removes the id of a film if the archive has a longer or differently numbered film with it.
 pub(super) async fn separate_from(
-    store: &Store,
-    catalogue: &Catalogue,
-    tools: &Tools,
+    deps: &Deps,
     video: &VideoId,
     found: &mut Found,
 ) -> Result<Relation, Failure> {
-    let Some(row) = catalogue.video(video)?.filter(|_| found.id.is_some()) else {
+    let Some(row) = deps.catalogue.video(video)?.filter(|_| found.id.is_some()) else {
         return Ok(Relation::Copy);
     };
     let mut longest = 0;
-    for (capture, row) in catalogue.captures.of(&row)? {
+    for (capture, row) in deps.catalogue.captures.of(&row)? {
         let Some(latest) = row.revisions.last() else { continue };
-        let stated = store.get(&SUMMARIES, &summary_key(&capture, latest))?;
+        let stated = deps.store.get(&SUMMARIES, &summary_key(&capture, latest))?;
         longest = longest.max(stated.map_or(0, |stated| stated.summary.duration_ms));
     }
-    let tools = tools.ready().await;
+    let tools = deps.tools.ready().await;
     let new = candidate(&tools, found, video, true).await;
     let archived = Candidate {
         title: without_quality(&row.title),

@@ -3,40 +3,27 @@
 use std::sync::Arc;
 
 use horahora_import::Found;
-use horahora_ledger::{
-    catalogue::{Catalogue, Transaction},
-    events::{Event, Events},
-    feeds::FeedsError,
-};
+use horahora_ledger::{catalogue::Transaction, events::Event, feeds::FeedsError};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_sources::Fetched;
-use horahora_storage::{
-    db::Store,
-    tables::{Code, Failure},
-};
+use horahora_storage::tables::{Code, Failure};
 
-use crate::{
-    audience::Audience,
-    jobs::{
-        Deps,
-        local::{
-            copies::WaitingCopies,
-            known::{self, KnownFiles},
-        },
-        local_io,
-        parts::Shared,
-        publish::Publisher,
-        queue::Queue,
+use crate::jobs::{
+    Deps,
+    local::{
+        copies::WaitingCopies,
+        known::{self, KnownFiles},
     },
+    local_io,
+    parts::Shared,
+    publish::Publisher,
+    queue::Queue,
 };
 
 /// Queues the import of uploaded files.
 #[derive(Debug)]
 pub(in crate::jobs) struct UploadImporter {
-    store: Store,
-    catalogue: Catalogue,
-    audience: Audience,
-    events: Events,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     copies: Arc<WaitingCopies>,
     known_files: Arc<KnownFiles>,
@@ -44,10 +31,9 @@ pub(in crate::jobs) struct UploadImporter {
 }
 
 impl UploadImporter {
-    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, catalogue, audience, events, .. } = deps.clone();
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, copies, known_files, publisher, .. } = shared.clone();
-        Self { store, catalogue, audience, events, queue, copies, known_files, publisher }
+        Self { deps: deps.clone(), queue, copies, known_files, publisher }
     }
 
     /// Imports an uploaded file. Without a group, it stays on this node. Returns the id of the video.
@@ -57,7 +43,7 @@ impl UploadImporter {
         files: Fetched,
         group: Option<GroupId>,
     ) -> Result<VideoId, Failure> {
-        let audience = &self.audience;
+        let audience = &self.deps.audience;
         let placement = audience.place("", group).await.map_err(|error| match error {
             FeedsError::NotAMember => Failure::new(
                 Code::Unsupported,
@@ -69,9 +55,9 @@ impl UploadImporter {
         let group = placement.group_for(audience, &id, "");
         let found = Found { id: None, title: title.to_owned(), url: None, files, metadata: None };
         let is_new_here = {
-            let mut tx = Transaction::begin(&self.store);
+            let mut tx = Transaction::begin(&self.deps.store);
             // The id is a hash of the content, so the files are equal.
-            let is_archived = match self.catalogue.video(&id)? {
+            let is_archived = match self.deps.catalogue.video(&id)? {
                 Some(row) => !self.known_files.captures_at_hand(&row, &[group])?.is_empty(),
                 None => false,
             };
@@ -82,9 +68,9 @@ impl UploadImporter {
         if is_new_here {
             self.publisher.share(std::slice::from_ref(&id)).await?;
         }
-        self.store.durable().await?;
+        self.deps.store.durable().await?;
         self.queue.wake();
-        self.events.emit(Event::Video(id.clone()));
+        self.deps.events.emit(Event::Video(id.clone()));
         Ok(id)
     }
 }

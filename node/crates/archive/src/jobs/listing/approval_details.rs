@@ -5,15 +5,12 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply,
-    catalogue::{Catalogue, Transaction, introduce},
-    events::{Events, Step},
+    catalogue::{Transaction, introduce},
+    events::Step,
 };
 use horahora_protocol::{Cid, approval::Approve, group::GroupId, limits};
-use horahora_sources::{Ingest, Item};
-use horahora_storage::{
-    db::Store,
-    tables::{Code, Failure, VideoRow},
-};
+use horahora_sources::Item;
+use horahora_storage::tables::{Code, Failure, VideoRow};
 
 use crate::jobs::{
     Deps,
@@ -30,19 +27,15 @@ const PAGE: usize = 1_000;
 /// Gets the details that people need to approve a video.
 #[derive(Debug)]
 pub(in crate::jobs) struct ApprovalDetails {
-    store: Store,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    events: Events,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
     listed: Arc<ListedVideos>,
 }
 
 impl ApprovalDetails {
-    pub(in crate::jobs) fn new(deps: &Deps, queue: &Arc<Queue>, listed: &Arc<ListedVideos>) -> Self {
-        let Deps { store, catalogue, ingest, events, .. } = deps.clone();
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>, listed: &Arc<ListedVideos>) -> Self {
         let (queue, listed) = (queue.clone(), listed.clone());
-        Self { store, catalogue, ingest, events, queue, listed }
+        Self { deps: deps.clone(), queue, listed }
     }
 
     /// Asks the site for the missing details and publishes them in the group.
@@ -53,14 +46,14 @@ impl ApprovalDetails {
         group: &GroupId,
         job: &str,
     ) -> Result<(), Failure> {
-        if self.catalogue.approvals().rules(group).approve == Approve::Never {
+        if self.deps.catalogue.approvals().rules(group).approve == Approve::Never {
             return Ok(());
         }
         let unknown = self.without_details(request)?;
         let mut parts = ListingParts::new(*request, n);
         for (number, video) in (1..).zip(&unknown) {
-            self.events.progress(job, 1.0, Step::LookUpDetails { done: number, total: unknown.len() });
-            match self.ingest.ask(&video.url).await {
+            self.deps.events.progress(job, 1.0, Step::LookUpDetails { done: number, total: unknown.len() });
+            match self.deps.ingest.ask(&video.url).await {
                 Ok(found) => {
                     let item = found.and_then(|found| found.first.into_iter().next());
                     let Some(item) = item.filter(|item| item.id == video.id) else { continue };
@@ -84,11 +77,11 @@ impl ApprovalDetails {
     fn without_details(&self, request: &Cid) -> Result<Vec<VideoRow>, Failure> {
         let (mut unknown, mut after) = (Vec::new(), None::<Vec<u8>>);
         loop {
-            let page = apply::requests::videos_of(&self.store, request, after.as_deref(), PAGE)?;
+            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { return Ok(unknown) };
             after = Some(last.clone());
             for (_, id) in page {
-                let row = self.catalogue.video(&id)?;
+                let row = self.deps.catalogue.video(&id)?;
                 let nameless = |row: &VideoRow| row.creator_id.is_none() && row.tags.is_empty();
                 unknown.extend(row.filter(|row| row.code == Some(Code::Approval) && nameless(row)));
                 if unknown.len() >= MAX_LOOKUPS {
@@ -99,14 +92,14 @@ impl ApprovalDetails {
     }
 
     fn note_details(&self, item: &Item) -> Result<(), Failure> {
-        let mut tx = Transaction::begin(&self.store);
-        let mut video = video_row(&self.store, &item.id)?;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let mut video = video_row(&self.deps.store, &item.id)?;
         let (title, about) = (item.title.as_deref(), item.about());
-        introduce(&self.store, &mut video, title, about.as_ref(), &mut tx)?;
+        introduce(&self.deps.store, &mut video, title, about.as_ref(), &mut tx)?;
         tx.put_video(&video);
         // The creator may have been approved already.
-        let approvals = self.catalogue.approvals();
-        apply::admission::update_video(&self.store, approvals, &mut tx, None, &item.id)?;
+        let approvals = self.deps.catalogue.approvals();
+        apply::admission::update_video(&self.deps.store, approvals, &mut tx, None, &item.id)?;
         tx.commit()?;
         self.queue.wake();
         Ok(())

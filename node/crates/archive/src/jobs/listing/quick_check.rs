@@ -9,14 +9,12 @@ use std::{borrow::Cow, sync::Arc};
 
 use horahora_ledger::{
     apply::requests::{options_of, videos_of},
-    catalogue::Catalogue,
-    events::{Event, Events, Step},
-    feeds::Feeds,
+    events::{Event, Step},
 };
 use horahora_protocol::{VideoId, limits, request::RequestStatus};
-use horahora_sources::{Ingest, Item, ListRange, is_arranged};
+use horahora_sources::{Item, ListRange, is_arranged};
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{Code, Failure, JobRow, RequestRow},
 };
 use url::Url;
@@ -43,11 +41,7 @@ enum Channel {
 /// Runs the quick checks of followed sources.
 #[derive(Debug)]
 pub(super) struct QuickCheck {
-    store: Store,
-    feeds: Feeds,
-    catalogue: Catalogue,
-    ingest: Ingest,
-    events: Events,
+    deps: Arc<Deps>,
     matcher: Arc<Matcher>,
     listed: Arc<ListedVideos>,
     selection: Arc<Selection>,
@@ -55,10 +49,9 @@ pub(super) struct QuickCheck {
 }
 
 impl QuickCheck {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, feeds, catalogue, ingest, events, .. } = deps.clone();
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { matcher, listed, selection, approval_details, .. } = shared.clone();
-        Self { store, feeds, catalogue, ingest, events, matcher, listed, selection, approval_details }
+        Self { deps: deps.clone(), matcher, listed, selection, approval_details }
     }
 
     /// Adds the new videos at the start of a followed source.
@@ -66,7 +59,7 @@ impl QuickCheck {
         if row.stand != RequestStatus::Active || !options_of(row).follow {
             return Ok(());
         }
-        self.events.progress(&job.key.text(), 0.0, Step::CheckSite);
+        self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
         let found = match self.quick_list(row)? {
             // Not every source has such a list.
             Some(url) => match self.find_new(&url, row).await {
@@ -84,9 +77,9 @@ impl QuickCheck {
         }
         tracing::info!(request = %row.id, videos = found.len(), "followed source has new videos");
         self.listed.add_found(key, row, &found).await?;
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.approval_details.look_up(&row.id, row.listings - 1, &group, &job.key.text()).await?;
-        self.events.emit(Event::Request(row.id));
+        self.deps.events.emit(Event::Request(row.id));
         Ok(())
     }
 
@@ -112,11 +105,11 @@ impl QuickCheck {
         // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
         // ones.
         let mut pages = if options.title.is_some() { 1 } else { PAGES };
-        let known = |id: &VideoId| is_listed(&self.catalogue, &row.id, id);
-        let (mut lister, mut found) = (self.ingest.list(url, range).await?, Vec::new());
+        let known = |id: &VideoId| is_listed(&self.deps.catalogue, &row.id, id);
+        let (mut lister, mut found) = (self.deps.ingest.list(url, range).await?, Vec::new());
         let mut has_known = false;
         loop {
-            let mut page = self.ingest.next(&mut lister, |_| false).await?;
+            let mut page = self.deps.ingest.next(&mut lister, |_| false).await?;
             let length = page.len();
             self.selection.identify(row, &mut page, &mut lister)?;
             page.retain(|item| options.wants(None, item.published) && !known(&item.id));
@@ -132,7 +125,7 @@ impl QuickCheck {
         if lister.skipped > 0 && !has_known && options.title.is_none() {
             return Ok(None);
         }
-        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.matcher.find_uploaded(&mut found, &group)?;
         found.retain(|item| !known(&item.id));
         Ok(Some(found))
@@ -155,15 +148,15 @@ impl QuickCheck {
     /// Finds the id behind the name of a channel among the creators of its archived videos.
     fn id_of_channel(&self, row: &RequestRow, name: &str) -> Result<Option<String>, StoreError> {
         let mut last = None;
-        for (_, video) in videos_of(&self.store, &row.id, None, SAMPLE)? {
-            let video = self.catalogue.video(&video)?;
+        for (_, video) in videos_of(&self.deps.store, &row.id, None, SAMPLE)? {
+            let video = self.deps.catalogue.video(&video)?;
             let Some(id) = video.and_then(|video| video.creator_id).filter(|id| is_channel_id(id)) else {
                 continue;
             };
             if last.as_ref() == Some(&id) {
                 continue;
             }
-            let names = self.catalogue.creators.names("youtube", &id)?;
+            let names = self.deps.catalogue.creators.names("youtube", &id)?;
             let is_same =
                 |url: &String| matches!(channel_of(url), Some(Channel::Name(known)) if known == name);
             if names.iter().filter_map(|known| known.url.as_ref()).any(is_same) {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use horahora_protocol::request::Options;
-use horahora_sources::{Ingest, Item, Lister};
+use horahora_sources::{Item, Lister};
 use horahora_storage::{
-    db::{Store, Table},
+    db::Table,
     tables::{Code, Failure, RequestRow},
 };
 use serde::{Deserialize, Serialize};
@@ -26,18 +26,15 @@ struct OwnTitle {
 /// Selects the videos that a request wants.
 #[derive(Debug)]
 pub(in crate::jobs) struct Selection {
-    store: Store,
-    ingest: Ingest,
+    deps: Arc<Deps>,
     matcher: Arc<Matcher>,
     episodes: Episodes,
 }
 
 impl Selection {
-    pub(in crate::jobs) fn new(deps: &Deps, queue: &Arc<Queue>, matcher: &Arc<Matcher>) -> Self {
-        let Deps { store, ingest, .. } = deps.clone();
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>, matcher: &Arc<Matcher>) -> Self {
         let episodes = Episodes::new(deps, queue);
-        let matcher = matcher.clone();
-        Self { store, ingest, matcher, episodes }
+        Self { deps: deps.clone(), matcher: matcher.clone(), episodes }
     }
 
     /// Replaces the ids of videos that the archive has under other ids.
@@ -83,19 +80,19 @@ impl Selection {
     async fn own_title(&self, item: &Item, lister: &mut Lister<'_>) -> Result<Option<String>, Failure> {
         let key = item.id.as_str().as_bytes();
         let listed = item.title.clone().unwrap_or_default();
-        let known = self.store.get(&OWN_TITLES, key)?;
+        let known = self.deps.store.get(&OWN_TITLES, key)?;
         if let Some(known) = known.filter(|known| known.listed == listed) {
             return Ok(known.own);
         }
         let mut lookup = lister.look_up_title(&item.url).await?;
-        let own = match self.ingest.next(&mut lookup, |_| false).await {
+        let own = match self.deps.ingest.next(&mut lookup, |_| false).await {
             Ok(found) => found.into_iter().find(|found| found.id == item.id).and_then(|found| found.title),
             Err(failure) if matches!(failure.code, Code::Gone | Code::Legal | Code::Geo | Code::Login) => {
                 None
             }
             Err(failure) => return Err(failure),
         };
-        self.store.put(&OWN_TITLES, key, &OwnTitle { listed, own: own.clone() })?;
+        self.deps.store.put(&OWN_TITLES, key, &OwnTitle { listed, own: own.clone() })?;
         Ok(own)
     }
 }

@@ -1,7 +1,10 @@
 //! Copies of videos that wait to be imported. A video has only one capture job, so its copies are imported one after the
 //! other. When one is archived or given up, the next one starts in the same transaction.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use horahora_import::Found;
 use horahora_ledger::{
@@ -11,10 +14,10 @@ use horahora_ledger::{
     },
     catalogue::Transaction,
 };
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::RequestStatus};
+use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{
         DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, SHARED_VIDEOS, State, VIDEOS, VideoRow,
     },
@@ -31,12 +34,10 @@ use super::{
     link_of, name, relative,
     same::note_name,
 };
-use crate::{
-    audience::Audience,
-    jobs::{
-        Deps, local_io,
-        rows::{end_before, video_row},
-    },
+use crate::jobs::{
+    Deps,
+    local_io,
+    rows::{end_before, video_row},
 };
 
 /// The copies that are still to be imported. The key is `video ‖ 0 ‖ hash of the first file's path`. The files of the
@@ -100,16 +101,12 @@ impl StartTime {
 /// The copies of videos that wait to be imported.
 #[derive(Debug)]
 pub(in crate::jobs) struct WaitingCopies {
-    store: Store,
-    me: NodeId,
-    audience: Audience,
+    deps: Arc<Deps>,
 }
 
 impl WaitingCopies {
-    pub(in crate::jobs) fn new(deps: &Deps) -> Self {
-        let Deps { store, audience, .. } = deps.clone();
-        let me = deps.key.node_id();
-        Self { store, me, audience }
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>) -> Self {
+        Self { deps: deps.clone() }
     }
 
     /// Adds a local video to a group and a request. If the archive does not have these files yet, they are imported.
@@ -126,7 +123,7 @@ impl WaitingCopies {
         let url = found.url.clone().unwrap_or_else(|| format!("file:{}", name(&first)));
         let requested = request.as_ref().map(|row| row.id);
         let (mut video, is_new_here) =
-            enlist(&self.store, &self.audience, id, (&found.title, url), group, request, tx)?;
+            enlist(&self.deps, id, (&found.title, url), group, request, tx)?;
         note_name(id, found.id.as_ref(), tx);
         if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
             link.clone_into(&mut video.url);
@@ -140,7 +137,7 @@ impl WaitingCopies {
     }
 
     fn plan(&self, video: &mut VideoRow, copy: &WaitingCopy, batch: &mut Batch) -> Result<(), StoreError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         let place = place(&video.id, &copy.files.media);
         let before: Option<WaitingCopy> = store.get_after(batch, &COPIES, &place)?;
         let current: Option<Fetched> = store.get_after(batch, &IMPORTS, video.id.as_str().as_bytes())?;
@@ -165,7 +162,7 @@ impl WaitingCopies {
     ) -> Result<(), StoreError> {
         let created = match before {
             Some(job) if continues => job.created,
-            Some(job) => end_before(&self.store, self.me, video, job, batch)?,
+            Some(job) => end_before(&self.deps.store, self.deps.me(), video, job, batch)?,
             None => clock::now(),
         };
         let first = copy.files.media.first().cloned().unwrap_or_default();
@@ -185,7 +182,7 @@ impl WaitingCopies {
 
     fn request_status(&self, copy: &WaitingCopy) -> Result<Option<RequestStatus>, StoreError> {
         let Some(request) = &copy.request else { return Ok(None) };
-        Ok(find(&self.store, request)?.map(|(_, row)| row.stand))
+        Ok(find(&self.deps.store, request)?.map(|(_, row)| row.stand))
     }
 
     /// Adds the start of the next copy to the batch, after one was archived or given up. Returns whether there is a next
@@ -196,10 +193,10 @@ impl WaitingCopies {
         ended: &JobRow,
         batch: &mut Batch,
     ) -> Result<bool, StoreError> {
-        if start_next_car_copy(&self.store, self.me, video, ended, batch)? {
+        if start_next_car_copy(&self.deps.store, self.deps.me(), video, ended, batch)? {
             return Ok(true);
         }
-        let (store, id) = (&self.store, video.id.as_str().as_bytes().to_vec());
+        let (store, id) = (&self.deps.store, video.id.as_str().as_bytes().to_vec());
         let copies = store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)?;
         if copies.is_empty() {
             return Ok(false);
@@ -223,10 +220,10 @@ impl WaitingCopies {
 
     /// Starts waiting copies whose videos have no open job, for example after the database was rebuilt.
     pub(in crate::jobs) fn resume(&self) -> Result<(), StoreError> {
-        let mut tx = Transaction::begin(&self.store);
-        for (key, copy) in self.store.readable(&COPIES)? {
+        let mut tx = Transaction::begin(&self.deps.store);
+        for (key, copy) in self.deps.store.readable(&COPIES)? {
             let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
-            match self.store.get(&VIDEOS, id)? {
+            match self.deps.store.get(&VIDEOS, id)? {
                 None => tx.remove(&COPIES, &key),
                 Some(_) if self.request_status(&copy)? == Some(RequestStatus::Removed) => {
                     tx.remove(&COPIES, &key)
@@ -234,7 +231,7 @@ impl WaitingCopies {
                 Some(_) if copy.failed => continue,
                 Some(mut video) => {
                     let name = JobKey::Capture { video: video.id.clone() }.text();
-                    let job: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;
+                    let job: Option<JobRow> = self.deps.store.get(&JOBS, name.as_bytes())?;
                     if job.as_ref().is_some_and(|job| !job.state.ended()) {
                         continue;
                     }
@@ -259,11 +256,11 @@ impl WaitingCopies {
     ) -> Result<(), StoreError> {
         let requests = request.map_or_else(|| video.requests.clone(), |request| vec![request]);
         for request in requests {
-            let Some((_, row)) = find(&self.store, &request)? else { continue };
+            let Some((_, row)) = find(&self.deps.store, &request)? else { continue };
             let Some(dir) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else {
                 continue;
             };
-            let mut left = self.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
+            let mut left = self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
             left.set(&relative(file, &dir), why);
             batch.put(&LEFT_OUT, &request.to_bytes(), &left);
         }
@@ -272,15 +269,15 @@ impl WaitingCopies {
 
     /// Names an imported file whose end is missing on its request, so that the user can look for a complete copy.
     pub(in crate::jobs) fn report_missing_end(&self, video: &VideoId) -> Result<(), Failure> {
-        let row: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
+        let row: Option<Fetched> = self.deps.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let Some(files) = row else { return Ok(()) };
         let request = self.copy_of(video, &files.media)?.and_then(|copy| copy.request);
-        let _changing = self.store.changing();
-        let (row, mut batch) = (video_row(&self.store, video)?, Batch::default());
+        let _changing = self.deps.store.changing();
+        let (row, mut batch) = (video_row(&self.deps.store, video)?, Batch::default());
         for file in files.media.iter().take(1) {
             self.leave_out(&row, request, file, END_MISSING, &mut batch)?;
         }
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 
     /// Returns the copy of a video with this first file. Jobs of older versions have none.
@@ -289,7 +286,7 @@ impl WaitingCopies {
         video: &VideoId,
         media: &[PathBuf],
     ) -> Result<Option<WaitingCopy>, Failure> {
-        self.store.get(&COPIES, &place(video, media)).map_err(local_io)
+        self.deps.store.get(&COPIES, &place(video, media)).map_err(local_io)
     }
 
     /// Whether another copy of a video waits to be imported.
@@ -299,14 +296,14 @@ impl WaitingCopies {
         media: &[PathBuf],
     ) -> Result<bool, Failure> {
         let place = place(video, media);
-        let copies = self.store.scan(&COPIES, &prefix(video), None, usize::MAX)?;
+        let copies = self.deps.store.scan(&COPIES, &prefix(video), None, usize::MAX)?;
         Ok(copies.iter().any(|(key, copy)| *key != place && !copy.failed))
     }
 
     /// Keeps the record of a failed copy, so that it can be retried.
     pub(in crate::jobs) fn mark_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
         let Some(copy) = self.copy_of(video, media)? else { return Ok(()) };
-        self.store.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy }).map_err(local_io)
+        self.deps.store.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy }).map_err(local_io)
     }
 
     /// Adds to the batch that no further copies of a video are imported, and that requests no longer list its failed
@@ -317,7 +314,7 @@ impl WaitingCopies {
         batch: &mut Batch,
         undo: &mut Batch,
     ) -> Result<(), StoreError> {
-        let store = &self.store;
+        let store = &self.deps.store;
         for (key, copy) in store.scan(&COPIES, &prefix(&video.id), None, usize::MAX)? {
             undo.put(&COPIES, &key, &copy);
             batch.remove(&COPIES, &key);

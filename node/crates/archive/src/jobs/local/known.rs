@@ -10,8 +10,6 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::catalogue::Catalogue;
-use horahora_net::fetch::Fetch;
 use horahora_protocol::{
     Cid, Codec, VideoId,
     group::GroupId,
@@ -20,7 +18,7 @@ use horahora_protocol::{
 };
 use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, Store, Table},
+    db::{Batch, Table},
     tables::{CaptureRow, Code, Failure, SUMMARIES, VideoRow, summary_key},
 };
 use serde::{Deserialize, Serialize};
@@ -70,17 +68,13 @@ impl FileVersion {
 /// The local files that were read before, and the captures that contain them.
 #[derive(Debug)]
 pub(in crate::jobs) struct KnownFiles {
-    store: Store,
-    catalogue: Catalogue,
-    fetch: Fetch,
+    deps: Arc<Deps>,
     availability: Arc<Availability>,
 }
 
 impl KnownFiles {
-    pub(in crate::jobs) fn new(deps: &Deps, availability: &Arc<Availability>) -> Self {
-        let Deps { store, catalogue, fetch, .. } = deps.clone();
-        let availability = availability.clone();
-        Self { store, catalogue, fetch, availability }
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, availability: &Arc<Availability>) -> Self {
+        Self { deps: deps.clone(), availability: availability.clone() }
     }
 
     /// Returns the id of a file without metadata, which is the hash of its content.
@@ -146,7 +140,7 @@ impl KnownFiles {
         groups: &[GroupId],
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
-        for (capture, row) in self.catalogue.captures.without_clips(video)? {
+        for (capture, row) in self.deps.catalogue.captures.without_clips(video)? {
             let in_groups = row.by.is_none()
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));
@@ -166,7 +160,7 @@ impl KnownFiles {
         firsts: &[Cid],
     ) -> Result<bool, Failure> {
         let Some(last) = row.revisions.last().copied() else { return Ok(false) };
-        let announced = self.store.get(&SUMMARIES, &summary_key(capture, &last))?;
+        let announced = self.deps.store.get(&SUMMARIES, &summary_key(capture, &last))?;
         // Most different files already differ in their first chunk. In that case the manifest is not needed.
         let differs = announced.is_some_and(|announced| {
             !announced.original.is_empty() && !firsts.iter().all(|first| announced.original.contains(first))
@@ -174,10 +168,10 @@ impl KnownFiles {
         if differs {
             return Ok(false);
         }
-        let Ok(Ok(manifest)) = timeout(MANIFEST_TIMEOUT, self.fetch.manifest(last)).await else {
+        let Ok(Ok(manifest)) = timeout(MANIFEST_TIMEOUT, self.deps.fetch.manifest(last)).await else {
             return Ok(false);
         };
-        let imported: Option<Fetched> = self.store.get(&IMPORTS, video.id.as_str().as_bytes())?;
+        let imported: Option<Fetched> = self.deps.store.get(&IMPORTS, video.id.as_str().as_bytes())?;
         // Older versions did not record which files they had read.
         let began = row.started.0;
         let was_imported = row.by.is_none() && imported.is_some_and(|files| files.media == media);
@@ -196,7 +190,7 @@ impl KnownFiles {
 
     /// Returns the record of a file, unless the file has changed.
     fn known_file(&self, path: &Path) -> Result<Option<KnownFile>, Failure> {
-        let known: Option<KnownFile> = self.store.get(&FILES, &key(path))?;
+        let known: Option<KnownFile> = self.deps.store.get(&FILES, &key(path))?;
         Ok(known.filter(|known| FileVersion::of(path).is_ok_and(|version| version == known.version)))
     }
 
@@ -210,7 +204,7 @@ impl KnownFiles {
             change(&mut known);
             batch.put(&FILES, &key(path), &known);
         }
-        self.store.write(batch).map_err(local_io)
+        self.deps.store.write(batch).map_err(local_io)
     }
 }
 

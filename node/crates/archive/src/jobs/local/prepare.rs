@@ -11,11 +11,7 @@ use horahora_import::{are_parts, are_title, padding};
 use horahora_media::{chain::chain, probe};
 use horahora_protocol::VideoId;
 use horahora_sources::Fetched;
-use horahora_storage::{
-    db::{Batch, Store},
-    tables::Failure,
-};
-use horahora_system::{disk::Disk, tools::Tools};
+use horahora_storage::{db::Batch, tables::Failure};
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 
@@ -25,22 +21,18 @@ use crate::jobs::{Deps, disk_space::check_space, local_io, rows::video_row};
 /// Reads and repairs the files of the copy that is being imported.
 #[derive(Debug)]
 pub(in crate::jobs) struct LocalFiles {
-    store: Store,
-    disk: Disk,
-    tools: Tools,
+    deps: Arc<Deps>,
     copies: Arc<WaitingCopies>,
 }
 
 impl LocalFiles {
-    pub(in crate::jobs) fn new(deps: &Deps, copies: &Arc<WaitingCopies>) -> Self {
-        let Deps { store, disk, tools, .. } = deps.clone();
-        let copies = copies.clone();
-        Self { store, disk, tools, copies }
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, copies: &Arc<WaitingCopies>) -> Self {
+        Self { deps: deps.clone(), copies: copies.clone() }
     }
 
     /// Returns the files of a video as if they had just been downloaded. They stay where they are.
     pub(in crate::jobs) async fn prepare(&self, video: &VideoId, dir: &Path) -> Result<Fetched, Failure> {
-        let row: Option<Fetched> = self.store.get(&IMPORTS, video.as_str().as_bytes())?;
+        let row: Option<Fetched> = self.deps.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let mut files = row.ok_or_else(|| local_io("the list of the video's files is missing"))?;
         check_files_exist(&files.media)?;
         let copy = self.copies.copy_of(video, &files.media)?;
@@ -63,7 +55,7 @@ impl LocalFiles {
             }
         }
         if metadata.is_none() {
-            let tools = self.tools.ready().await;
+            let tools = self.deps.tools.ready().await;
             let first = files.media.first().cloned().unwrap_or_default();
             metadata =
                 info::describe(described, &probe::tags(&tools, &first).await).map(|metadata| json!(metadata));
@@ -75,19 +67,19 @@ impl LocalFiles {
             let name = copy.as_ref().map(|copy| &copy.title).filter(|name| *name != video.site_id());
             let title = match name {
                 Some(name) => name.clone(),
-                None => video_row(&self.store, video)?.title,
+                None => video_row(&self.deps.store, video)?.title,
             };
             fields.insert("title".to_owned(), title.into());
         }
         files.info = metadata.map(|metadata| info::write(metadata, video, dir)).transpose()?;
         if !left.is_empty() {
             let request = copy.and_then(|copy| copy.request);
-            let _changing = self.store.changing();
-            let (row, mut batch) = (video_row(&self.store, video)?, Batch::default());
+            let _changing = self.deps.store.changing();
+            let (row, mut batch) = (video_row(&self.deps.store, video)?, Batch::default());
             for (file, why) in left {
                 self.copies.leave_out(&row, request, &file, &why, &mut batch)?;
             }
-            self.store.write(batch)?;
+            self.deps.store.write(batch)?;
         }
         files.media = self.joined(self.without_padding(files.media, dir).await?, dir).await?;
         Ok(files)
@@ -107,7 +99,7 @@ impl LocalFiles {
             copies.push((file, copy, padding));
         }
         let sizes = copies.iter().filter_map(|(file, ..)| file.metadata().ok()).map(|found| found.len());
-        check_space(&self.disk, sizes.sum())?;
+        check_space(&self.deps.disk, sizes.sum())?;
         let write = move || {
             copies.into_iter().try_for_each(|(file, copy, padding)| {
                 let mut file = fs::File::open(file)?;
@@ -126,10 +118,10 @@ impl LocalFiles {
             return Ok(media);
         }
         let sizes = media.iter().filter_map(|part| part.metadata().ok()).map(|found| found.len());
-        check_space(&self.disk, sizes.sum())?;
+        check_space(&self.deps.disk, sizes.sum())?;
         if !is_title {
             let whole = dir.join("whole.mkv");
-            chain(&*self.tools.ready().await, &media, &whole).await?;
+            chain(&*self.deps.tools.ready().await, &media, &whole).await?;
             return Ok(vec![whole]);
         }
         let whole = dir.join("whole.vob");

@@ -8,11 +8,11 @@ use std::{
 };
 
 use horahora_import::Found;
-use horahora_ledger::{apply::requests::is_local, catalogue::Catalogue};
+use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Item, of_link};
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{CAPTURES, CaptureRow, Failure, SUMMARIES, VIDEOS},
 };
 use tokio::task::spawn_blocking;
@@ -32,21 +32,19 @@ pub(in crate::jobs) struct Originals(Option<HashMap<Cid, BTreeSet<Cid>>>);
 /// Finds the id under which the archive has a file or a listed video.
 #[derive(Debug)]
 pub(in crate::jobs) struct Matcher {
-    store: Store,
-    catalogue: Catalogue,
+    deps: Arc<Deps>,
     availability: Arc<Availability>,
     known_files: Arc<KnownFiles>,
 }
 
 impl Matcher {
     pub(in crate::jobs) fn new(
-        deps: &Deps,
+        deps: &Arc<Deps>,
         availability: &Arc<Availability>,
         known_files: &Arc<KnownFiles>,
     ) -> Self {
-        let Deps { store, catalogue, .. } = deps.clone();
         let (availability, known_files) = (availability.clone(), known_files.clone());
-        Self { store, catalogue, availability, known_files }
+        Self { deps: deps.clone(), availability, known_files }
     }
 
     /// Returns the id under which the archive has a video, if that is known without reading all of a new file. `originals`
@@ -61,7 +59,7 @@ impl Matcher {
             if let Some(known) = self.earlier_name(id)? {
                 return Ok(Some(known));
             }
-            if id.site() == UPLOAD || self.catalogue.video(id)?.is_some() {
+            if id.site() == UPLOAD || self.deps.catalogue.video(id)?.is_some() {
                 return Ok(Some(id.clone()));
             }
         }
@@ -75,11 +73,11 @@ impl Matcher {
     /// site was known.
     pub(in crate::jobs) fn use_known_id(&self, item: &mut Item) -> Result<(), StoreError> {
         let earlier = std::mem::take(&mut item.earlier);
-        if self.catalogue.video(&item.id)?.is_some() {
+        if self.deps.catalogue.video(&item.id)?.is_some() {
             return Ok(());
         }
         for name in self.earlier_name(&item.id)?.into_iter().chain(earlier) {
-            if self.catalogue.video(&name)?.is_some() {
+            if self.deps.catalogue.video(&name)?.is_some() {
                 item.id = name;
                 return Ok(());
             }
@@ -89,8 +87,8 @@ impl Matcher {
 
     /// Returns the id of a video that was archived before its site was known.
     fn earlier_name(&self, id: &VideoId) -> Result<Option<VideoId>, StoreError> {
-        let Some(known) = self.store.get(&NAMES, id.as_str().as_bytes())? else { return Ok(None) };
-        let row = self.catalogue.video(&known)?.filter(|row| row.manifest.is_some());
+        let Some(known) = self.deps.store.get(&NAMES, id.as_str().as_bytes())? else { return Ok(None) };
+        let row = self.deps.catalogue.video(&known)?.filter(|row| row.manifest.is_some());
         let is_archived = row.map_or(Ok(false), |row| self.availability.is_lost(&row).map(|lost| !lost))?;
         Ok(is_archived.then_some(known))
     }
@@ -104,13 +102,13 @@ impl Matcher {
     ) -> Result<(), StoreError> {
         let mut new = HashMap::new();
         for (number, item) in items.iter().enumerate() {
-            if self.catalogue.video(&item.id)?.is_none() {
+            if self.deps.catalogue.video(&item.id)?.is_none() {
                 new.extend([(item.id.to_string(), number), (item.url.clone(), number)]);
             }
         }
         let (prefix, batch, mut after) = (format!("{UPLOAD}:"), Batch::default(), None::<Vec<u8>>);
         while !new.is_empty() {
-            let page = self.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE)?;
+            let page = self.deps.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, video) in page.into_iter().filter(|(_, video)| !is_local(&video.url)) {
@@ -118,7 +116,7 @@ impl Matcher {
                 let number = id.and_then(|id| new.get(&id)).or_else(|| new.get(&video.url)).copied();
                 if let Some(item) = number.and_then(|number| items.get_mut(number))
                     && video.manifest.is_some()
-                    && self.catalogue.captures.has_in(&video, group, &batch)?
+                    && self.deps.catalogue.captures.has_in(&video, group, &batch)?
                     && !self.availability.is_lost(&video)?
                 {
                     item.id = video.id;
@@ -148,9 +146,9 @@ impl Matcher {
         let first = first.map_err(|error| unreadable(&path, &error))?;
         let mut seen = BTreeSet::new();
         for capture in all.get(&first).into_iter().flatten() {
-            let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+            let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
             let Some(id) = row.map(|row| row.video).filter(|id| seen.insert(id.clone())) else { continue };
-            let video = self.catalogue.video(&id)?;
+            let video = self.deps.catalogue.video(&id)?;
             if let Some(video) = video
                 && self.known_files.original_of(&video, media, &[*group]).await?.is_some()
             {
@@ -162,7 +160,7 @@ impl Matcher {
 
     fn originals(&self) -> Result<HashMap<Cid, BTreeSet<Cid>>, Failure> {
         let mut all = HashMap::<Cid, BTreeSet<Cid>>::new();
-        for (key, announced) in self.store.readable(&SUMMARIES)? {
+        for (key, announced) in self.deps.store.readable(&SUMMARIES)? {
             let capture = key.get(..key.len() / 2).and_then(|capture| Cid::from_bytes(capture).ok());
             for first in announced.original {
                 all.entry(first).or_default().extend(capture);

@@ -2,11 +2,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::Timestamp;
-use horahora_sources::Ingest;
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, StoreError},
     tables::{CAPTURES, CaptureRow, DROPPED, JOBS, JobKey, JobRow, RECHECKS, VIDEOS, VideoRow, due_of},
 };
 use horahora_system::{clock, tasks::Tasks};
@@ -21,17 +19,13 @@ const AT_ONCE: usize = 100;
 /// Creates the jobs that check archived videos for changes.
 #[derive(Debug)]
 pub(in crate::jobs) struct RecheckSchedule {
-    store: Store,
-    catalogue: Catalogue,
-    ingest: Ingest,
+    deps: Arc<Deps>,
     queue: Arc<Queue>,
 }
 
 impl RecheckSchedule {
-    pub(in crate::jobs) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, catalogue, ingest, .. } = deps.clone();
-        let Shared { queue, .. } = shared.clone();
-        Self { store, catalogue, ingest, queue }
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        Self { deps: deps.clone(), queue: shared.queue.clone() }
     }
 
     /// Regularly creates jobs for videos that are due for a check.
@@ -49,21 +43,21 @@ impl RecheckSchedule {
     }
 
     fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
-        let due: Vec<_> = self.store.scan(&RECHECKS, b"", None, AT_ONCE)?;
+        let due: Vec<_> = self.deps.store.scan(&RECHECKS, b"", None, AT_ONCE)?;
         for (key, _) in due {
             let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
-            let _changing = self.store.changing();
+            let _changing = self.deps.store.changing();
             let mut batch = Batch::default();
             batch.remove(&RECHECKS, &key);
-            let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
+            let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
             if let Some(row) = row.filter(|row| row.by.is_none())
-                && let Some(video) = self.store.get(&VIDEOS, row.video.as_str().as_bytes())?
-                && self.store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none()
+                && let Some(video) = self.deps.store.get(&VIDEOS, row.video.as_str().as_bytes())?
+                && self.deps.store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none()
             {
                 tracing::debug!(video = %row.video, due = at.0, "archived video is due for a check on its original site");
                 self.put_recheck_job(&video, &mut batch)?;
             }
-            self.store.write(batch)?;
+            self.deps.store.write(batch)?;
         }
         self.queue.wake();
         Ok(())
@@ -71,23 +65,23 @@ impl RecheckSchedule {
 
     /// Checks an archived video for changes now. Returns false if this node did not download it.
     pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        if self.catalogue.captures.own(video)?.is_empty()
+        if self.deps.catalogue.captures.own(video)?.is_empty()
             || horahora_ledger::apply::requests::is_local(&video.url)
         {
             return Ok(false);
         }
-        self.ingest.reopen(&video.url);
-        let _changing = self.store.changing();
+        self.deps.ingest.reopen(&video.url);
+        let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
         self.put_recheck_job(video, &mut batch)?;
-        self.store.write(batch)?;
+        self.deps.store.write(batch)?;
         self.queue.wake();
         Ok(true)
     }
 
     fn put_recheck_job(&self, video: &VideoRow, batch: &mut Batch) -> Result<(), StoreError> {
         let key = JobKey::Look { video: video.id.clone() };
-        let known: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
+        let known: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
         let mut job =
             JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), clock::now());
         if let Some(known) = known.filter(|known| !known.state.ended()) {

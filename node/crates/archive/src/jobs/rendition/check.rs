@@ -2,10 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{
-    catalogue::Catalogue,
-    events::{Events, Step},
-};
+use horahora_ledger::events::Step;
 use horahora_media::{
     codec,
     compare::{Sample, likeness},
@@ -13,20 +10,13 @@ use horahora_media::{
     recipe::is_framed,
     split::{Piece, Splitter},
 };
-use horahora_net::{
-    Offence,
-    fetch::{Fetch, Source},
-};
+use horahora_net::{Offence, fetch::Source};
 use horahora_protocol::{
     Cid,
     manifest::{Manifest, MediaKind, Rendition},
 };
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{Failure, JobRow, RENDERED, RenderedRow, rung_prefix},
-};
-use horahora_system::{clock, disk::Disk, tools::Toolset};
+use horahora_storage::tables::{Failure, JobRow, RENDERED, RenderedRow, rung_prefix};
+use horahora_system::{clock, tools::Toolset};
 
 use crate::jobs::{
     Deps,
@@ -60,20 +50,13 @@ impl From<Failure> for Rejection {
 /// Fetches and checks the renditions of other members.
 #[derive(Debug)]
 pub(super) struct RenditionChecker {
-    store: Store,
-    blobs: Blobs,
-    disk: Disk,
-    catalogue: Catalogue,
-    fetch: Fetch,
-    events: Events,
+    deps: Arc<Deps>,
     fetcher: Arc<BlobFetcher>,
 }
 
 impl RenditionChecker {
-    pub(super) fn new(deps: &Deps, shared: &Shared) -> Self {
-        let Deps { store, blobs, disk, catalogue, fetch, events, .. } = deps.clone();
-        let Shared { fetcher, .. } = shared.clone();
-        Self { store, blobs, disk, catalogue, fetch, events, fetcher }
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        Self { deps: deps.clone(), fetcher: shared.fetcher.clone() }
     }
 
     /// Returns the rendition that another member made, if there is one and it is valid. Otherwise this node encodes it
@@ -87,14 +70,14 @@ impl RenditionChecker {
         dir: &Path,
         job: &JobRow,
     ) -> Result<Option<Rendition>, Failure> {
-        let row = self.catalogue.captures.rendered(capture, &rung.id)?;
+        let row = self.deps.catalogue.captures.rendered(capture, &rung.id)?;
         let Some(row) = row.filter(|row| !row.refused) else { return Ok(None) };
-        let name = self.catalogue.name(&row.by)?.unwrap_or_else(|| row.by.to_string());
+        let name = self.deps.catalogue.name(&row.by)?.unwrap_or_else(|| row.by.to_string());
         let text = job.key.text();
-        self.events.progress(&text, 0.0, Step::FetchRendition { from: name.clone() });
+        self.deps.events.progress(&text, 0.0, Step::FetchRendition { from: name.clone() });
         let rejection = match self.fetch_rendition(&row, rung, &text).await {
             Ok(made) => {
-                self.events.progress(&text, 0.9, Step::CompareRendition { from: name });
+                self.deps.events.progress(&text, 0.9, Step::CompareRendition { from: name });
                 match self.examine(tools, &made, sources, rung, dir).await {
                     Ok(()) => {
                         tracing::info!(job = text, node = %row.by, "rendition of another member accepted");
@@ -111,10 +94,10 @@ impl RenditionChecker {
             }
             Rejection::Invalid(why) => {
                 tracing::warn!(job = text, node = %row.by, video = %manifest.video, "invalid rendition of another member: {why}");
-                self.fetch.refuse(&row.by, Offence::WrongRendition).await;
+                self.deps.fetch.refuse(&row.by, Offence::WrongRendition).await;
             }
         }
-        self.store.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row })?;
+        self.deps.store.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row })?;
         Ok(None)
     }
 
@@ -126,8 +109,8 @@ impl RenditionChecker {
         text: &str,
     ) -> Result<Rendition, Rejection> {
         let source = Source { manifest: Some(row.rendition), capture: None, maker: Some(row.by) };
-        self.fetch.blob(row.rendition, None, source, false).await.map_err(failure)?;
-        let block = self.blobs.read_verified(row.rendition).await.map_err(local_io)?;
+        self.deps.fetch.blob(row.rendition, None, source, false).await.map_err(failure)?;
+        let block = self.deps.blobs.read_verified(row.rendition).await.map_err(local_io)?;
         let made = Rendition::decode(&block).map_err(|error| invalid(error.to_string()))?;
         if made.id != rung.id || made.kind != rung.kind || made.missing_ms > 0 || made.loudness.is_some() {
             return Err(invalid("it does not match the rendition that was requested"));
@@ -137,7 +120,7 @@ impl RenditionChecker {
                 "it was encoded by an older version, which distorts parts with a different aspect ratio";
             return Err(Rejection::Unchecked(why.to_owned()));
         }
-        check_space(&self.disk, made.bytes)?;
+        check_space(&self.deps.disk, made.bytes)?;
         self.fetcher.fetch_all(text, source, made.blobs().collect(), || Ok(true)).await?;
         Ok(made)
     }
@@ -154,7 +137,7 @@ impl RenditionChecker {
         let (MediaKind::Video, How::Encoded(settings)) = (rung.kind, &rung.how) else {
             return Err(invalid("only encoded video is accepted from other members"));
         };
-        let init = self.blobs.read_verified(made.init.cid).await.map_err(local_io)?;
+        let init = self.deps.blobs.read_verified(made.init.cid).await.map_err(local_io)?;
         let track = codec::read_init(&init).ok_or_else(|| invalid("its init segment cannot be read"))?;
         let stated = (made.codecs.as_str(), made.width, made.height, made.timescale);
         if stated != (track.codecs.as_str(), track.width, track.height, track.timescale) {
@@ -175,7 +158,7 @@ impl RenditionChecker {
             .collect();
         let mut at = made.start;
         for (n, segment) in made.segments.iter().enumerate() {
-            let bytes = self.blobs.read_verified(segment.cid).await.map_err(local_io)?;
+            let bytes = self.deps.blobs.read_verified(segment.cid).await.map_err(local_io)?;
             let mut cut = Splitter::default();
             let pieces = cut.push(&bytes).map_err(|error| invalid(error.to_string()))?;
             let fits = matches!(pieces.as_slice(), [Piece::Segment { bytes: whole, time, duration }]
