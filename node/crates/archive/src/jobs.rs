@@ -305,11 +305,7 @@ impl Jobs {
     /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
     /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
     pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
-        download_again(&self.0.deps,
-            &self.0.shared.queue,
-            video,
-            is_requested,
-        )
+        download_again(&self.0.deps, &self.0.shared.queue, video, is_requested)
     }
 
     /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being

@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_system::clock;
 use parking_lot::Mutex;
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
+    sync::Semaphore,
     time::{sleep, timeout},
 };
 
@@ -58,13 +58,6 @@ pub(super) struct Check {
     places: Arc<Semaphore>,
 }
 
-impl Check {
-    /// Waits until fewer than [`MAX_CHECKS`] checks are running.
-    async fn place(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.places).acquire_owned().await.ok()
-    }
-}
-
 impl Drop for Check {
     fn drop(&mut self) {
         self.begun.lock().remove(&self.what);
@@ -83,7 +76,7 @@ pub(super) async fn confirm(
 ) -> Option<Confirmation> {
     for _ in 0..TRIES {
         if let Some(manifest) = known(catalogue, &group, &video, &by) {
-            let place = check.place().await;
+            let place = check.places.acquire().await;
             let looked = timeout(CHECK_TIMEOUT, sample(fetch, manifest, by)).await;
             drop(place);
             if let Ok(Some(good)) = looked {

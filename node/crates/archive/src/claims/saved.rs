@@ -84,14 +84,7 @@ impl SavedClaims {
                 claims.grants.insert((said.job, said.epoch), granted);
                 claims.machine.handle(now, Input::Resume { said, granted: by });
             } else {
-                let mut batch = Batch::default();
-                match row.granted {
-                    Some(granted) => {
-                        batch.put(&CLAIMS, &key, &ClaimRow { granted: Some(granted), own: None })
-                    }
-                    None => batch.remove(&CLAIMS, &key),
-                }
-                self.store.write(batch)?;
+                self.put(&key, &ClaimRow { granted: row.granted, own: None })?;
             }
         }
         Ok(())
@@ -122,13 +115,15 @@ impl SavedClaims {
         let row: Option<ClaimRow> = self.store.get(&CLAIMS, &key)?;
         let granted = row.and_then(|row| row.granted);
         let own = block.map(|block| (ByteBuf::from(block), clock::now()));
-        let mut batch = Batch::default();
-        if granted.is_none() && own.is_none() {
-            batch.remove(&CLAIMS, &key);
-        } else {
-            batch.put(&CLAIMS, &key, &ClaimRow { granted, own });
+        self.put(&key, &ClaimRow { granted, own })
+    }
+
+    /// Stores a row, or deletes it if it is empty.
+    fn put(&self, key: &[u8], row: &ClaimRow) -> Result<(), StoreError> {
+        if row.granted.is_none() && row.own.is_none() {
+            return self.store.remove(&CLAIMS, key);
         }
-        self.store.write(batch)
+        self.store.put(&CLAIMS, key, row)
     }
 
     /// Deletes this node's claim for a job. If the job is over, its vote is deleted as well.
@@ -140,9 +135,7 @@ impl SavedClaims {
     ) -> Result<(), StoreError> {
         let over = claims.machine.job(job).map(|(place, _)| place);
         if matches!(over, Some(Place::Done | Place::Gone)) {
-            let mut batch = Batch::default();
-            batch.remove(&CLAIMS, &claim_key(group, claims.name(job)));
-            return self.store.write(batch);
+            return self.store.remove(&CLAIMS, &claim_key(group, claims.name(job)));
         }
         self.save_own(*group, claims.name(job), None)
     }

@@ -20,16 +20,13 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::{
-        BlobError, Blobs,
+        BlobError,
         journal::{self, Journal},
     },
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{Failure, VideoRow},
 };
-use horahora_system::{
-    clock,
-    disk::{Disk, DiskFull},
-};
+use horahora_system::{clock, disk::DiskFull};
 use thiserror::Error;
 
 use super::{

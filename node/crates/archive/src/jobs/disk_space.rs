@@ -34,7 +34,7 @@ impl SpaceWaits {
 
     /// Whether the disk has any space left for new data.
     pub(super) fn check(&self) -> Result<(), Failure> {
-        self.disk.check(0).map_err(|full| Failure::no_room(&full))
+        check_space(&self.disk, 0)
     }
 
     /// Makes a job wait that failed because the disk was full.

@@ -188,11 +188,7 @@ fn without_secrets(request: &RequestRow, text: &str, item: &Item) -> String {
 }
 
 /// Adds the details from its feed to the downloaded info.json of an episode. The file of an episode has none.
-pub(super) fn describe_episode(
-    deps: &Deps,
-    id: &VideoId,
-    info: Option<&Path>,
-) -> Result<(), Failure> {
+pub(super) fn describe_episode(deps: &Deps, id: &VideoId, info: Option<&Path>) -> Result<(), Failure> {
     let Some(path) = info.filter(|_| id.site() == GENERIC) else { return Ok(()) };
     let Some(video) = deps.catalogue.video(id)? else { return Ok(()) };
     let Ok(Value::Object(mut info)) = serde_json::from_slice(&std::fs::read(path).map_err(local_io)?) else {

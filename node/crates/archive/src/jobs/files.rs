@@ -99,11 +99,8 @@ pub(super) async fn read_chunks(blobs: &Blobs, chunks: &[Blob]) -> Result<Vec<u8
 
 /// Returns the content of an archived info.json, or null if it is not on this node.
 pub(super) async fn read_json(blobs: &Blobs, info: Option<&File>) -> Value {
-    let mut bytes = Vec::new();
-    for chunk in info.iter().flat_map(|file| &file.chunks) {
-        let Ok(part) = blobs.read_verified(chunk.cid).await else { return Value::Null };
-        bytes.extend_from_slice(&part);
-    }
+    let Some(info) = info else { return Value::Null };
+    let bytes = read_chunks(blobs, &info.chunks).await.unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()
 }
 

@@ -9,10 +9,7 @@ use std::{path::Path, sync::Arc};
 use horahora_import::scan;
 use horahora_ledger::{apply, catalogue::Transaction, events::Step};
 use horahora_protocol::VideoId;
-use horahora_storage::{
-    db::Batch,
-    tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow},
-};
+use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
 use tokio::task::spawn_blocking;
 use url::Url;
 
@@ -60,18 +57,12 @@ impl FolderListing {
     /// are named on the request.
     pub(super) async fn run(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
         let text = job.key.text();
-        let gone = |why: String| {
-            Failure::new(
-                Code::Gone,
-                format!("The folder cannot be read: {why}. Check its path and permissions."),
-            )
-        };
         let dir = Url::parse(&job.url).ok().and_then(|url| url.to_file_path().ok());
-        let dir = dir.ok_or_else(|| gone("its address is not a local path".to_owned()))?;
+        let dir = dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?;
         self.deps.events.progress(&text, 0.0, Step::ScanFolder);
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
-        let found = found.map_err(|error| gone(error.to_string()))?;
+        let found = found.map_err(unreadable_folder)?;
         let mut left = LeftOut::default();
         let mut leave_out = |path: &Path, why: &str| {
             tracing::warn!(file = %path.display(), "file not imported: {why}");
@@ -98,7 +89,11 @@ impl FolderListing {
             number += size;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
-        self.put_left_out(row, left)?;
+        if skipped > 0 {
+            self.deps.store.put(&LEFT_OUT, &row.id.to_bytes(), &left)?;
+        } else {
+            self.deps.store.remove(&LEFT_OUT, &row.id.to_bytes())?;
+        }
         self.deps.store.durable().await?;
         self.queue.wake();
         if let Some(found) = unfinished.first() {
@@ -119,16 +114,6 @@ impl FolderListing {
         Ok(())
     }
 
-    fn put_left_out(&self, row: &RequestRow, left: LeftOut) -> Result<(), Failure> {
-        let mut batch = Batch::default();
-        if left.count > 0 {
-            batch.put(&LEFT_OUT, &row.id.to_bytes(), &left);
-        } else {
-            batch.remove(&LEFT_OUT, &row.id.to_bytes());
-        }
-        self.deps.store.write(batch).map_err(local_io)
-    }
-
     /// Adds the found videos to the request. Returns those that were only in another group before.
     fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<VideoId>, Failure> {
         let mut tx = Transaction::begin(&self.deps.store);
@@ -145,6 +130,10 @@ impl FolderListing {
         tx.commit()?;
         Ok(shared)
     }
+}
+
+fn unreadable_folder(why: impl std::fmt::Display) -> Failure {
+    Failure::new(Code::Gone, format!("The folder cannot be read: {why}. Check its path and permissions."))
 }
 
 /// The reason why a folder or file with this number of videos gives none to import. `skipped` files have a reason of their own.

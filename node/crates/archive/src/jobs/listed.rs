@@ -262,12 +262,12 @@ impl ListedVideos {
         let video =
             if listing_reason == ListingReason::Video { self.deps.catalogue.video(&item.id)? } else { None };
         let lost = video.map(|video| self.availability.is_lost(&video)).transpose()? == Some(true);
+        let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
         let job = match known {
             Some(job) if !job.state.ended() => return Ok(()),
             // This becomes a separate capture. The remains of the first one stay.
             _ if lost => {
                 tx.remove(&DROPPED, item.id.as_str().as_bytes());
-                let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
                 JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
             }
             // Failed videos are retried automatically, but not each time their list is checked.
@@ -287,10 +287,7 @@ impl ListedVideos {
             }
             // Another node already captured it, so it can be watched and kept from there.
             None if self.is_captured(tx, item, group)? => return Ok(()),
-            None => {
-                let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
-                JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
-            }
+            None => JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now),
         };
         if self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?.is_none() {
             let mut video = VideoRow::queued(item.id.clone(), job.title.clone(), item.url.clone(), now);

@@ -19,7 +19,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::{Deps, local_io};
+use super::{Deps, local_io, rows::job_for};
 
 /// The creation time of a video's `look` job, if that job is such an attempt.
 const PART_RETRIES: Table<Timestamp> = Table::named("part_retries");
@@ -90,8 +90,7 @@ impl PartRetries {
         }
         // A job with the same creation time would count as the current one.
         let created = now.max(current.created.plus_ms(1));
-        let mut job =
-            JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), created);
+        let mut job = job_for(key, video, created);
         if at > now {
             (job.state, job.not_before) = (State::Waiting, at);
             job.reason = Some("Parts of the video are still missing.".to_owned());

@@ -10,7 +10,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::{Deps, queue::Queue};
+use super::{Deps, queue::Queue, rows::job_for};
 
 /// Records why a video is kept, and creates its job.
 #[derive(Debug)]
@@ -116,5 +116,5 @@ impl Pins {
 /// Creates the job that keeps a video.
 pub fn keep_job(video: &VideoRow) -> JobRow {
     let key = JobKey::Keep { video: video.id.clone() };
-    JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), clock::now())
+    job_for(key, video, clock::now())
 }

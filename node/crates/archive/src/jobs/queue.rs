@@ -70,9 +70,7 @@ impl Queue {
 
     /// Whether the capture of a video is still to be made.
     pub(super) fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
-        let key = JobKey::Capture { video: video.clone() };
-        let job: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
-        Ok(job.is_some_and(|job| !job.state.ended()))
+        Ok(self.get(&JobKey::Capture { video: video.clone() })?.is_some_and(|job| !job.state.ended()))
     }
 
     /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not

@@ -31,7 +31,7 @@ use super::{
     parts::Shared,
     publish::Publisher,
     recheck_times::plan_recheck,
-    rows::{capture_id, capture_row, video_row, wanted_quality},
+    rows::{capture_id, capture_row, job_for, video_row, wanted_quality},
     source_site::SourceSite,
     work_folder::WorkFolders,
 };
@@ -108,14 +108,7 @@ impl RecheckJob {
         } else if !self.part_retries.is_retry(&video.id, job)? {
             // A full check was requested while the retry ran.
             batch.remove(&OPEN_JOBS, &open_job_key(job));
-            JobRow::queued(
-                job.key.clone(),
-                job.video.clone(),
-                video.url.clone(),
-                video.title.clone(),
-                clock::now(),
-            )
-            .put(&mut batch);
+            job_for(job.key.clone(), video, clock::now()).put(&mut batch);
         }
         unmark_retry(&video.id, &mut batch);
         self.deps.store.write(batch).map_err(local_io)

@@ -23,7 +23,7 @@ use super::{
     parts::Shared,
     publish::later_job,
     queue::Queue,
-    rows::capture_row,
+    rows::{capture_row, job_for},
     source_media::SourceMedia,
     work_folder::WorkFolders,
 };
@@ -77,13 +77,7 @@ pub(super) fn queue_redo(
             continue;
         }
         let key = JobKey::Rendition { capture, rung: REDO.to_owned() };
-        queue.set(JobRow::queued(
-            key,
-            Some(video.id.clone()),
-            video.url.clone(),
-            video.title.clone(),
-            clock::now(),
-        ))?;
+        queue.set(job_for(key, video, clock::now()))?;
         queued += 1;
     }
     queue.wake();

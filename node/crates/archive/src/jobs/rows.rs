@@ -5,7 +5,7 @@ use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, codec, entry::CaptureSt
 use horahora_sources::Quality;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{CAPTURES, CaptureRow, Code, Failure, JobRow, OPEN_JOBS, VIDEOS, VideoRow, open_job_key},
+    tables::{CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, OPEN_JOBS, VIDEOS, VideoRow, open_job_key},
 };
 use horahora_system::clock;
 
@@ -31,6 +31,11 @@ pub(super) fn is_from_other_node(store: &Store, capture: &Cid) -> Result<bool, S
 pub(super) fn capture_id(me: NodeId, job: &JobRow) -> (Cid, Vec<u8>) {
     let video = job.video.clone().unwrap_or_else(|| VideoId::generic(&job.url));
     codec::block(&CaptureStart { v: 1, node: me, video, at: job.created })
+}
+
+/// Creates a queued job for a video.
+pub(super) fn job_for(key: JobKey, video: &VideoRow, created: Timestamp) -> JobRow {
+    JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), created)
 }
 
 /// Returns the best quality that any request of the video wants.

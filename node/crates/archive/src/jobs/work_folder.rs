@@ -107,11 +107,7 @@ impl WorkFolders {
     /// Deletes the folder of a job's capture when no other job needs it. After a failure, the journal stays. The garbage
     /// collector reads it after the next start.
     pub(super) fn close(&self, job: &JobRow) {
-        let capture = match &job.key {
-            JobKey::List { .. } | JobKey::Keep { .. } => return,
-            JobKey::Capture { .. } | JobKey::Look { .. } => capture_id(self.deps.me(), job).0,
-            JobKey::Rendition { capture, .. } => *capture,
-        };
+        let Some(capture) = self.capture_of(job) else { return };
         let Ok(others) = is_from_other_node(&self.deps.store, &capture) else { return };
         // For a capture of another member, this node only makes the renditions that it was assigned.
         let open = if others {
@@ -136,6 +132,15 @@ impl WorkFolders {
         };
         if let Err(error) = removed {
             tracing::warn!(dir = %dir.display(), "could not delete the folder of an ended job: {error}");
+        }
+    }
+
+    /// Returns the capture whose folder a job uses.
+    fn capture_of(&self, job: &JobRow) -> Option<Cid> {
+        match &job.key {
+            JobKey::List { .. } | JobKey::Keep { .. } => None,
+            JobKey::Capture { .. } | JobKey::Look { .. } => Some(capture_id(self.deps.me(), job).0),
+            JobKey::Rendition { capture, .. } => Some(*capture),
         }
     }
 
@@ -206,15 +211,8 @@ impl WorkFolders {
     fn needed(&self) -> Result<BTreeSet<PathBuf>, StoreError> {
         let mut needed = BTreeSet::new();
         for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            if let Some(job) = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))? {
-                match &job.key {
-                    JobKey::List { .. } | JobKey::Keep { .. } => {}
-                    JobKey::Capture { .. } | JobKey::Look { .. } => {
-                        _ = needed.insert(self.path(&capture_id(self.deps.me(), &job).0))
-                    }
-                    JobKey::Rendition { capture, .. } => _ = needed.insert(self.path(capture)),
-                }
-            }
+            let job = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))?;
+            needed.extend(job.and_then(|job| self.capture_of(&job)).map(|capture| self.path(&capture)));
         }
         Ok(needed)
     }

@@ -42,10 +42,7 @@ impl Privacy {
         let (audience, home) = (&self.deps.audience, self.deps.feeds.home());
         let (links, chosen) = (audience.secret_links(&video)?, audience.chosen_groups(&video)?);
         // The details from a feed can contain secrets as well, so they are added first.
-        describe_episode(&self.deps,
-            id,
-            fetched.info.as_deref().filter(|_| !is_local(&job.url)),
-        )?;
+        describe_episode(&self.deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
         let mut info = read(fetched.info.as_deref());
         let groups = audience.groups_for(&video, &[], true)?;
         // An upload is in the public group only by the choice of a user.

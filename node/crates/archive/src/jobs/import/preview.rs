@@ -19,7 +19,7 @@ use super::{
     additions::find_additions,
     identify::{Identifier, PROBES, finished, readable},
     separate::{Relation, separate, separate_from},
-    why_nothing,
+    unreadable_folder, why_nothing,
 };
 use crate::jobs::{
     Deps,
@@ -104,13 +104,7 @@ impl Previewer {
     pub(in crate::jobs) async fn preview(&self, dir: &Path, group: &GroupId) -> Result<Preview, Failure> {
         let folder = dir.to_owned();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
-        let gone = |error| {
-            Failure::new(
-                Code::Gone,
-                format!("The folder cannot be read: {error}. Check its path and permissions."),
-            )
-        };
-        let found = found.map_err(gone)?;
+        let found = found.map_err(unreadable_folder)?;
         let name = |path: &Path| relative(path, dir);
         let mut left: Vec<_> =
             found.skipped.iter().map(|file| (name(&file.path), file.reason.clone())).collect();
@@ -181,15 +175,9 @@ impl Previewer {
         let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
         let Some(row) = row else { return Ok((id, None, Standing::New)) };
         let standing = if let Some(capture) = self.known_files.original_of(&row, media, &[*group]).await? {
-            let additions = find_additions(&self.deps,
-                &capture,
-                &found.files,
-                link_of(found),
-                &found.title,
-            )
+            let additions = find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
             .await?;
-            let is_same = additions.is_empty();
-            if is_same { Standing::Same } else { Standing::Incomplete }
+            if additions.is_empty() { Standing::Same } else { Standing::Incomplete }
         } else if self.known_files.captures_at_hand(&row, &[*group])?.is_empty() {
             Standing::New
         } else if self.is_better(&row, media).await? {

@@ -90,7 +90,8 @@ pub(in crate::jobs) fn forget_car_copies(
     Ok(())
 }
 
-fn prefix(video: &VideoId) -> Vec<u8> {
+/// Start of the keys of a video's waiting copies.
+pub(super) fn prefix(video: &VideoId) -> Vec<u8> {
     [video.as_str().as_bytes(), &[0]].concat()
 }
 

@@ -28,7 +28,7 @@ use url::Url;
 
 use super::{
     END_MISSING, IMPORTS,
-    car_copies::start_next_car_copy,
+    car_copies::{prefix, start_next_car_copy},
     enlist,
     known::{FileVersion, versions_of},
     link_of, name, relative,
@@ -333,10 +333,6 @@ impl WaitingCopies {
 /// text.
 pub(in crate::jobs) fn about(video: &VideoId) -> String {
     format!("a copy of {video}: ")
-}
-
-fn prefix(video: &VideoId) -> Vec<u8> {
-    [video.as_str().as_bytes(), &[0]].concat()
 }
 
 fn place(video: &VideoId, media: &[PathBuf]) -> Vec<u8> {

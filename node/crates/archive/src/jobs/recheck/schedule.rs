@@ -9,7 +9,7 @@ use horahora_storage::{
 };
 use horahora_system::{clock, tasks::Tasks};
 
-use crate::jobs::{Deps, part_retries::unmark_retry, parts::Shared, queue::Queue};
+use crate::jobs::{Deps, part_retries::unmark_retry, parts::Shared, queue::Queue, rows::job_for};
 
 /// Time between two searches for videos that are due for a check.
 const TICK: Duration = Duration::from_secs(60);
@@ -82,8 +82,7 @@ impl RecheckSchedule {
     fn put_recheck_job(&self, video: &VideoRow, batch: &mut Batch) -> Result<(), StoreError> {
         let key = JobKey::Look { video: video.id.clone() };
         let known: Option<JobRow> = self.deps.store.get(&JOBS, key.text().as_bytes())?;
-        let mut job =
-            JobRow::queued(key, Some(video.id.clone()), video.url.clone(), video.title.clone(), clock::now());
+        let mut job = job_for(key, video, clock::now());
         if let Some(known) = known.filter(|known| !known.state.ended()) {
             // A job that waits for a retry continues with the capture that it started.
             job.created = known.created;
