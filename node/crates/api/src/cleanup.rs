@@ -15,7 +15,7 @@ use horahora_http::{
 use crate::types::cleanup::{CleanupProtected, CleanupRules, CleanupVideo, NewCleanup};
 
 pub(crate) async fn show(State(state): Shared) -> Result<Json<CleanupRules>, ApiError> {
-    Ok(Json(cleanup_rules(&state, state.cleaner.cleanup().rules()?).await?))
+    Ok(Json(cleanup_rules(&state, state.cleaner.cleanup.rules()?).await?))
 }
 
 pub(crate) async fn set(State(state): Shared, Json(new): Json<NewCleanup>) -> Result<Response, ApiError> {

@@ -224,7 +224,7 @@ pub(super) fn videos_for(
 /// Converts a video for a viewer. Only groups that the viewer may see are included.
 fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, ApiError> {
     let held = held(state, row)?;
-    let mut groups = state.videos.groups_of(row)?;
+    let mut groups = state.catalogue.groups_of_video(row)?;
     groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
     let growing = |capture: &Cid| held == "part" || state.in_progress.elsewhere(capture).is_some();
     let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));

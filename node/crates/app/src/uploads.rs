@@ -1,7 +1,7 @@
 //! Files that users upload from their own devices. They are sent in parts, and added to the archive once they are complete and
 //! have a title. Uploads of viewers also need approval by a moderator.
 
-use std::{fs, io, path::PathBuf, time::Duration};
+use std::{fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
@@ -25,7 +25,7 @@ mod metadata;
 mod take;
 
 pub use error::UploadError;
-use holds::{Hold, Holds, SHORT_TIMEOUT};
+use holds::{Holds, SHORT_TIMEOUT};
 pub use metadata::PICTURE_BYTES;
 use metadata::{DESCRIPTION, clean, cut};
 use take::{ABANDONED_MS, SWEEP};
@@ -93,22 +93,13 @@ impl Upload {
     }
 }
 
-#[derive(Debug)]
-struct Inner {
-    store: Store,
-    jobs: Jobs,
-    accounts: Accounts,
-    space: Disk,
-    events: Events,
-    tasks: Tasks,
-    dir: PathBuf,
-    /// Locks of uploads that are being received or added to the archive.
-    holds: Holds,
-}
-
 /// Handle to all uploads. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Uploads(Opaque<Inner>);
+pub struct Uploads {
+    deps: Opaque<Deps>,
+    /// Locks of uploads that are being received or added to the archive.
+    holds: Arc<Holds>,
+}
 
 /// The parts of the node that uploads need.
 #[derive(Debug)]
@@ -134,12 +125,10 @@ impl Uploads {
     /// # Errors
     /// If the folder could not be created.
     pub fn open(deps: Deps) -> io::Result<Self> {
-        let Deps { store, jobs, accounts, space, events, tasks, dir } = deps;
-        fs::create_dir_all(&dir)?;
-        let holds = Holds::default();
-        let uploads = Self(Opaque::new(Inner { store, jobs, accounts, space, events, tasks, dir, holds }));
+        fs::create_dir_all(&deps.dir)?;
+        let uploads = Self { deps: Opaque::new(deps), holds: Arc::default() };
         let sweeper = uploads.clone();
-        uploads.0.tasks.spawn("uploads", async move {
+        uploads.deps.tasks.spawn("uploads", async move {
             loop {
                 if let Err(error) = sweeper.sweep() {
                     tracing::error!("could not clean up the uploads: {error}");
@@ -155,12 +144,12 @@ impl Uploads {
     /// # Errors
     /// If the user may not upload files, or reached a limit.
     pub async fn begin(&self, by: &Sender, name: &str, bytes: u64) -> Result<String, UploadError> {
-        let taken = self.0.accounts.access_policy()?.uploads;
+        let taken = self.deps.accounts.access_policy()?.uploads;
         if !taken.takes(by.rank) {
             let only = if taken == Uploaders::Trusted { "trusted users" } else { "admins" };
             return Err(UploadError::Closed(only));
         }
-        let name = clean(name, file_system::max_name_bytes(&self.0.dir));
+        let name = clean(name, file_system::max_name_bytes(&self.deps.dir));
         if !is_media(&name) {
             return Err(if is_sidecar(&name) { UploadError::Beside } else { UploadError::Kind });
         }
@@ -170,10 +159,10 @@ impl Uploads {
         if bytes > LARGEST {
             return Err(UploadError::Large);
         }
-        self.0.space.check(bytes)?;
+        self.deps.space.check(bytes)?;
         let id = HEXLOWER.encode(&clock::random::<16>());
         {
-            let _changing = self.0.store.changing();
+            let _changing = self.deps.store.changing();
             let theirs = self.of(by.id.as_ref())?;
             let open: Vec<_> = theirs
                 .iter()
@@ -198,9 +187,9 @@ impl Uploads {
                 words: None,
                 stand: UploadStatus::Open,
             };
-            self.put(&id, &row)?;
+            self.deps.store.put(&UPLOADS, id.as_bytes(), &row)?;
         }
-        self.0.store.durable().await?;
+        self.deps.store.durable().await?;
         Ok(id)
     }
 
@@ -222,7 +211,7 @@ impl Uploads {
     /// # Errors
     /// If the upload does not exist.
     pub fn get(&self, id: &str) -> Result<Upload, UploadError> {
-        let row = self.0.store.get(&UPLOADS, id.as_bytes())?.ok_or(UploadError::Unknown)?;
+        let row = self.deps.store.get(&UPLOADS, id.as_bytes())?.ok_or(UploadError::Unknown)?;
         Ok(self.with_offset(id.to_owned(), row))
     }
 
@@ -240,7 +229,7 @@ impl Uploads {
     }
 
     fn all(&self) -> Result<Vec<Upload>, StoreError> {
-        let rows = self.0.store.scan(&UPLOADS, b"", None, usize::MAX)?;
+        let rows = self.deps.store.scan(&UPLOADS, b"", None, usize::MAX)?;
         let id = |key: Vec<u8>| String::from_utf8(key).ok();
         let mut all: Vec<_> =
             rows.into_iter().filter_map(|(key, row)| Some(self.with_offset(id(key)?, row))).collect();
@@ -293,7 +282,7 @@ impl Uploads {
         offset: u64,
         body: impl Stream<Item = Result<Bytes, E>> + Send,
     ) -> Result<u64, UploadError> {
-        let hold = self.0.holds.take_over(id).await.ok_or(UploadError::Busy)?;
+        let hold = self.holds.take_over(id).await.ok_or(UploadError::Busy)?;
         let upload = self.get(id)?;
         if upload.row.stand != UploadStatus::Open {
             return Err(UploadError::Settled);
@@ -301,7 +290,7 @@ impl Uploads {
         if upload.offset != offset {
             return Err(UploadError::Offset(upload.offset));
         }
-        self.0.space.check(upload.row.bytes - offset)?;
+        self.deps.space.check(upload.row.bytes - offset)?;
         let mut file = tokio::fs::OpenOptions::new().append(true).open(self.file(&upload)).await?;
         let (mut here, mut came, mut timeout) = (offset, Ok(()), DATA_TIMEOUT);
         tokio::pin!(body);
@@ -343,7 +332,7 @@ impl Uploads {
     /// # Errors
     /// If the upload does not need approval.
     pub async fn judge(&self, id: &str, refused: Option<&str>) -> Result<Upload, UploadError> {
-        let busy = self.busy(id).ok_or(UploadError::Busy)?;
+        let busy = self.holds.take(id).ok_or(UploadError::Busy)?;
         if self.get(id)?.state() != "waiting" {
             return Err(UploadError::Settled);
         }
@@ -354,7 +343,7 @@ impl Uploads {
             };
             Ok(())
         })?;
-        self.0.store.durable().await?;
+        self.deps.store.durable().await?;
         drop(busy);
         match refused {
             Some(_) => self.remove_files(id)?,
@@ -368,7 +357,7 @@ impl Uploads {
     /// # Errors
     /// If the file is being added to the archive.
     pub fn remove(&self, id: &str) -> Result<(), UploadError> {
-        let _busy = self.busy(id).ok_or(UploadError::Busy)?;
+        let _busy = self.holds.take(id).ok_or(UploadError::Busy)?;
         let upload = self.get(id)?;
         if self.is_needed(&upload.row)? {
             return Err(UploadError::Settled);
@@ -376,26 +365,18 @@ impl Uploads {
         self.forget(id)
     }
 
-    fn busy(&self, id: &str) -> Option<Hold<'_>> {
-        self.0.holds.take(id)
-    }
-
     fn touch(
         &self,
         id: &str,
         change: impl FnOnce(&mut UploadRow) -> Result<(), UploadError>,
     ) -> Result<(), UploadError> {
-        let _changing = self.0.store.changing();
-        let mut row = self.0.store.get(&UPLOADS, id.as_bytes())?.ok_or(UploadError::Unknown)?;
+        let _changing = self.deps.store.changing();
+        let mut row = self.deps.store.get(&UPLOADS, id.as_bytes())?.ok_or(UploadError::Unknown)?;
         change(&mut row)?;
         row.at = clock::now();
-        self.put(id, &row)?;
-        self.0.events.emit(Event::Upload(id.to_owned()));
+        self.deps.store.put(&UPLOADS, id.as_bytes(), &row)?;
+        self.deps.events.emit(Event::Upload(id.to_owned()));
         Ok(())
-    }
-
-    fn put(&self, id: &str, row: &UploadRow) -> Result<(), StoreError> {
-        self.0.store.put(&UPLOADS, id.as_bytes(), row)
     }
 
     fn with_offset(&self, id: String, row: UploadRow) -> Upload {
@@ -408,6 +389,6 @@ impl Uploads {
 
     /// The folder of an upload. The ID must be one that exists: 32 hexadecimal digits, so it cannot lead to another folder.
     fn folder(&self, id: &str) -> PathBuf {
-        self.0.dir.join(id)
+        self.deps.dir.join(id)
     }
 }

@@ -90,11 +90,22 @@ impl AppState {
     pub fn new(parts: NodeParts) -> Self {
         let conversions = Arc::new(Conversions::open(parts.config.data_dir.join(conversions::FOLDER)));
         let passes = Passes::new(&parts.key);
-        let visibility =
-            VisibilityRules::new(&parts.catalogue, &parts.feeds, &parts.groups, &parts.jobs, &parts.store);
-        let names = Names::new(&parts.catalogue, &parts.key, &parts.name, &parts.net, &parts.sync);
-        let visible_comments =
-            VisibleComments::new(&parts.catalogue, &parts.community, &parts.groups, &visibility);
+        let NodeParts { catalogue, community, feeds, groups, jobs, name, net, store, sync, .. } = &parts;
+        let visibility = VisibilityRules {
+            catalogue: catalogue.clone(),
+            feeds: feeds.clone(),
+            groups: groups.clone(),
+            jobs: jobs.clone(),
+            store: store.clone(),
+        };
+        let names =
+            Names { catalogue: catalogue.clone(), name: name.clone(), net: net.clone(), sync: sync.clone() };
+        let visible_comments = VisibleComments {
+            catalogue: catalogue.clone(),
+            community: community.clone(),
+            groups: groups.clone(),
+            visibility: visibility.clone(),
+        };
         let videos = Videos::new(&parts, &names, &visibility);
         let memberships = Memberships::new(&parts);
         let copies = Copies::new(&parts, &memberships, &names, &videos, &visibility);
@@ -114,15 +125,14 @@ impl AppState {
             job_status: JobStatus::new(&parts, &visibility),
             media: MediaFiles::new(&parts, &videos),
             notifier: Notifier::new(&parts, &health),
-            peers: Peers::new(
-                &parts.catalogue,
-                &parts.feeds,
-                &parts.groups,
-                &parts.key,
-                &parts.net,
-                &parts.sync,
-                &names,
-            ),
+            peers: Peers {
+                catalogue: catalogue.clone(),
+                feeds: feeds.clone(),
+                groups: groups.clone(),
+                net: net.clone(),
+                sync: sync.clone(),
+                names: names.clone(),
+            },
             publishing: Publishing::new(&parts, &memberships, &settings, &videos),
             reports: Reports::new(&parts, &videos),
             user_uploads: UserUploads::new(&parts, &memberships),

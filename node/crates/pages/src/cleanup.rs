@@ -59,7 +59,7 @@ pub(crate) async fn change(
     let Some(rules) = typed.rules() else {
         let form = CleanupForm {
             error: Some(tr("cleanup-wrong").into()),
-            on: state.cleaner.cleanup().rules()?.are_on(),
+            on: state.cleaner.cleanup.rules()?.are_on(),
             ..typed.form()
         };
         return Ok((StatusCode::BAD_REQUEST, Html(view(&page(form)?))).into_response());
@@ -71,7 +71,7 @@ pub(crate) async fn change(
         return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
     }
     let preview = Some(preview(rules, &state.cleaner.plan(rules).await?));
-    let on = state.cleaner.cleanup().rules()?.are_on();
+    let on = state.cleaner.cleanup.rules()?.are_on();
     Ok(Html(view(&page(CleanupForm { preview, on, ..cleanup_form(rules) })?)).into_response())
 }
 

@@ -172,7 +172,7 @@ pub(super) fn settings_page(
         // Errors in the file are reported where it is read.
         waiting: state.config.waiting().map(|keys| labels(&keys)).unwrap_or_default(),
         error: None,
-        cleanup: state.cleaner.cleanup().rules().map(cleanup_form).unwrap_or_default(),
+        cleanup: state.cleaner.cleanup.rules().map(cleanup_form).unwrap_or_default(),
     }
 }
 

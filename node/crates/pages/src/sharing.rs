@@ -95,7 +95,7 @@ pub(super) async fn audience(
     video: &VideoRow,
 ) -> Result<AudienceView, ApiError> {
     let (groups, is_public) =
-        (state.videos.groups_of(video)?, state.catalogue.visibility(video)? == Visibility::Public);
+        (state.catalogue.groups_of_video(video)?, state.catalogue.visibility(video)? == Visibility::Public);
     let shown = groups.iter().filter(|group| state.visibility.shows_group(viewer, group));
     let names: Vec<_> = shown.filter_map(|group| group_mark(state, group)).map(|mark| mark.name).collect();
     let (short, sentence): (String, String) = match names.is_empty() {

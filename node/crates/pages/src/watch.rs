@@ -143,7 +143,7 @@ pub(super) async fn watch_page(
     let words_only = manifest.is_some_and(|manifest| manifest.renditions.is_empty());
     let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
-    let (viewer, groups) = (state.auth.viewer(headers), state.videos.groups_of(row)?);
+    let (viewer, groups) = (state.auth.viewer(headers), state.catalogue.groups_of_video(row)?);
     let related = related(state, row, viewer).await?;
     let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
     let (own, missing_parts) = (library::own(&row.id), missing_parts::note(state, row)?);

@@ -1,35 +1,22 @@
 //! Names of nodes and videos, for pages, responses and the moderation log.
 
-use std::sync::Arc;
-
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::{FeedSync, Net};
-use horahora_protocol::{NodeId, NodeKey};
+use horahora_protocol::{NodeId, VideoId};
 
 /// Finds the name to show for an ID.
 #[derive(Debug, Clone)]
 pub struct Names {
-    catalogue: Catalogue,
-    key: Arc<NodeKey>,
-    name: String,
-    net: Net,
-    sync: FeedSync,
+    pub catalogue: Catalogue,
+    pub name: String,
+    pub net: Net,
+    pub sync: FeedSync,
 }
 
 impl Names {
-    pub fn new(catalogue: &Catalogue, key: &Arc<NodeKey>, name: &str, net: &Net, sync: &FeedSync) -> Self {
-        Self {
-            catalogue: catalogue.clone(),
-            key: Arc::clone(key),
-            name: name.to_owned(),
-            net: net.clone(),
-            sync: sync.clone(),
-        }
-    }
-
     /// The name of a node: the one that it reports, or else the end of its id.
     pub fn node(&self, node: &NodeId) -> String {
-        if *node == self.key.node_id() {
+        if *node == self.catalogue.me() {
             return self.name.clone();
         }
         let said = self.sync.presence(node).map(|presence| presence.name);
@@ -41,7 +28,7 @@ impl Names {
         })
     }
 
-    pub fn video(&self, id: &horahora_protocol::VideoId) -> String {
+    pub fn video(&self, id: &VideoId) -> String {
         self.catalogue.video(id).ok().flatten().map_or_else(|| id.to_string(), |row| row.title)
     }
 }

@@ -1,7 +1,5 @@
 //! The status of other nodes: members of groups, and all known nodes.
 
-use std::sync::Arc;
-
 use horahora_ledger::{
     catalogue::{Catalogue, Totals},
     feeds::Feeds,
@@ -9,7 +7,7 @@ use horahora_ledger::{
 };
 use horahora_net::{FeedSync, Flow, Net, Peer};
 use horahora_protocol::{
-    NodeId, NodeKey, Timestamp,
+    NodeId, Timestamp,
     group::{GroupId, Role},
 };
 use horahora_storage::{db::StoreError, tables::PeerRow};
@@ -63,39 +61,18 @@ pub struct KnownNode {
 /// Reports which nodes are online, and how much they store.
 #[derive(Debug, Clone)]
 pub struct Peers {
-    catalogue: Catalogue,
-    feeds: Feeds,
-    groups: Groups,
-    key: Arc<NodeKey>,
-    net: Net,
-    sync: FeedSync,
-    names: Names,
+    pub catalogue: Catalogue,
+    pub feeds: Feeds,
+    pub groups: Groups,
+    pub net: Net,
+    pub sync: FeedSync,
+    pub names: Names,
 }
 
 impl Peers {
-    pub fn new(
-        catalogue: &Catalogue,
-        feeds: &Feeds,
-        groups: &Groups,
-        key: &Arc<NodeKey>,
-        net: &Net,
-        sync: &FeedSync,
-        names: &Names,
-    ) -> Self {
-        Self {
-            catalogue: catalogue.clone(),
-            feeds: feeds.clone(),
-            groups: groups.clone(),
-            key: Arc::clone(key),
-            net: net.clone(),
-            sync: sync.clone(),
-            names: names.clone(),
-        }
-    }
-
     /// The members of a group: this node first, then sorted by id.
     pub async fn members(&self, view: &View) -> Result<Vec<MemberStatus>, StoreError> {
-        let me = self.key.node_id();
+        let me = self.catalogue.me();
         let (peers, now) = (self.net.peers(), clock::now());
         let (heads, own) = (self.feeds.remote_heads(&view.id)?, self.feeds.own_head_in(&view.id).await);
         let totals = self.catalogue.holdings.totals_in(&view.id);

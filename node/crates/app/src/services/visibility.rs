@@ -56,24 +56,14 @@ pub enum HiddenReason {
 /// Decides which videos, groups, requests and jobs a viewer may see.
 #[derive(Debug, Clone)]
 pub struct VisibilityRules {
-    catalogue: Catalogue,
-    feeds: Feeds,
-    groups: Groups,
-    jobs: Jobs,
-    store: Store,
+    pub catalogue: Catalogue,
+    pub feeds: Feeds,
+    pub groups: Groups,
+    pub jobs: Jobs,
+    pub store: Store,
 }
 
 impl VisibilityRules {
-    pub fn new(catalogue: &Catalogue, feeds: &Feeds, groups: &Groups, jobs: &Jobs, store: &Store) -> Self {
-        Self {
-            catalogue: catalogue.clone(),
-            feeds: feeds.clone(),
-            groups: groups.clone(),
-            jobs: jobs.clone(),
-            store: store.clone(),
-        }
-    }
-
     /// Whether a viewer may see a video.
     pub fn shows(&self, viewer: Viewer, video: &VideoRow) -> Result<bool, StoreError> {
         if !viewer.is(Rank::Moderator) && self.held_back(video)?.is_some() {

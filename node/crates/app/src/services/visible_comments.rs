@@ -22,27 +22,13 @@ const DRAWN: usize = 20_000;
 /// Reads the posts of users that a viewer may see and that their groups allow.
 #[derive(Debug, Clone)]
 pub struct VisibleComments {
-    catalogue: Catalogue,
-    community: Community,
-    groups: Groups,
-    visibility: VisibilityRules,
+    pub catalogue: Catalogue,
+    pub community: Community,
+    pub groups: Groups,
+    pub visibility: VisibilityRules,
 }
 
 impl VisibleComments {
-    pub fn new(
-        catalogue: &Catalogue,
-        community: &Community,
-        groups: &Groups,
-        visibility: &VisibilityRules,
-    ) -> Self {
-        Self {
-            catalogue: catalogue.clone(),
-            community: community.clone(),
-            groups: groups.clone(),
-            visibility: visibility.clone(),
-        }
-    }
-
     pub fn comments(&self, viewer: Viewer, video: &VideoRow) -> Result<Vec<PostRow>, StoreError> {
         // Filter first, so that hidden comments do not take the place of visible ones.
         let mut rows = self.community.comments(&video.id, LOOKED_AT)?;

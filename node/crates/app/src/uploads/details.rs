@@ -27,7 +27,7 @@ impl Uploads {
         self.open_details(id)?;
         remove(&self.folder(id).join(FROM_FILE))?;
         self.set_words(id, metadata)?;
-        self.0.store.durable().await?;
+        self.deps.store.durable().await?;
         if self.has_changed(id) {
             self.publish_details(id).await?;
         } else {
@@ -50,7 +50,7 @@ impl Uploads {
         fs::write(self.folder(id).join(FROM_FILE), "")?;
         self.set_words(id, metadata)?;
         self.read_tags(id).await?;
-        self.0.store.durable().await?;
+        self.deps.store.durable().await?;
         self.settle(id)
     }
 
@@ -60,7 +60,7 @@ impl Uploads {
         if !upload.is_whole() || upload.row.stand != UploadStatus::Open || !mark.exists() {
             return Ok(());
         }
-        let (title, description) = self.0.jobs.embedded_details(&self.file(&upload)).await;
+        let (title, description) = self.deps.jobs.embedded_details(&self.file(&upload)).await;
         // The user may have entered a title meanwhile.
         if remove(&mark)?
             && let Some(metadata) = upload.row.words
@@ -115,14 +115,14 @@ impl Uploads {
 
     /// Publishes changed details, once the video itself is published.
     pub(super) async fn publish_details(&self, id: &str) -> Result<(), UploadError> {
-        let Some(_busy) = self.busy(id) else { return Ok(()) };
+        let Some(_busy) = self.holds.take(id) else { return Ok(()) };
         let row = self.get(id)?.row;
         let (UploadStatus::Taken(video), Some(metadata)) = (&row.stand, &row.words) else { return Ok(()) };
-        if !self.has_changed(id) || self.0.jobs.is_capturing(video)? {
+        if !self.has_changed(id) || self.deps.jobs.is_capturing(video)? {
             return Ok(());
         }
         let dir = self.folder(id);
-        let published = self.0.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
+        let published = self.deps.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
         published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;
         // A later change is published next time.
         if self.get(id)?.row == row {

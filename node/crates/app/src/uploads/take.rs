@@ -24,9 +24,9 @@ pub(super) const SWEEP: Duration = Duration::from_secs(15);
 
 impl Uploads {
     pub(super) fn forget(&self, id: &str) -> Result<(), UploadError> {
-        self.0.store.remove(&UPLOADS, id.as_bytes())?;
+        self.deps.store.remove(&UPLOADS, id.as_bytes())?;
         self.remove_files(id)?;
-        self.0.events.emit(Event::Upload(id.to_owned()));
+        self.deps.events.emit(Event::Upload(id.to_owned()));
         Ok(())
     }
 
@@ -40,7 +40,7 @@ impl Uploads {
             return Ok(());
         }
         let (uploads, id) = (self.clone(), id.to_owned());
-        self.0.tasks.spawn("upload", async move {
+        self.deps.tasks.spawn("upload", async move {
             let done = if is_ready { uploads.take(&id).await } else { uploads.publish_details(&id).await };
             if let Err(error) = done {
                 tracing::error!("could not add an upload or its details to the archive: {error}");
@@ -52,13 +52,13 @@ impl Uploads {
     /// Whether the files of the user who sent this upload need no approval.
     pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
         let Some(by) = &row.by else { return Ok(true) };
-        let role = self.0.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
+        let role = self.deps.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
         Ok(role >= Some(Rank::Trusted))
     }
 
     pub(super) async fn take(&self, id: &str) -> Result<(), UploadError> {
         // If the upload is locked, the other request adds it.
-        let Some(_busy) = self.busy(id) else { return Ok(()) };
+        let Some(_busy) = self.holds.take(id) else { return Ok(()) };
         let upload = self.get(id)?;
         let Some(metadata) =
             upload.row.words.clone().filter(|_| matches!(upload.state(), "waiting" | "reading"))
@@ -74,7 +74,7 @@ impl Uploads {
             thumbnail: thumbnail(&dir),
             ..Fetched::default()
         };
-        let status = match self.0.jobs.take_file(&metadata.title, files, metadata.group).await {
+        let status = match self.deps.jobs.take_file(&metadata.title, files, metadata.group).await {
             Ok(video) => UploadStatus::Taken(video),
             Err(failure) => UploadStatus::Failed(failure.reason),
         };
@@ -82,13 +82,13 @@ impl Uploads {
             row.stand = status;
             Ok(())
         })?;
-        Ok(self.0.store.durable().await?)
+        Ok(self.deps.store.durable().await?)
     }
 
     /// Whether a job still reads the uploaded file.
     pub(super) fn is_needed(&self, row: &UploadRow) -> Result<bool, StoreError> {
         let UploadStatus::Taken(video) = &row.stand else { return Ok(false) };
-        self.0.jobs.is_capturing(video)
+        self.deps.jobs.is_capturing(video)
     }
 
     /// Deletes abandoned uploads, and the uploaded files of archived ones. Continues all other uploads.
@@ -98,12 +98,12 @@ impl Uploads {
         for Upload { id, row, .. } in self.all()? {
             let age = now.0.saturating_sub(row.at.0);
             let sender_left = match &row.by {
-                Some(by) => self.0.accounts.get(by)?.is_none(),
+                Some(by) => self.deps.accounts.get(by)?.is_none(),
                 None => false,
             };
             let over = match &row.stand {
                 UploadStatus::Taken(video) if !self.is_needed(&row)? => {
-                    let there = self.0.jobs.is_held(video)?;
+                    let there = self.deps.jobs.is_held(video)?;
                     if there && !self.has_changed(&id) {
                         self.remove_files(&id)?;
                     }
@@ -112,7 +112,7 @@ impl Uploads {
                 UploadStatus::Taken(_) => false,
                 _ => sender_left || age > ABANDONED_MS,
             };
-            let lock = if over { self.busy(&id) } else { None };
+            let lock = if over { self.holds.take(&id) } else { None };
             if lock.is_some() {
                 self.forget(&id)?;
                 continue;
@@ -122,10 +122,10 @@ impl Uploads {
             known.insert(id);
         }
         // A crash can leave a folder without a row. The lock makes sure that no new upload is being created.
-        for entry in fs::read_dir(&self.0.dir)?.flatten() {
+        for entry in fs::read_dir(&self.deps.dir)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
-            let _changing = self.0.store.changing();
-            if !known.contains(&name) && self.0.store.get(&UPLOADS, name.as_bytes())?.is_none() {
+            let _changing = self.deps.store.changing();
+            if !known.contains(&name) && self.deps.store.get(&UPLOADS, name.as_bytes())?.is_none() {
                 fs::remove_dir_all(entry.path())?;
             }
         }

@@ -4,7 +4,6 @@
 use std::{fs, sync::Arc, time::Duration};
 
 use axum::http::HeaderMap;
-use horahora_accounts::Accounts;
 use horahora_app::{
     cleanup::{Cleanup, Plan, Removal, Rules, Why},
     config::Config,
@@ -14,13 +13,9 @@ use horahora_archive::{
     deletion::{Cause, DeleteError},
     jobs::Jobs,
 };
-use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::Cid;
 use horahora_replication::mirror::{Mirror, make_way};
-use horahora_storage::{
-    db::Store,
-    tables::{Code, VideoRow},
-};
+use horahora_storage::tables::{Code, VideoRow};
 use horahora_system::{clock, disk::size, tasks::Tasks};
 use horahora_web::{Lang, THUMBNAIL_WIDTHS, Text, scope, tr};
 use serde::Deserialize;
@@ -66,15 +61,13 @@ pub struct Deletion {
 /// Deletes videos and files, and notes each deleted video in the moderation log.
 #[derive(Debug, Clone)]
 pub struct Cleaner {
+    pub cleanup: Cleanup,
     auth: Arc<Auth>,
-    catalogue: Catalogue,
     config: Config,
     conversions: Arc<Conversions>,
     jobs: Jobs,
     mirror: Mirror,
     moderation: Moderation,
-    accounts: Accounts,
-    store: Store,
     download_folder: DownloadFolder,
     videos: Videos,
 }
@@ -87,15 +80,18 @@ impl Cleaner {
         videos: &Videos,
     ) -> Self {
         Self {
+            cleanup: Cleanup {
+                store: parts.store.clone(),
+                catalogue: parts.catalogue.clone(),
+                jobs: parts.jobs.clone(),
+                accounts: parts.accounts.clone(),
+            },
             auth: Arc::clone(&parts.auth),
-            catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             conversions: Arc::clone(conversions),
             jobs: parts.jobs.clone(),
             mirror: parts.mirror.clone(),
             moderation: parts.moderation.clone(),
-            accounts: parts.accounts.clone(),
-            store: parts.store.clone(),
             download_folder: download_folder.clone(),
             videos: videos.clone(),
         }
@@ -154,25 +150,16 @@ impl Cleaner {
         Ok((freed, done))
     }
 
-    pub fn cleanup(&self) -> Cleanup {
-        Cleanup {
-            store: self.store.clone(),
-            catalogue: self.catalogue.clone(),
-            jobs: self.jobs.clone(),
-            accounts: self.accounts.clone(),
-        }
-    }
-
     /// The videos that these rules would delete now.
     pub async fn plan(&self, rules: Rules) -> Result<Plan, ApiError> {
-        let cleanup = self.cleanup();
+        let cleanup = self.cleanup.clone();
         let planned = tokio::task::spawn_blocking(move || cleanup.plan(rules, clock::now())).await;
         Ok(planned.map_err(ApiError::ours)??)
     }
 
     /// Stores the rules. They are applied at once.
     pub async fn set_rules(&self, rules: Rules) -> Result<ActionText, ApiError> {
-        self.cleanup().set_rules(rules).await?;
+        self.cleanup.set_rules(rules).await?;
         // This wakes all tasks that follow the settings.
         self.config.reload()?;
         let are_on = rules.are_on();
@@ -194,11 +181,11 @@ impl Cleaner {
     }
 
     async fn apply_rules(&self) -> Result<(), ApiError> {
-        let rules = self.cleanup().rules()?;
+        let rules = self.cleanup.rules()?;
         let mut deleted = 0;
         for removal in self.plan(rules).await?.removals {
             // Somebody may have changed the rules meanwhile.
-            if deleted >= BATCH || self.cleanup().rules()? != rules {
+            if deleted >= BATCH || self.cleanup.rules()? != rules {
                 return Ok(());
             }
             let Removal { video, last, why: because, .. } = removal;

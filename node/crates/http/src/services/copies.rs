@@ -15,7 +15,7 @@ use horahora_ledger::{
     groups::{Groups, View},
 };
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{NodeId, NodeKey, manifest::Manifest};
+use horahora_protocol::{NodeId, manifest::Manifest};
 use horahora_replication::mirror::{Mirror, Why};
 use horahora_storage::tables::VideoRow;
 use horahora_web::{Text, tr};
@@ -54,9 +54,7 @@ pub struct Copies {
     fetch: Fetch,
     groups: Groups,
     jobs: Jobs,
-    key: Arc<NodeKey>,
     mirror: Mirror,
-    name: String,
     memberships: Memberships,
     names: Names,
     videos: Videos,
@@ -76,9 +74,7 @@ impl Copies {
             fetch: parts.fetch.clone(),
             groups: parts.groups.clone(),
             jobs: parts.jobs.clone(),
-            key: Arc::clone(&parts.key),
             mirror: parts.mirror.clone(),
-            name: parts.name.clone(),
             memberships: memberships.clone(),
             names: names.clone(),
             videos: videos.clone(),
@@ -92,11 +88,11 @@ impl Copies {
         row: &VideoRow,
         manifest: Option<&Manifest>,
     ) -> Result<Vec<Holder>, ApiError> {
-        let me = self.key.node_id();
+        let me = self.catalogue.me();
         let (Some(cid), Some(manifest)) = (row.manifest, manifest) else { return Ok(Vec::new()) };
         let stored = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
-        let here = Holder { node: me, name: self.name.clone(), here: true, blobs: stored.blobs, of };
+        let here = Holder { node: me, name: self.names.node(&me), here: true, blobs: stored.blobs, of };
         let others =
             tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await.unwrap_or_default();
         let others = others.into_iter().map(|(node, stored)| Holder {
@@ -113,7 +109,7 @@ impl Copies {
 
     /// The highest number of additional copies that the video's groups want.
     pub fn wanted(&self, row: &VideoRow) -> Result<u32, ApiError> {
-        let groups = self.videos.groups_of(row)?;
+        let groups = self.catalogue.groups_of_video(row)?;
         let views = groups.iter().filter_map(|group| self.groups.get(group));
         let wanted = views.map(|view| self.catalogue.copies_of(&view.group.rules, row));
         Ok(wanted.collect::<Result<Vec<_>, _>>()?.into_iter().max().unwrap_or(0))
@@ -149,7 +145,7 @@ impl Copies {
 
     /// This node, then the other members of its groups.
     pub async fn members(&self) -> Vec<NodeId> {
-        let (me, joined) = (self.key.node_id(), self.memberships.joined_groups().await);
+        let (me, joined) = (self.catalogue.me(), self.memberships.joined_groups().await);
         let of_group = |view: &Arc<View>| {
             view.group.members.keys().copied().filter(|node| view.group.counts(node)).collect::<Vec<_>>()
         };

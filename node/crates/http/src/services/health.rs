@@ -1,7 +1,5 @@
 //! Health checks for admins, notifications and `horahora doctor`.
 
-use std::sync::Arc;
-
 use horahora_app::{config::Config, services::names::Names};
 use horahora_archive::{
     requests::Requests,
@@ -9,7 +7,7 @@ use horahora_archive::{
 };
 use horahora_ledger::feeds::Feeds;
 use horahora_net::{FeedSync, Net, PORT, bandwidth::QuietHours};
-use horahora_protocol::{NodeKey, Timestamp};
+use horahora_protocol::Timestamp;
 use horahora_replication::{
     backup::StoredBackup,
     peer_backup::PeerBackups,
@@ -57,7 +55,6 @@ pub struct Health {
     peer_backups: PeerBackups,
     feeds: Feeds,
     history: History,
-    key: Arc<NodeKey>,
     net: Net,
     notify: Notify,
     requests: Requests,
@@ -79,7 +76,6 @@ impl Health {
             peer_backups: parts.peer_backups.clone(),
             feeds: parts.feeds.clone(),
             history: parts.history.clone(),
-            key: Arc::clone(&parts.key),
             net: parts.net.clone(),
             notify: parts.notify.clone(),
             requests: parts.requests.clone(),
@@ -275,7 +271,7 @@ impl Health {
 
     /// Compares the clock with the median of other nodes.
     fn check_clock(&self) -> Finding {
-        let (now, me) = (clock::now().0, self.key.node_id());
+        let (now, me) = (clock::now().0, self.feeds.me());
         let peers = self.net.peers();
         let message = peers.keys().filter(|node| **node != me).filter_map(|node| self.sync.presence(node));
         let mut apart: Vec<i128> =

@@ -1,12 +1,10 @@
 //! The state of open jobs, explained for users.
 
-use std::sync::Arc;
-
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::jobs::Jobs;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::claims::JobView as Claimed;
-use horahora_protocol::{NodeId, NodeKey};
+use horahora_protocol::NodeId;
 use horahora_storage::tables::{JobKey, JobRow, State as JobState};
 use horahora_web::tr;
 
@@ -21,18 +19,12 @@ use crate::{
 pub struct JobStatus {
     catalogue: Catalogue,
     jobs: Jobs,
-    key: Arc<NodeKey>,
     visibility: VisibilityRules,
 }
 
 impl JobStatus {
     pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
-        Self {
-            catalogue: parts.catalogue.clone(),
-            jobs: parts.jobs.clone(),
-            key: Arc::clone(&parts.key),
-            visibility: visibility.clone(),
-        }
+        Self { catalogue: parts.catalogue.clone(), jobs: parts.jobs.clone(), visibility: visibility.clone() }
     }
 
     /// Open jobs that the viewer may see.
@@ -53,7 +45,7 @@ impl JobStatus {
     pub fn explain(&self, view: &Claimed) -> Option<String> {
         let name = |node: &NodeId| {
             let known = self.catalogue.name(node).ok().flatten();
-            if *node == self.key.node_id() {
+            if *node == self.catalogue.me() {
                 tr("job-this-node").into()
             } else {
                 known.unwrap_or_else(|| node.to_string())
@@ -64,7 +56,7 @@ impl JobStatus {
         };
         let failed: Vec<_> = view.failures.iter().map(failed).collect();
         let message = match (view.claimant, view.place) {
-            (Some(node), _) if node == self.key.node_id() => None,
+            (Some(node), _) if node == self.catalogue.me() => None,
             (Some(node), _) => {
                 Some(tr("job-does").with("name", name(&node)).with("far", progress_text(view)).into())
             }

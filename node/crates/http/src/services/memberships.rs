@@ -13,7 +13,7 @@ use horahora_ledger::{
 };
 use horahora_net::{FeedSync, Net, preview_group};
 use horahora_protocol::{
-    Cid, NodeId, NodeKey, Timestamp,
+    Cid, NodeId, Timestamp,
     group::{GroupId, Role, fold::Gone},
 };
 use horahora_replication::{
@@ -61,7 +61,6 @@ pub struct Memberships {
     feeds: Feeds,
     groups: Groups,
     handovers: Handovers,
-    key: Arc<NodeKey>,
     events: Events,
     mirror: Mirror,
     net: Net,
@@ -78,7 +77,6 @@ impl Memberships {
             feeds: parts.feeds.clone(),
             groups: parts.groups.clone(),
             handovers: parts.handovers.clone(),
-            key: Arc::clone(&parts.key),
             events: parts.events.clone(),
             mirror: parts.mirror.clone(),
             net: parts.net.clone(),
@@ -128,7 +126,7 @@ impl Memberships {
     /// This node's role in a group: `admin`, `member`, `follower`, `left` or `removed`. Public groups without a role count as
     /// `follower`.
     pub fn role_in(&self, view: &View) -> &'static str {
-        let me = self.key.node_id();
+        let me = self.catalogue.me();
         match (view.group.role(&me), view.group.gone.get(&me)) {
             (Some(role), _) => role.name(),
             (None, Some(Gone::Left)) => "left",
@@ -236,7 +234,7 @@ impl Memberships {
         let own = MembershipError::NotAllowed(
             "only an admin who is closer to the group's founder than that node can change its role",
         );
-        if member.1 == self.key.node_id() { Err(own.into()) } else { Ok(member) }
+        if member.1 == self.catalogue.me() { Err(own.into()) } else { Ok(member) }
     }
 
     /// Starts to take a member out of its group, and waits for the end up to `limit`.

@@ -10,12 +10,12 @@ use horahora_app::services::{
 use horahora_archive::jobs::Jobs;
 use horahora_ledger::{catalogue::Catalogue, measures::EffectiveMeasure};
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, NodeKey, VideoId, limits, manifest::Manifest, moderation::Action};
+use horahora_protocol::{Cid, VideoId, limits, manifest::Manifest, moderation::Action};
 use horahora_search::Found;
 use horahora_storage::{
     blobs::Blobs,
     db::Store,
-    tables::{CAPTURES, CaptureRow, DROPPED, DroppedRow, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+    tables::{CAPTURES, CaptureRow, DROPPED, DroppedRow, VIDEOS_BY_AGE, VideoRow},
 };
 use horahora_web::tr;
 
@@ -38,7 +38,6 @@ pub struct Videos {
     catalogue: Catalogue,
     fetch: Fetch,
     jobs: Jobs,
-    key: Arc<NodeKey>,
     store: Store,
     names: Names,
     visibility: VisibilityRules,
@@ -52,7 +51,6 @@ impl Videos {
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
-            key: Arc::clone(&parts.key),
             store: parts.store.clone(),
             names: names.clone(),
             visibility: visibility.clone(),
@@ -62,18 +60,13 @@ impl Videos {
     /// Finds a video by the id in a path.
     pub fn get(&self, id: &str) -> Result<VideoRow, ApiError> {
         let id: VideoId = id.parse().map_err(|_| unknown_video())?;
-        self.store.get(&VIDEOS, id.as_str().as_bytes())?.ok_or_else(unknown_video)
+        self.catalogue.video(&id)?.ok_or_else(unknown_video)
     }
 
     /// A video that the sender may see. Others are reported as unknown, so that nobody learns that they are here.
     pub fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
         let row = self.get(id)?;
         if self.visibility.shows(self.auth.viewer(headers), &row)? { Ok(row) } else { Err(unknown_video()) }
-    }
-
-    /// The groups that have a video.
-    pub fn groups_of(&self, row: &VideoRow) -> Result<Vec<Cid>, ApiError> {
-        Ok(self.catalogue.groups_of_video(row)?)
     }
 
     /// The record of a deletion, if this node's copy of the video was deleted.
@@ -110,10 +103,7 @@ impl Videos {
             let ids = self.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
             let more = ids.len() == limit;
             for (key, id) in ids {
-                let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
-                if let Some(row) = row.filter(&matches) {
-                    rows.push(row);
-                }
+                rows.extend(self.catalogue.video(&id)?.filter(&matches));
                 after = Some(key);
                 if rows.len() == limit {
                     return Ok((rows, after));
@@ -216,7 +206,7 @@ impl Videos {
 
     /// The explanation that viewers see for a hidden video.
     pub fn why_hidden(&self, measure: &EffectiveMeasure) -> String {
-        if measure.nodes == [self.key.node_id()] {
+        if measure.nodes == [self.catalogue.me()] {
             return tr("message-hidden-why").with("reason", &measure.reason).to_string();
         }
         let names = self.deciding_nodes(measure);
