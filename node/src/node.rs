@@ -20,7 +20,7 @@ use horahora_archive::{
     safety::Safety,
     sharing::Sharing,
 };
-use horahora_http::{AppState, Auth, NodeParts, Popular, Replies};
+use horahora_http::{AppState, Auth, NodeParts};
 use horahora_ledger::{
     announce::DhtAnnouncer,
     catalogue::Catalogue,
@@ -140,7 +140,9 @@ pub async fn run(
     let auth =
         Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
     start_work(&jobs, &requests, config.rechecks, &tasks);
-    start_pages(&search, &community, &measures, &tasks);
+    search.start(&tasks);
+    community.start(&tasks);
+    measures.start(&tasks);
     let (mirror, storage_checks, history, peer_backups) =
         start_replication(&sync_deps, &store, &jobs, &fetch);
     let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
@@ -182,14 +184,12 @@ pub async fn run(
         name: config.name.clone(),
         history,
         peer_backups,
-        popular: Popular::default(),
-        replies: Replies::default(),
         logs,
         config: config.clone(),
         restart: CancellationToken::new(),
     }));
     start_claims(&state, commands, &tasks);
-    run_until_exit(listener, state, dir, shutdown, &tasks, announce).await
+    run_until_exit(listener, state, shutdown, &tasks, announce).await
 }
 
 fn recovery(deps: &SyncDeps, jobs: &Jobs, config: &Config) -> Recovery {
@@ -351,12 +351,11 @@ fn open_uploads(
 async fn run_until_exit(
     listener: TcpListener,
     state: Arc<AppState>,
-    dir: &Path,
     shutdown: impl Future<Output = ()>,
     tasks: &Tasks,
     announce: impl FnOnce(&str, &str),
 ) -> Result<ExitAction> {
-    watch_network(&state.announcer, &state.catalogue, &state.jobs, &state.net, tasks);
+    watch_network(&state, tasks);
     state.scrub.start(tasks);
     restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);
@@ -368,35 +367,21 @@ async fn run_until_exit(
             () = restart.cancelled() => tracing::info!("restarting the node"),
         }
     };
-    serve_web_interface(listener, state, dir, ends, tasks, announce).await?;
+    let page = format!("http://{}", reachable(listener.local_addr()?));
+    let login = format!("{page}/login?key={}", state.auth.login_key());
+    let (stop, file) = (tasks.stopping(), state.config.data_dir.join(ADDRESS_FILE));
+    state.cleaner.start(tasks);
+    state.notifier.start(tasks);
+    let serve = crate::router::serve(listener, state, stop.clone());
+    fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
+    announce(&page, &login);
+    serve_until(serve, ends, &stop).await;
+    let _ = fs::remove_file(file);
+    tasks.stop().await;
     if let Err(error) = meter.keep() {
         tracing::warn!("could not save the data usage: {error}");
     }
     Ok(if restart.is_cancelled() { ExitAction::Restart } else { ExitAction::Stop })
-}
-
-/// Serves the web interface until the shutdown, then stops all tasks.
-async fn serve_web_interface(
-    listener: TcpListener,
-    state: Arc<AppState>,
-    dir: &Path,
-    shutdown: impl Future<Output = ()>,
-    tasks: &Tasks,
-    announce: impl FnOnce(&str, &str),
-) -> Result<()> {
-    let page = format!("http://{}", reachable(listener.local_addr()?));
-    let login = format!("{page}/login?key={}", state.auth.login_key());
-    let stop = tasks.stopping();
-
-    state.start_tasks(tasks);
-    let serve = crate::router::serve(listener, state, stop.clone());
-    let file = dir.join(ADDRESS_FILE);
-    fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
-    announce(&page, &login);
-    serve_until(serve, shutdown, &stop).await;
-    let _ = fs::remove_file(file);
-    tasks.stop().await;
-    Ok(())
 }
 
 fn net_options(config: &Config, quiet_hours: &QuietHours) -> NetOptions {
@@ -515,13 +500,6 @@ fn start_work(jobs: &Jobs, requests: &Requests, looks: bool, tasks: &Tasks) {
     requests.start(tasks);
 }
 
-/// Starts the tasks that keep search, comments and moderation up to date.
-fn start_pages(search: &Search, community: &Community, measures: &Measures, tasks: &Tasks) {
-    search.start(tasks);
-    community.start(tasks);
-    measures.start(tasks);
-}
-
 /// Notifies open pages of the installation progress of the tools.
 fn report_tools(tools: &Tools, events: &Events, tasks: &Tasks) {
     let (mut status, events) = (tools.status(), events.clone());
@@ -534,15 +512,15 @@ fn report_tools(tools: &Tools, events: &Events, tasks: &Tasks) {
 }
 
 /// Announces this node's videos to the network, and retries jobs when a node connects that may have the missing data.
-fn watch_network(announcer: &DhtAnnouncer, catalogue: &Catalogue, jobs: &Jobs, net: &Net, tasks: &Tasks) {
-    horahora_net::announce(announcer.clone(), net.clone(), tasks);
-    let catalogue = catalogue.clone();
+fn watch_network(state: &AppState, tasks: &Tasks) {
+    horahora_net::announce(state.announcer.clone(), state.net.clone(), tasks);
+    let catalogue = state.catalogue.clone();
     tasks.spawn("provide-all", async move {
         if let Err(error) = catalogue.announcer.announce_all().await {
             tracing::error!("could not announce this node's videos to the network: {error}");
         }
     });
-    let (jobs, mut peers) = (jobs.clone(), net.peers_changed());
+    let (jobs, mut peers) = (state.jobs.clone(), state.net.peers_changed());
     tasks.spawn("holders-come", async move {
         let speaking = |peers: &Peers| peers.values().filter(|peer| peer.is_compatible).count();
         let mut known = 0;

@@ -23,7 +23,7 @@ use horahora_replication::{
 };
 use horahora_search::Search;
 use horahora_storage::{blobs::Blobs, db::Store};
-use horahora_system::{logs::Logs, notify::Notify, opaque::Opaque, tasks::Tasks, tools::Tools};
+use horahora_system::{logs::Logs, notify::Notify, opaque::Opaque, tools::Tools};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -57,6 +57,8 @@ pub struct AppState {
     pub(crate) conversions: Arc<Conversions>,
     pub history_imports: HistoryImports,
     pub passes: Passes,
+    pub popular: Popular,
+    pub replies: Replies,
     pub logins: Logins,
     pub approvals: Approvals,
     pub archiving: Archiving,
@@ -149,13 +151,9 @@ impl AppState {
             conversions,
             passes,
             history_imports: HistoryImports::default(),
+            popular: Popular::default(),
+            replies: Replies::default(),
         }
-    }
-
-    /// Starts the background tasks of the services: clean-up and notifications.
-    pub fn start_tasks(&self, tasks: &Tasks) {
-        self.cleaner.start(tasks);
-        self.notifier.start(tasks);
     }
 }
 
@@ -238,12 +236,8 @@ pub struct NodeParts {
     pub quiet_hours: QuietHours,
     /// Backups of this node on other members.
     pub peer_backups: PeerBackups,
-    /// Cached rows of the home page.
-    pub popular: Popular,
     /// Latest log lines.
     pub logs: Logs,
-    /// Cached comments from original sites.
-    pub replies: Replies,
     /// Configuration.
     pub config: Config,
     /// Cancelled to restart the node.
