@@ -175,9 +175,7 @@ fn copy_local_data(old: &Store, new: &Store) -> Result<(), StoreError> {
     }
     tracing::warn!("the old database is only partly readable: some accounts, lists or settings are missing");
     // Members may have a complete backup. Without this record the node does not replace it with an incomplete one.
-    let mut batch = Batch::default();
-    batch.remove(&PEER_BACKUP, PEER_BACKUP_KEY);
-    new.write(batch)
+    new.remove(&PEER_BACKUP, PEER_BACKUP_KEY)
 }
 
 /// Reads all blocks that are small enough to be entries or geneses.

@@ -24,7 +24,7 @@ use horahora_search::SearchError;
 use horahora_sources::{CookiesError, SourceError};
 use horahora_storage::{blobs::BlobError, db::StoreError};
 use horahora_system::disk::is_full;
-use horahora_web::{Text, tr, tr_find, translate};
+use horahora_web::{tr, tr_find, translate};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -190,16 +190,17 @@ impl From<FetchError> for ApiError {
 impl From<AccountError> for ApiError {
     fn from(error: AccountError) -> Self {
         let message = error.to_string();
-        let text = page_text(&error);
-        let error = match error {
+        match error {
             AccountError::Name => Self::bad("bad-person-name", message),
             AccountError::Password => Self::bad("bad-password", message),
             AccountError::NotAnExport => Self::bad("bad-account", message),
             AccountError::Here => Self::new(StatusCode::CONFLICT, "account-here", message),
             AccountError::Taken => Self::new(StatusCode::CONFLICT, "name-taken", message),
             AccountError::Wrong => Self::new(StatusCode::UNAUTHORIZED, "wrong-password", message),
-            AccountError::TooMany(_) => Self::new(StatusCode::TOO_MANY_REQUESTS, "too-many-tries", message),
-            AccountError::Banned(_) => Self::new(StatusCode::FORBIDDEN, "locked", message),
+            AccountError::TooMany(ms) => Self::new(StatusCode::TOO_MANY_REQUESTS, "too-many-tries", message)
+                .with_text(tr("error-too-many-tries").with("n", ms.div_ceil(60_000))),
+            AccountError::Banned(reason) => Self::new(StatusCode::FORBIDDEN, "locked", message)
+                .with_text(tr("error-locked").with("reason", reason)),
             AccountError::SignUpRefused(_) => Self::new(StatusCode::FORBIDDEN, "not-taken-in", message),
             AccountError::Unknown => Self::not_found("unknown-person", message),
             AccountError::LastAdmin => Self::new(StatusCode::CONFLICT, "last-admin", message),
@@ -212,21 +213,8 @@ impl From<AccountError> for ApiError {
             | AccountError::ManyLists(_)
             | AccountError::ManyTokens(_) => Self::new(StatusCode::CONFLICT, "shelf-full", message),
             AccountError::Store(_) | AccountError::Hash => Self::ours(error),
-        };
-        match text {
-            Some(text) => error.with_text(text),
-            None => error,
         }
     }
-}
-
-/// The text for pages of an error that has a number or a reason.
-fn page_text(error: &AccountError) -> Option<Text> {
-    Some(match error {
-        AccountError::TooMany(ms) => tr("error-too-many-tries").with("n", ms.div_ceil(60_000)),
-        AccountError::Banned(reason) => tr("error-locked").with("reason", reason),
-        _ => return None,
-    })
 }
 
 impl From<CommunityError> for ApiError {
@@ -416,20 +404,11 @@ impl From<AddressError> for ApiError {
 
 impl From<ConfigError> for ApiError {
     fn from(error: ConfigError) -> Self {
+        let bad = Self::bad("bad-setting", capital(&format!("{error}.")));
         match error {
             ConfigError::Read { .. } | ConfigError::Write { .. } => Self::ours(error),
-            error => {
-                let message = capital(&format!("{error}."));
-                let text = match error {
-                    ConfigError::Value { label, .. } => page_error(label),
-                    _ => None,
-                };
-                let error = Self::bad("bad-setting", message);
-                match text {
-                    Some(text) => error.with_text(text),
-                    None => error,
-                }
-            }
+            ConfigError::Value { label, .. } => Self { text: page_error(label), ..bad },
+            _ => bad,
         }
     }
 }

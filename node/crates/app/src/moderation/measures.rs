@@ -13,10 +13,8 @@ use horahora_protocol::{
     moderation::{Action, Measure, Target},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
-    tables::{
-        MEASURES, MeasureRow, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow, VIDEOS, VideoRow, measure_key,
-    },
+    db::{Store, StoreError},
+    tables::{MEASURES, MeasureRow, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow, VIDEOS, measure_key},
 };
 use horahora_system::{clock, tasks::Tasks};
 use thiserror::Error;
@@ -199,12 +197,10 @@ impl Measures {
         if weight > MAX_TRUST {
             return Err(MeasureError::Number);
         }
-        let mut batch = Batch::default();
         match weight {
-            0 => batch.remove(&TRUST, node.public_key()),
-            weight => batch.put(&TRUST, node.public_key(), &TrustRow { node, weight }),
+            0 => self.store.remove(&TRUST, node.public_key())?,
+            weight => self.store.put(&TRUST, node.public_key(), &TrustRow { node, weight })?,
         }
-        self.store.write(batch)?;
         self.store.durable().await?;
         Ok(self.apply().await?)
     }
@@ -275,9 +271,7 @@ impl Measures {
     fn rewrite_videos(&self, ids: impl Iterator<Item = VideoId>) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.store);
         for id in ids {
-            let key = id.as_str().as_bytes();
-            if let Some(row) = self.store.get(&VIDEOS, key)? {
-                let row: VideoRow = row;
+            if let Some(row) = self.catalogue.video(&id)? {
                 tx.put_video(&row);
             }
         }

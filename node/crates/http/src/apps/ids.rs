@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use data_encoding::HEXLOWER;
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use horahora_protocol::{NodeId, VideoId};
 use serde::{Serialize, Serializer};
 
@@ -37,13 +37,8 @@ impl ItemId {
 
     /// Reads an ID with or without hyphens, in any case.
     pub fn parse(text: &str) -> Option<Self> {
-        let mut bytes = [0; BYTES];
-        let mut digits = text.bytes().filter(|letter| *letter != b'-');
-        for byte in &mut bytes {
-            let mut digit = || char::from(digits.next()?).to_digit(16);
-            *byte = u8::try_from(digit()? * 16 + digit()?).ok()?;
-        }
-        digits.next().is_none().then_some(Self(bytes))
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.replace('-', "").as_bytes()).ok()?;
+        Some(Self(bytes.try_into().ok()?))
     }
 
     /// Whether all digits are zero. Apps send that instead of nothing.

@@ -95,15 +95,8 @@ async fn dag(
         Some("block" | "entity") => Follow::Nothing,
         Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
     };
-    Ok(file(
-        &format!("{cid}.car"),
-        write(
-            state.blobs.clone(),
-            vec![cid],
-            follow,
-            state.hidden_blobs.withheld_from(request_headers).await?,
-        ),
-    ))
+    let withheld = state.hidden_blobs.withheld_from(request_headers).await?;
+    Ok(file(&format!("{cid}.car"), write(state.blobs.clone(), vec![cid], follow, withheld)))
 }
 
 /// Links to follow from a block.

@@ -180,14 +180,11 @@ fn existing(folder: &Path, cid: &Cid) -> Option<PathBuf> {
 }
 
 fn failed(failure: &horahora_storage::tables::Failure) -> ApiError {
-    let status = match failure.code {
-        Code::DiskFull => {
-            return ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", &*failure.reason);
-        }
-        _ => StatusCode::UNPROCESSABLE_ENTITY,
-    };
+    if failure.code == Code::DiskFull {
+        return ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", &*failure.reason);
+    }
     let message = format!("{} You can download the original files under Details.", failure.reason);
-    ApiError::new(status, "not-one-file", message)
+    ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, "not-one-file", message)
 }
 
 /// The folder with the files that were made for downloads.

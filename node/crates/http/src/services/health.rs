@@ -116,8 +116,8 @@ impl Health {
             self.check_clock(),
             copies(summary),
             backup_age(self.store.get(&BACKUP_AT, BACKUP_KEY)?, self.peer_backups.left()?),
+            self.check_reachability(),
         ];
-        findings.push(self.check_reachability());
         findings.extend(
             self.copies
                 .loss(summary)
@@ -237,18 +237,13 @@ impl Health {
     /// Checks for cookies that no longer work.
     fn check_cookies(&self) -> Option<Finding> {
         let sites = self.requests.ingest().sites();
-        let mut spent = sites.into_iter().filter_map(|site| {
+        let spent = sites.into_iter().filter_map(|site| {
             let cookies = site.cookies.filter(|cookies| *cookies != CookieState::Valid)?;
             Some(format!("{}: {}", site.site, translated(&cookies.text("are saved"))))
         });
-        let first = spent.next()?;
-        let all = spent.fold(first, |all, site| format!("{all}; {site}"));
-        Some(finding(
-            Warning,
-            "health-cookies",
-            tr("health-cookies-said").with("sites", all),
-            Some(tr("health-cookies-do")),
-        ))
+        let spent: Vec<_> = spent.collect();
+        let message = tr("health-cookies-said").with("sites", spent.join("; "));
+        (!spent.is_empty()).then(|| finding(Warning, "health-cookies", message, Some(tr("health-cookies-do"))))
     }
 
     /// Checks for requests that need attention.
@@ -330,16 +325,13 @@ fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
         let message = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
         return finding(Good, "health-backup", message, Some(tr("health-backup-words")));
     }
-    let age = last.map(|at| (at, now.ms_since(at)));
-    match age {
-        None => finding(Warning, "health-backup", tr("health-backup-never"), Some(tr("health-backup-do"))),
-        Some((at, age)) => {
-            let message = tr("health-backup-said").with("date", date(at.0));
-            match age > OLD_MS {
-                true => finding(Warning, "health-backup", message, Some(tr("health-backup-do"))),
-                false => finding(Good, "health-backup", message, None),
-            }
-        }
+    let Some(at) = last else {
+        return finding(Warning, "health-backup", tr("health-backup-never"), Some(tr("health-backup-do")));
+    };
+    let message = tr("health-backup-said").with("date", date(at.0));
+    match now.ms_since(at) > OLD_MS {
+        true => finding(Warning, "health-backup", message, Some(tr("health-backup-do"))),
+        false => finding(Good, "health-backup", message, None),
     }
 }
 

@@ -74,19 +74,13 @@ impl Reports {
         let me = self.auth.me(headers)?;
         let video = self.videos.visible(headers, id)?.id;
         let unknown = || ApiError::not_found("unknown-act", "This comment does not exist.");
-        let comment = match reported.comment.as_deref().filter(|text| !text.is_empty()) {
-            Some(text) => {
-                let act: Cid = text.parse().map_err(|_| unknown())?;
-                Some(
-                    self.community
-                        .said(&act)?
-                        .filter(|row| row.video == video)
-                        .map(|_| act)
-                        .ok_or_else(unknown)?,
-                )
-            }
-            None => None,
-        };
+        let comment = reported.comment.as_deref().filter(|text| !text.is_empty());
+        let comment = comment.map(str::parse::<Cid>).transpose().map_err(|_| unknown())?;
+        if let Some(comment) = &comment
+            && self.community.said(comment)?.is_none_or(|row| row.video != video)
+        {
+            return Err(unknown());
+        }
         let about = About { video, comment };
         let id = self.moderation.report(&me, about, &reported.kind, &reported.text).await?;
         self.events.emit(Event::Report(id.to_owned()));
