@@ -60,11 +60,9 @@ pub enum Why {
 /// A video that a rule deletes.
 #[derive(Debug, Clone)]
 pub struct Removal {
-    /// The video.
     pub video: VideoRow,
     /// Its size on this node in bytes.
     pub bytes: u64,
-    /// The reason.
     pub why: Why,
     /// The treatment of a version that no other member proves to have.
     pub last: LastCopies,
@@ -103,9 +101,7 @@ impl Plan {
 /// The parts of the node that the rules need.
 #[derive(Debug, Clone)]
 pub struct Cleanup {
-    /// The database.
     pub store: Store,
-    /// The videos.
     pub catalogue: Catalogue,
     /// The jobs that use videos.
     pub jobs: Jobs,
@@ -125,7 +121,6 @@ struct Facts {
 }
 
 impl Cleanup {
-    /// The stored rules.
     pub fn rules(&self) -> Result<Rules, StoreError> {
         Ok(self.store.get(&RULES, RULES_KEY)?.unwrap_or_default())
     }

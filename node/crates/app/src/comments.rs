@@ -70,7 +70,6 @@ pub enum CommunityError {
     /// It could not be published.
     #[error(transparent)]
     Feeds(#[from] FeedsError),
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -88,7 +87,6 @@ pub struct Community {
 }
 
 impl Community {
-    /// Creates the handle.
     #[must_use]
     pub fn new(store: Store, feeds: Feeds, groups: Groups, catalogue: Catalogue, events: Events) -> Self {
         Self { store, feeds, groups, catalogue, events, tries: Arc::default(), unsent_views: Arc::default() }

@@ -198,7 +198,6 @@ pub struct RunOptions {
 /// The complete configuration of a node, with defaults filled in.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// The data folder.
     pub data_dir: PathBuf,
     /// Address of the web interface.
     pub http: SocketAddr,
@@ -234,7 +233,6 @@ pub struct Config {
     pub hardware: Choice,
     /// Nodes from which videos are copied instead of being downloaded.
     pub adopt: Adopt,
-    /// Name of the node.
     pub name: String,
     /// Host names of the web interface.
     pub hosts: Vec<String>,

@@ -24,7 +24,6 @@ pub struct Moderation {
 }
 
 impl Moderation {
-    /// Creates the handle for this database.
     #[must_use]
     pub fn new(store: Store) -> Self {
         Self { store }

@@ -46,7 +46,6 @@ const METADATA: &str = "metadata";
 pub struct Sender {
     /// The account. None for the operator without an account.
     pub id: Option<NodeId>,
-    /// Name of the user.
     pub name: String,
     /// Role of the user.
     pub rank: Rank,
@@ -55,9 +54,7 @@ pub struct Sender {
 /// An upload and its progress.
 #[derive(Debug, Clone)]
 pub struct Upload {
-    /// ID.
     pub id: String,
-    /// Database row.
     pub row: UploadRow,
     /// Number of bytes received.
     pub offset: u64,
@@ -104,16 +101,13 @@ pub struct Uploads {
 /// The parts of the node that uploads need.
 #[derive(Debug)]
 pub struct Deps {
-    /// Database.
     pub store: Store,
     /// Jobs, which add the files to the archive.
     pub jobs: Jobs,
-    /// User accounts.
     pub accounts: Accounts,
     /// Free disk space.
     pub space: Disk,
     pub events: Events,
-    /// Background tasks.
     pub tasks: Tasks,
     /// Folder for the files.
     pub dir: PathBuf,

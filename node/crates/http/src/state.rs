@@ -87,7 +87,6 @@ pub struct AppState {
 }
 
 impl AppState {
-    /// Puts the parts of a node together.
     #[must_use]
     pub fn new(parts: NodeParts) -> Self {
         let conversions = Arc::new(Conversions::open(parts.config.data_dir.join(conversions::FOLDER)));
@@ -168,15 +167,12 @@ impl Deref for AppState {
 /// A handle to each part of the running node.
 #[derive(Debug)]
 pub struct NodeParts {
-    /// The node's key.
     pub key: Arc<NodeKey>,
-    /// The database.
     pub store: Store,
     /// Stored data.
     pub blobs: Blobs,
     /// This node's feed.
     pub feeds: Feeds,
-    /// Groups of this node.
     pub groups: Groups,
     /// Videos known to this node.
     pub catalogue: Catalogue,
@@ -192,11 +188,9 @@ pub struct NodeParts {
     pub sync: FeedSync,
     /// Assignment of jobs in groups.
     pub claims: Claims,
-    /// Jobs of this node.
     pub jobs: Jobs,
     /// Requests to archive videos.
     pub requests: Requests,
-    /// Search index.
     pub search: Search,
     /// Installation of yt-dlp and ffmpeg.
     pub tools: Tools,
@@ -222,11 +216,9 @@ pub struct NodeParts {
     pub scrub: Scrub,
     /// Files that users upload.
     pub uploads: Uploads,
-    /// Accounts on this node.
     pub accounts: Accounts,
     /// Authentication of requests.
     pub auth: Arc<Auth>,
-    /// The node's name.
     pub name: String,
     /// Health figures over time.
     pub history: History,
@@ -238,7 +230,6 @@ pub struct NodeParts {
     pub peer_backups: PeerBackups,
     /// Latest log lines.
     pub logs: Logs,
-    /// Configuration.
     pub config: Config,
     /// Cancelled to restart the node.
     pub restart: CancellationToken,

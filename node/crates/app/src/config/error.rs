@@ -9,16 +9,10 @@ use thiserror::Error;
 pub enum ConfigError {
     /// `config.toml` could not be read.
     #[error("could not read {path}: {why}")]
-    Read {
-        /// Path of the file.
-        path: PathBuf,
-        /// Reason.
-        why: std::io::Error,
-    },
+    Read { path: PathBuf, why: std::io::Error },
     /// `config.toml` is invalid.
     #[error("error in {path}: {message}")]
     Parse {
-        /// Path of the file.
         path: PathBuf,
         /// Line and reason.
         message: String,
@@ -28,18 +22,12 @@ pub enum ConfigError {
     YtdlpArgs(String),
     /// `config.toml` could not be written.
     #[error("could not write {path}: {why}")]
-    Write {
-        /// Path of the file.
-        path: PathBuf,
-        /// Reason.
-        why: std::io::Error,
-    },
+    Write { path: PathBuf, why: std::io::Error },
     /// A setting has an invalid value.
     #[error("invalid value for “{label}”: {why}")]
     Value {
         /// Name of the setting.
         label: &'static str,
-        /// Reason.
         why: String,
     },
     /// `bucket` is invalid.

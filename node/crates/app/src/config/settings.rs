@@ -32,9 +32,7 @@ pub enum Kind {
 pub struct Setting {
     /// Key in `config.toml`.
     pub key: &'static str,
-    /// Label.
     pub label: &'static str,
-    /// Help text.
     pub help: &'static str,
     /// Input type.
     pub kind: Kind,

@@ -42,7 +42,6 @@ pub enum MeasureError {
     /// It could not be published.
     #[error(transparent)]
     Feeds(#[from] FeedsError),
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -52,9 +51,7 @@ pub enum MeasureError {
 pub struct Decision {
     /// The subject: a video, creator, user or node.
     pub target: Target,
-    /// The action.
     pub action: Action,
-    /// The reason.
     pub reason: String,
     /// Name of the moderator.
     pub by: String,
@@ -65,7 +62,6 @@ pub struct Decision {
 /// The shared blocklist of a node.
 #[derive(Debug, Clone)]
 pub struct List {
-    /// The node.
     pub node: NodeId,
     /// Trust in the list on this node. 0 means that it is ignored.
     pub weight: u32,
@@ -83,7 +79,6 @@ pub struct Measures {
 }
 
 impl Measures {
-    /// Creates the handle.
     #[must_use]
     pub fn new(store: Store, feeds: Feeds, catalogue: Catalogue, events: Events) -> Self {
         Self { store, feeds, catalogue, events }

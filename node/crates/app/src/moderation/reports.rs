@@ -41,7 +41,6 @@ pub enum ReportError {
     /// The report does not exist.
     #[error("This report does not exist.")]
     Unknown,
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }

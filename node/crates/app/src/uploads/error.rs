@@ -24,16 +24,13 @@ pub enum UploadError {
         "Subtitles, comments and metadata cannot be uploaded. `horahora import FOLDER` on the node's computer adds them to their videos."
     )]
     Beside,
-    /// The file is empty.
     #[error("The file is empty. Check the original file, for example whether its download is complete.")]
     Empty,
-    /// The file is too large.
     #[error("The file is too large. The limit is {} GiB.", LARGEST >> 30)]
     Large,
     /// The user has too many unfinished uploads.
     #[error("You have too many unfinished uploads. Finish or delete one first.")]
     Many,
-    /// The disk is full.
     #[error("{0}")]
     Full(#[from] DiskFull),
     /// The upload does not exist or belongs to another user.
@@ -57,7 +54,6 @@ pub enum UploadError {
     /// The upload can no longer change: it was added to the archive, or a moderator has decided on it.
     #[error("This upload can no longer change: it is in the archive, or a moderator has decided on it.")]
     Settled,
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The disk could not be read or written.
