@@ -79,7 +79,6 @@ impl Creator {
     }
 }
 
-/// The ID of a tag.
 pub(super) fn tag_id(tag: &str) -> ItemId {
     ItemId::of("tag", &fold(tag))
 }
@@ -110,7 +109,6 @@ impl Playlist {
     }
 }
 
-/// An item.
 #[derive(Debug, Clone)]
 pub(super) enum Found {
     View(View),
@@ -136,13 +134,12 @@ impl ItemPath {
 
 /// Finds an item that the user may see.
 pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Result<Found, ApiError> {
-    let unknown = unknown_item;
     if let Some(view) = View::ALL.into_iter().find(|view| view.id() == id) {
         return Ok(Found::View(view));
     }
     if let Some(video) = video_with(state, id).await? {
         let shown = state.visibility.shows(asker.viewer, &video)?;
-        return if shown { Ok(Found::Video(Box::new(video))) } else { Err(unknown()) };
+        return if shown { Ok(Found::Video(Box::new(video))) } else { Err(unknown_item()) };
     }
     if let Some(list) = playlists(state, asker)?.into_iter().find(|list| list.item_id() == id) {
         return Ok(Found::Playlist(list));
@@ -166,7 +163,7 @@ pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Resu
             return Ok(Found::Tag(tag, video));
         }
     }
-    Err(unknown())
+    Err(unknown_item())
 }
 
 /// The user's playlists. The videos to watch later come first.

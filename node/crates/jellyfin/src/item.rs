@@ -59,7 +59,6 @@ pub(super) fn video_item(
         role: String::new(),
         // Apps show the director first.
         kind: "Director",
-        primary_image_tag: None,
     });
     let tag = |tag: &String| NameId { name: tag.clone(), id: tag_id(tag) };
     let genres = if wants("genres") { video.tags.as_slice() } else { &[] };
@@ -70,7 +69,7 @@ pub(super) fn video_item(
         name: title.clone(),
         run_time_ticks: length,
         etag: Some(pass.clone()),
-        ..MediaSource::default()
+        ..MediaSource::file()
     };
     let published = video.published_at.map(date);
     Ok(Item {
@@ -246,7 +245,6 @@ fn chapters(manifest: &Manifest) -> Vec<types::Chapter> {
         start_position_ticks: ticks(chapter.at_ms),
         name: chapter.title.clone(),
         image_date_modified: date(manifest.fetched_at),
-        image_tag: None,
     };
     manifest.chapters.iter().map(chapter).collect()
 }

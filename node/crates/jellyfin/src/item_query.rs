@@ -8,7 +8,7 @@ use horahora_ledger::groups::Visibility;
 use horahora_search::{Page, Query, Sort, query, sort_name};
 use horahora_system::text::fold;
 
-use crate::found::View;
+use crate::found::{View, tag_id};
 
 /// Maximum length of a search text in characters.
 const MAX_TERM_CHARS: usize = 256;
@@ -45,7 +45,6 @@ pub(super) struct Marks {
     pub(super) unfinished: bool,
 }
 
-/// A query.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ItemQuery {
     /// Single items.
@@ -76,8 +75,8 @@ impl ItemQuery {
         let with = [
             params.ids("genreIds"),
             params.ids("tagIds"),
-            params.names("genres").iter().map(|tag| ItemId::of("tag", &fold(tag))).collect(),
-            params.names("tags").iter().map(|tag| ItemId::of("tag", &fold(tag))).collect(),
+            params.names("genres").iter().map(|tag| tag_id(tag)).collect(),
+            params.names("tags").iter().map(|tag| tag_id(tag)).collect(),
             ["personIds", "artistIds", "albumArtistIds", "contributingArtistIds"]
                 .iter()
                 .flat_map(|name| params.ids(name))

@@ -33,6 +33,8 @@ mod sync_queue;
 mod system;
 mod types;
 
+pub use playback::byte_routes;
+
 /// Paths that apps use before they log in.
 const OPEN: [&str; 10] = [
     "/jellyfin/options",
@@ -78,9 +80,4 @@ pub fn routes() -> Routes {
         .unrouted(&["/jellyfin/.."], Viewer, Viewer)
         .unrouted(&OPEN, Anyone, Anyone)
         .unrouted(&FILES, Anyone, Viewer)
-}
-
-/// Routes that return file data.
-pub fn byte_routes() -> Routes {
-    playback::byte_routes()
 }

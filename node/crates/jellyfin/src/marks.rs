@@ -3,6 +3,7 @@
 use axum::{
     Json,
     extract::{Path, State},
+    http::Method,
 };
 use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
@@ -27,34 +28,18 @@ type Marks = Result<Json<UserData>, ApiError>;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .post("/jellyfin/userfavoriteitems/{item}", Viewer, favour)
-        .delete("/jellyfin/userfavoriteitems/{item}", Viewer, drop_favourite)
-        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, favour)
-        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, drop_favourite)
-        .post("/jellyfin/userplayeditems/{item}", Viewer, watched)
-        .delete("/jellyfin/userplayeditems/{item}", Viewer, unwatched)
-        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer, watched)
-        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer, unwatched)
+        .post("/jellyfin/userfavoriteitems/{item}", Viewer, set_favourite)
+        .delete("/jellyfin/userfavoriteitems/{item}", Viewer, set_favourite)
+        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, set_favourite)
+        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, set_favourite)
+        .post("/jellyfin/userplayeditems/{item}", Viewer, set_watched)
+        .delete("/jellyfin/userplayeditems/{item}", Viewer, set_watched)
+        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer, set_watched)
+        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer, set_watched)
         .get("/jellyfin/useritems/{item}/userdata", Viewer, marks)
         .post("/jellyfin/useritems/{item}/userdata", Viewer, set)
         .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer, marks)
         .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer, set)
-}
-
-async fn favour(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
-    set_favourite(&state, &asker, &path, true).await
-}
-
-async fn drop_favourite(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
-    set_favourite(&state, &asker, &path, false).await
-}
-
-async fn watched(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
-    set_watched(&state, &asker, &path, true).await
-}
-
-async fn unwatched(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
-    set_watched(&state, &asker, &path, false).await
 }
 
 async fn marks(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {
@@ -89,14 +74,15 @@ fn told(asker: &AppUser, marks: UserData) -> Json<UserData> {
     Json(marks)
 }
 
-async fn set_watched(state: &AppState, asker: &AppUser, path: &ItemPath, watched: bool) -> Marks {
-    let video = app_video(state, asker.viewer, &path.item).await?;
-    state.accounts.positions.set_watched(asker.me(), &video.id, watched)?;
-    Ok(told(asker, user_data(state, asker, &video)?))
+async fn set_watched(State(state): Shared, asker: AppUser, method: Method, path: Path<ItemPath>) -> Marks {
+    let video = app_video(&state, asker.viewer, &path.item).await?;
+    state.accounts.positions.set_watched(asker.me(), &video.id, method == Method::POST)?;
+    Ok(told(&asker, user_data(&state, &asker, &video)?))
 }
 
 /// Adds or removes a favourite. For a creator, this follows or unfollows their videos.
-async fn set_favourite(state: &AppState, asker: &AppUser, path: &ItemPath, favourite: bool) -> Marks {
+async fn set_favourite(State(state): Shared, asker: AppUser, method: Method, path: Path<ItemPath>) -> Marks {
+    let (state, asker, favourite) = (&*state, &asker, method == Method::POST);
     let found = path.find(state, asker).await?;
     match &found {
         Found::Video(video) => {

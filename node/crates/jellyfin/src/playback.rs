@@ -63,7 +63,7 @@ pub(super) fn routes() -> Routes {
 }
 
 /// Routes that return file data.
-pub(super) fn byte_routes() -> Routes {
+pub fn byte_routes() -> Routes {
     Routes::default()
         .get("/jellyfin/videos/{id}/{file}", Anyone, files::stream)
         .get("/jellyfin/items/{id}/file", Anyone, files::file)

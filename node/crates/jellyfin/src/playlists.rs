@@ -117,12 +117,12 @@ async fn take_out(
 ) -> Result<StatusCode, ApiError> {
     let list = playlist(&state, &asker, &id)?;
     let gone = params.ids("entryIds");
-    let (gone, videos) = list.videos.into_iter().partition(|video| gone.contains(&ItemId::of_video(video)));
+    let (gone, videos): (Vec<_>, _) =
+        list.videos.into_iter().partition(|video| gone.contains(&ItemId::of_video(video)));
     if list.list.is_none() {
-        let gone: Vec<VideoId> = gone;
-        gone.iter().try_for_each(|video| {
-            state.accounts.lists.remove(asker.me(), PersonalList::Later, Some(video))
-        })?;
+        for video in &gone {
+            state.accounts.lists.remove(asker.me(), PersonalList::Later, Some(video))?;
+        }
         return Ok(StatusCode::NO_CONTENT);
     }
     set_videos(&state, &asker, &id, videos).await

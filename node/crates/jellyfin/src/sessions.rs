@@ -58,7 +58,7 @@ pub(crate) struct Session {
     /// Time of the last request by the system clock and by the steady clock.
     seen: (Timestamp, Timestamp),
     /// Abilities that the app reported.
-    abilities: Value,
+    abilities: Body,
     /// Last video and position that the app reported.
     played: Option<(VideoId, u64)>,
     /// Connections to the app, newest last. A browser has one for each tab.
@@ -78,20 +78,16 @@ impl Session {
 
     /// Whether other apps can control this one.
     fn is_controlled(&self) -> bool {
-        self.is_connected() && Body::of(&self.abilities).flag("SupportsMediaControl").unwrap_or(false)
+        self.is_connected() && self.abilities.flag("SupportsMediaControl").unwrap_or(false)
     }
 
     /// The session in the form of the API (`SessionInfoDto`).
     pub(super) fn info(&self, server: ItemId) -> Value {
-        let abilities = Body::of(&self.abilities);
+        let abilities = &self.abilities;
         // Apps send names in any case and lists as one text, but other apps read only the exact names.
         let known = |field: &str, names: &[&'static str]| -> Vec<_> {
-            let sent = abilities
-                .list(field)
-                .into_iter()
-                .chain(abilities.text(field))
-                .flat_map(|list| list.split(','));
-            sent.filter_map(|name| spelling(names, name.trim())).collect()
+            let sent = abilities.list(field).into_iter().chain(abilities.text(field));
+            sent.flat_map(|list| list.split(',')).filter_map(|name| spelling(names, name.trim())).collect()
         };
         let (media, commands) =
             (known("PlayableMediaTypes", &MEDIA_TYPES), known("SupportedCommands", &GENERAL));
@@ -127,7 +123,7 @@ impl Sessions {
             name: user.name.clone(),
             device: device.clone(),
             seen,
-            abilities: Value::Null,
+            abilities: Body::default(),
             played: None,
             connections: Vec::new(),
             reached: None,
@@ -301,9 +297,8 @@ async fn describe(
     asker: AppUser,
     params: Params,
     headers: HeaderMap,
-    body: Body,
+    mut abilities: Body,
 ) -> StatusCode {
-    let mut abilities = body;
     if let Some(controlled) = params.flag("supportsMediaControl") {
         abilities = Body::of(&json!({
             "SupportsMediaControl": controlled,
@@ -316,7 +311,7 @@ async fn describe(
     let known = ["PlayableMediaTypes", "SupportedCommands", "SupportsMediaControl"];
     let known =
         known.iter().map(|name| ((*name).to_owned(), abilities.get(name).cloned().unwrap_or_default()));
-    let known = Value::Object(known.collect());
+    let known = Body::of(&Value::Object(known.collect()));
     sessions.change(session.id, |session| session.abilities = known);
     StatusCode::NO_CONTENT
 }

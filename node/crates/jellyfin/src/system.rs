@@ -56,10 +56,9 @@ pub(super) fn routes() -> Routes {
         })
         .post("/jellyfin/sessions/viewing", Viewer, async || StatusCode::NO_CONTENT)
         .get("/jellyfin/items/{item}/thememedia", Viewer, themes)
-        .get("/jellyfin/videos/{item}/additionalparts", Anyone, no_items);
-    for path in ["system/configuration", "system/configuration/{name}"] {
-        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, nothing);
-    }
+        .get("/jellyfin/videos/{item}/additionalparts", Anyone, no_items)
+        .get("/jellyfin/system/configuration", Viewer, nothing)
+        .get("/jellyfin/system/configuration/{name}", Viewer, nothing);
     for path in [
         "localization/cultures",
         "localization/countries",

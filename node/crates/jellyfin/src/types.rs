@@ -85,8 +85,6 @@ pub(crate) struct Item {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) run_time_ticks: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) cumulative_run_time_ticks: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) parent_id: Option<ItemId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) collection_type: Option<&'static str>,
@@ -94,8 +92,6 @@ pub(crate) struct Item {
     pub(crate) display_preferences_id: Option<ItemId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) child_count: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) recursive_item_count: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) movie_count: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,8 +105,7 @@ pub(crate) struct Item {
     pub(crate) video_type: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) has_subtitles: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "IsHD")]
+    #[serde(rename = "IsHD", skip_serializing_if = "Option::is_none")]
     pub(crate) is_hd: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) width: Option<u32>,
@@ -148,8 +143,6 @@ pub(crate) struct Person {
     pub(crate) role: String,
     #[serde(rename = "Type")]
     pub(crate) kind: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) primary_image_tag: Option<String>,
 }
 
 /// A link to the original site (`ExternalUrl`).
@@ -167,8 +160,6 @@ pub(crate) struct Chapter {
     pub(crate) start_position_ticks: u64,
     pub(crate) name: String,
     pub(crate) image_date_modified: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) image_tag: Option<String>,
 }
 
 /// Playback position and marks of the user (`UserItemDataDto`).

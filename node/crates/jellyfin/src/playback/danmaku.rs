@@ -63,6 +63,19 @@ impl Lane {
         let next = self.fixed.partition_point(|(_, until)| *until <= start);
         self.fixed.get(next).is_none_or(|(from, _)| *from >= end)
     }
+
+    fn lets(&self, block: &Placed) -> bool {
+        (block.place != Place::Scroll || self.open <= block.start) && self.is_free(block.start, block.end)
+    }
+
+    fn take(&mut self, block: &Placed, screen: f64) {
+        match block.place {
+            Place::Scroll => {
+                self.open = block.start + (block.width + GAP * block.font) / screen * CROSSING_MS;
+            }
+            Place::Top | Place::Bottom => self.fixed.push((block.start, block.end)),
+        }
+    }
 }
 
 /// The comments as an ASS file for a video with this size. They must be ordered by time.
@@ -171,21 +184,6 @@ fn place(comments: &[Comment], screen: f64) -> Vec<Placed> {
     }
     placed.sort_by(|a, b| a.start.total_cmp(&b.start));
     placed
-}
-
-impl Lane {
-    fn lets(&self, block: &Placed) -> bool {
-        (block.place != Place::Scroll || self.open <= block.start) && self.is_free(block.start, block.end)
-    }
-
-    fn take(&mut self, block: &Placed, screen: f64) {
-        match block.place {
-            Place::Scroll => {
-                self.open = block.start + (block.width + GAP * block.font) / screen * CROSSING_MS;
-            }
-            Place::Top | Place::Bottom => self.fixed.push((block.start, block.end)),
-        }
-    }
 }
 
 /// The size and times of a comment. `None` if it has no text.

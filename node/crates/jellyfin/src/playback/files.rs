@@ -33,7 +33,7 @@ const BLOCK: usize = 64 << 10;
 /// `GET /Videos/{id}/stream`, `…/stream.{container}` and the main playlists
 pub(super) async fn stream(
     State(state): Shared,
-    Extension(turn): Extension<Turn>,
+    turn: Extension<Turn>,
     Path((id, file)): Path<(String, String)>,
     request: Request,
 ) -> Result<Response, ApiError> {
@@ -54,7 +54,7 @@ pub(super) async fn stream(
 /// `GET /Items/{id}/File`
 pub(super) async fn file(
     State(state): Shared,
-    Extension(turn): Extension<Turn>,
+    turn: Extension<Turn>,
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
@@ -65,7 +65,7 @@ pub(super) async fn file(
 /// `GET /Items/{id}/Download`
 pub(super) async fn download(
     State(state): Shared,
-    Extension(turn): Extension<Turn>,
+    turn: Extension<Turn>,
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, ApiError> {
@@ -83,14 +83,14 @@ pub(super) async fn download(
 /// The original file. A merged one has a name for downloads.
 async fn original(
     state: Arc<AppState>,
-    turn: Turn,
+    turn: Extension<Turn>,
     access: Access,
     Film { cid, manifest, .. }: Film,
     request: Request,
 ) -> Result<Response, ApiError> {
     let shared = State(Arc::clone(&state));
     if manifest.original.len() != 1 {
-        let merged = download::download(shared, Extension(turn), Path(cid.to_string()), request).await?;
+        let merged = download::download(shared, turn, Path(cid.to_string()), request).await?;
         return Ok(access.guard(state, merged));
     }
     let headers = request.headers().clone();

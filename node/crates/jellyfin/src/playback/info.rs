@@ -78,7 +78,7 @@ impl PlaybackRequest {
         let positive = |name: &str| number(name).and_then(|number| u32::try_from(number).ok());
         let allows = |name: &str| params.flag(name).or(body.flag(name)).unwrap_or(true);
         let profile = body.get("DeviceProfile").filter(|value| value.is_object());
-        let profile = profile.map(|value| Profile::new(Body::of(value)));
+        let profile = profile.map(|value| Profile(Body::of(value)));
         let bits = number("MaxStreamingBitrate").and_then(|bits| u64::try_from(bits).ok());
         Self {
             bits: bits.filter(|bits| *bits > 0).or_else(|| profile.as_ref()?.most_bits()),

@@ -10,9 +10,8 @@ use crate::{
     types::{MediaSource, MediaStream},
 };
 
-/// A device profile.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Profile(Body);
+pub(super) struct Profile(pub(super) Body);
 
 /// The way in which an app gets a subtitle track.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,10 +30,6 @@ enum Actual {
 }
 
 impl Profile {
-    pub(super) fn new(body: Body) -> Self {
-        Self(body)
-    }
-
     /// Maximum bit rate that the app allows.
     pub(super) fn most_bits(&self) -> Option<u64> {
         self.0.number("MaxStreamingBitrate").filter(|bits| *bits > 0)
@@ -243,17 +238,17 @@ mod tests {
             width: (kind == "Video").then_some(1920),
             channels: (kind == "Audio").then_some(6),
             level: (kind == "Video").then_some(41.0),
-            ..MediaStream::default()
+            ..MediaStream::unknown()
         };
         MediaSource {
             container: Some(container.to_owned()),
             media_streams: vec![stream("Video", 0, codec), stream("Audio", 1, audio)],
-            ..MediaSource::default()
+            ..MediaSource::file()
         }
     }
 
     fn refuses(profile: Value, source: &MediaSource) -> Option<&'static str> {
-        Profile::new(Body::of(&profile)).refuses(source, source.media_streams.get(1))
+        Profile(Body::of(&profile)).refuses(source, source.media_streams.get(1))
     }
 
     #[test]
@@ -308,7 +303,7 @@ mod tests {
 
     #[test]
     fn subtitles_are_converted_to_a_format_that_the_device_shows() {
-        let profile = |all: Value| Profile::new(Body::of(&json!({ "SubtitleProfiles": all })));
+        let profile = |all: Value| Profile(Body::of(&json!({ "SubtitleProfiles": all })));
         let web = profile(
             json!([{"Format": "vtt", "Method": "External"}, {"Format": "ass", "Method": "External"}]),
         );

@@ -39,30 +39,18 @@ pub(super) async fn started(State(state): Shared, asker: AppUser, body: Body) ->
 }
 
 /// `POST /Sessions/Playing/Progress`
-pub(super) async fn progress(
-    State(state): Shared,
-    asker: AppUser,
-    from: ConnectInfo<SocketAddr>,
-    headers: HeaderMap,
-    body: Body,
-) -> Done {
+pub(super) async fn progress(State(state): Shared, asker: AppUser, sender: Sender, body: Body) -> Done {
     let id = body.text("ItemId").unwrap_or_default();
-    reached(&state, &asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await
+    reached(&state, &asker, sender, id, in_ms(body.number("PositionTicks"))).await
 }
 
 /// `POST /Sessions/Playing/Stopped`
-pub(super) async fn stopped(
-    State(state): Shared,
-    asker: AppUser,
-    from: ConnectInfo<SocketAddr>,
-    headers: HeaderMap,
-    body: Body,
-) -> Done {
+pub(super) async fn stopped(State(state): Shared, asker: AppUser, sender: Sender, body: Body) -> Done {
     if body.flag("Failed") == Some(true) {
         return Ok(StatusCode::NO_CONTENT);
     }
     let id = body.text("ItemId").unwrap_or_default();
-    let saved = played(&state, &asker, (from, headers), id, in_ms(body.number("PositionTicks"))).await?;
+    let saved = played(&state, &asker, sender, id, in_ms(body.number("PositionTicks"))).await?;
     let video = app_video(&state, asker.viewer, id).await?;
     asker.tell(&user_data(&state, &asker, &video)?);
     Ok(saved)
@@ -72,24 +60,22 @@ pub(super) async fn stopped(
 pub(super) async fn old_progress(
     State(state): Shared,
     asker: AppUser,
-    from: ConnectInfo<SocketAddr>,
-    headers: HeaderMap,
+    sender: Sender,
     Path(path): Path<ItemPath>,
     params: Params,
 ) -> Done {
-    reached(&state, &asker, (from, headers), &path.item, in_ms(params.number("positionTicks"))).await
+    reached(&state, &asker, sender, &path.item, in_ms(params.number("positionTicks"))).await
 }
 
 /// `DELETE /PlayingItems/{item}` of older apps
 pub(super) async fn old_stopped(
     State(state): Shared,
     asker: AppUser,
-    from: ConnectInfo<SocketAddr>,
-    headers: HeaderMap,
+    sender: Sender,
     Path(path): Path<ItemPath>,
     params: Params,
 ) -> Done {
-    played(&state, &asker, (from, headers), &path.item, in_ms(params.number("positionTicks"))).await
+    played(&state, &asker, sender, &path.item, in_ms(params.number("positionTicks"))).await
 }
 
 fn in_ms(ticks: Option<u64>) -> Option<u64> {

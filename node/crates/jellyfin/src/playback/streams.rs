@@ -119,7 +119,7 @@ pub(super) fn source(
         default_audio_stream_index: (!sounds.is_empty()).then_some(first),
         container,
         media_streams: streams,
-        ..MediaSource::default()
+        ..MediaSource::file()
     }
 }
 
@@ -156,7 +156,7 @@ fn picture(manifest: &Manifest, bitrate: Option<u64>, probed: Option<&Probe>) ->
             width: Some(best.width),
             height: Some(best.height),
             average_frame_rate: (n > 0).then(|| f64::from(n) / f64::from(d)),
-            ..MediaStream::default()
+            ..MediaStream::unknown()
         },
     };
     let stream = match codecs::read(&best.codecs).filter(|_| is_copied(best)) {
@@ -213,7 +213,7 @@ fn seen(video: &VideoStream) -> MediaStream {
         is_interlaced: video.interlaced,
         video_range: range,
         video_range_type: kind,
-        ..MediaStream::default()
+        ..MediaStream::unknown()
     }
 }
 
@@ -224,7 +224,7 @@ fn heard(sound: &Sound<'_>, probed: Option<&AudioStream>) -> MediaStream {
         channels: Some(fullest.channels),
         sample_rate: Some(fullest.sample_rate),
         bit_rate: Some(average(copied.unwrap_or(fullest))),
-        ..MediaStream::default()
+        ..MediaStream::unknown()
     };
     let stream = match (copied.and_then(|one| codecs::read(&one.codecs)), probed) {
         (Some(codec), _) => described(stream, &codec),
@@ -275,7 +275,7 @@ fn read(manifest: &Manifest, index: u32, text: Text) -> MediaStream {
         is_external: true,
         is_text_subtitle_stream: true,
         supports_external_stream: true,
-        ..MediaStream::default()
+        ..MediaStream::unknown()
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 /// A file or stream that an app can play (`MediaSourceInfo`).
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct MediaSource {
     /// Apps expect the ID of the item for its first source.
@@ -61,44 +61,19 @@ pub(crate) struct MediaSource {
     pub(crate) has_segments: bool,
 }
 
-impl Default for MediaSource {
-    fn default() -> Self {
+impl MediaSource {
+    /// A file that every app can play.
+    pub(crate) fn file() -> Self {
         Self {
-            id: String::new(),
-            name: String::new(),
             protocol: "File",
             kind: "Default",
-            path: None,
-            container: None,
-            size: None,
-            etag: None,
-            run_time_ticks: None,
-            bitrate: None,
-            is_remote: false,
-            read_at_native_framerate: false,
-            ignore_dts: false,
-            ignore_index: false,
-            gen_pts_input: false,
             supports_transcoding: true,
             supports_direct_stream: true,
             supports_direct_play: true,
-            is_infinite_stream: false,
-            use_most_compatible_transcoding_profile: false,
-            requires_opening: false,
-            requires_closing: false,
-            requires_looping: false,
             supports_probing: true,
             video_type: "VideoFile",
-            media_streams: Vec::new(),
-            media_attachments: Vec::new(),
-            formats: Vec::new(),
-            required_http_headers: BTreeMap::new(),
-            transcoding_url: None,
             transcoding_sub_protocol: "http",
-            transcoding_container: None,
-            default_audio_stream_index: None,
-            default_subtitle_stream_index: None,
-            has_segments: false,
+            ..Self::default()
         }
     }
 }
@@ -115,7 +90,7 @@ pub(crate) struct MediaAttachment {
 }
 
 /// A video, audio or subtitle track (`MediaStream`).
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct MediaStream {
     /// `Video`, `Audio` or `Subtitle`.
@@ -184,44 +159,15 @@ pub(crate) struct MediaStream {
     pub(crate) supports_external_stream: bool,
 }
 
-impl Default for MediaStream {
-    fn default() -> Self {
+impl MediaStream {
+    /// A video track with unknown properties.
+    pub(crate) fn unknown() -> Self {
         Self {
             kind: "Video",
-            index: 0,
-            codec: None,
-            codec_tag: None,
-            profile: None,
-            level: None,
-            language: None,
-            title: None,
-            display_title: None,
-            bit_rate: None,
-            bit_depth: None,
-            pixel_format: None,
-            width: None,
-            height: None,
-            aspect_ratio: None,
-            average_frame_rate: None,
-            real_frame_rate: None,
-            channels: None,
-            channel_layout: None,
-            sample_rate: None,
-            delivery_method: None,
-            delivery_url: None,
-            is_external_url: None,
-            is_avc: None,
             video_range: "Unknown",
             video_range_type: "Unknown",
             audio_spatial_format: "None",
-            is_interlaced: false,
-            is_default: false,
-            is_forced: false,
-            is_hearing_impaired: false,
-            is_original: false,
-            is_external: false,
-            is_text_subtitle_stream: false,
-            supports_external_stream: false,
+            ..Self::default()
         }
     }
 }
