@@ -79,6 +79,11 @@ impl Global {
         let service = Path::new(config::SERVICE_DIR);
         self.data_dir.clone().unwrap_or_else(|| own_or(config::default_data_dir(), service))
     }
+
+    /// Prints the result of a command in the form that the user chose.
+    fn report(&self, json: impl std::fmt::Display, text: impl std::fmt::Display) {
+        if self.json { print(json) } else { print(text) }
+    }
 }
 
 /// The user's own folder, or that of the system service if only the service has a node.
@@ -325,8 +330,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Archive(args)) => archive::archive(global, &args, cli.run).await,
         Some(Command::Import(args)) => import::import(global, &args).await,
         Some(Command::Export { file: dir, folder: true, query, here }) => {
-            let selection = folder::Selection { query: query.as_deref(), here };
-            folder::export(global, &dir, selection, cli.run).await
+            folder::export(global, &dir, query.as_deref(), here, cli.run).await
         }
         Some(Command::Export { file, query, .. }) => car::export(global, &file, query.as_deref()).await,
         Some(Command::Approve(args)) => approve::approve(global, args).await,

@@ -66,11 +66,7 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
         "step": step,
     });
     let response = client.post("/api/v1/approvals", &body).await?;
-    if global.json {
-        print(&response);
-    } else {
-        print("Done. The other group members are updated within seconds.");
-    }
+    global.report(&response, "Done. The other group members are updated within seconds.");
     Ok(ExitCode::SUCCESS)
 }
 

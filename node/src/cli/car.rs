@@ -18,6 +18,7 @@ use serde_json::json;
 use super::{
     Global,
     client::Client,
+    counted,
     maintenance::{progress, save},
     number_of_videos, print,
     sharing::Destination,
@@ -54,21 +55,17 @@ pub(super) async fn export(global: &Global, file: &Path, query: Option<&str>) ->
     };
     let bytes = save(global, &format!("/api/v1/archive.car{query}"), file, look).await?;
     reader.end()?;
-    if global.json {
-        print(json!({ "file": file, "bytes": bytes, "videos": videos.len(), "blocks": blocks }));
-    } else {
-        let further = match copies.len() - videos.len() {
-            0 => String::new(),
-            1 => " and 1 further copy".to_owned(),
-            more => format!(" and {more} further copies"),
-        };
-        print(format_args!(
-            "Exported to {}: {}{further}, {}. Use `horahora import` to add them to another node.",
-            file.display(),
-            number_of_videos(videos.len()),
-            size(bytes)
-        ));
-    }
+    let further = match copies.len() - videos.len() {
+        0 => String::new(),
+        more => format!(" and {}", counted(more, "further copy", "further copies")),
+    };
+    let message = format!(
+        "Exported to {}: {}{further}, {}. Use `horahora import` to add them to another node.",
+        file.display(),
+        number_of_videos(videos.len()),
+        size(bytes)
+    );
+    global.report(json!({ "file": file, "bytes": bytes, "videos": videos.len(), "blocks": blocks }), message);
     Ok(ExitCode::SUCCESS)
 }
 

@@ -4,10 +4,9 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
-use horahora_system::disk::size;
 use serde_json::{Value, json};
 
-use super::{Global, client::Client, number_of_videos, print};
+use super::{Global, client::Client, number_of_videos, print, show::{items, size_of, text}};
 
 #[derive(Debug, Args)]
 pub(super) struct Cleanup {
@@ -79,20 +78,12 @@ pub(super) async fn cleanup(global: &Global, args: &Cleanup) -> Result<ExitCode>
 }
 
 fn list(rules: &Value) {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let videos = rules["videos"].as_array().map_or(&[][..], Vec::as_slice);
+    let videos = items(&rules["videos"]);
     for video in videos {
-        let bytes = video["bytes"].as_u64().unwrap_or(0);
-        print(format_args!(
-            "{:>9}  {:<24} {} ({})",
-            size(bytes),
-            text(&video["id"]),
-            text(&video["title"]),
-            text(&video["reason"])
-        ));
+        let [id, title, reason] = ["id", "title", "reason"].map(|key| text(&video[key]));
+        print(format_args!("{:>9}  {id:<24} {title} ({reason})", size_of(&video["bytes"])));
     }
-    let all = size(rules["bytes"].as_u64().unwrap_or(0));
-    print(format_args!("{} to delete, {all}", number_of_videos(videos.len())));
+    print(format_args!("{} to delete, {}", number_of_videos(videos.len()), size_of(&rules["bytes"])));
     for (key, why) in [
         ("wanted", "a user wants to keep them"),
         ("group", "this node keeps them for a group"),

@@ -41,7 +41,8 @@ impl Refused {
 #[derive(Debug)]
 pub(super) struct Client {
     http: reqwest::Client,
-    named: bool,
+    /// Whether the node was chosen with `--api` or uses the data folder.
+    pub(super) is_named: bool,
     base: String,
     token: String,
     /// The reason why no node can be reached, if it is known before the first request.
@@ -68,16 +69,11 @@ impl Client {
             _ => None,
         };
         let running = read.ok();
-        let named = global.api.is_some() || running.is_some();
+        let is_named = global.api.is_some() || running.is_some();
         let base = global.api.clone().or(running).unwrap_or_else(|| "http://127.0.0.1:8080".to_owned());
         let token = fs::read_to_string(dir.join("api-token")).unwrap_or_default().trim().to_owned();
         let http = reqwest::Client::builder().connect_timeout(CONNECT).no_proxy().build()?;
-        Ok(Self { http, named, base: base.trim().trim_end_matches('/').to_owned(), token, unavailable })
-    }
-
-    /// Whether the node was chosen with `--api` or uses the data folder.
-    pub(super) fn is_named(&self) -> bool {
-        self.named
+        Ok(Self { http, is_named, base: base.trim().trim_end_matches('/').to_owned(), token, unavailable })
     }
 
     /// Whether the node responds.

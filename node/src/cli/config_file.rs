@@ -45,11 +45,7 @@ pub(super) fn config(global: &Global, given: RunOptions, command: &ConfigCommand
             }
             let file = dir.join("config.toml");
             let message = if file.exists() { "is valid" } else { "does not exist, so the defaults apply" };
-            print(if global.json {
-                json!({ "ok": true }).to_string()
-            } else {
-                format!("{} {message}", file.display())
-            });
+            global.report(json!({ "ok": true }), format_args!("{} {message}", file.display()));
         }
         ConfigCommand::Show => {
             let set = config::options(&dir, given)?;

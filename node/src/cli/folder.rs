@@ -1,10 +1,6 @@
 //! `horahora export --folder`: writes videos as ordinary files for people, media centres, yt-dlp and `horahora import`.
 
-use std::{
-    io::{IsTerminal, Write},
-    path::Path,
-    process::ExitCode,
-};
+use std::{io::IsTerminal, path::Path, process::ExitCode};
 
 use anyhow::{Context, Result, ensure};
 use horahora_app::config::{Config, RunOptions};
@@ -20,7 +16,7 @@ use super::{
     client::Client,
     import::unarchived,
     number_of_videos, print,
-    show::{in_query, text},
+    show::{in_query, progress, text},
 };
 use write::{Folder, Wanted, refused};
 
@@ -41,15 +37,6 @@ const MAX_RESULTS: u64 = 10_000;
 const WITHHELD: [&str; 2] = ["taken-down", "deleted-here"];
 /// Maximum length of the title in the progress line, in characters.
 const TITLE: usize = 50;
-
-/// Selects the videos to export.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Selection<'a> {
-    /// Only videos that match this search.
-    pub(super) query: Option<&'a str>,
-    /// Only videos that are complete on the node.
-    pub(super) here: bool,
-}
 
 /// Result of an export.
 #[derive(Debug, Default, Serialize)]
@@ -75,15 +62,16 @@ struct Failed {
     reason: String,
 }
 
-/// Exports the videos to a folder. Existing files stay.
+/// Exports the videos to a folder. Existing files stay. With `here`, only videos that are complete on the node are exported.
 pub(super) async fn export(
     global: &Global,
     dir: &Path,
-    selection: Selection<'_>,
+    query: Option<&str>,
+    here: bool,
     run: RunOptions,
 ) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let videos = select(&client, selection.query).await?;
+    let videos = select(&client, query).await?;
     ensure!(!videos.is_empty(), "no matching videos; `horahora videos` lists all of them");
     let tools = tools::find(&Config::load(&global.data_dir(), run)?.tools_dir);
     let mut folder = Folder::open(&client, dir, tools)?;
@@ -97,7 +85,7 @@ pub(super) async fn export(
             }
             continue;
         }
-        if selection.here && video["held"] != "whole" {
+        if here && video["held"] != "whole" {
             summary.incomplete += 1;
             continue;
         }
@@ -226,11 +214,4 @@ fn report(global: &Global, dir: &Path, summary: &Summary) {
     }
     let (written, total) = (summary.written, summary.written + summary.unchanged);
     print(format_args!("{} contains {}. New or changed: {written}.", dir.display(), number_of_videos(total)));
-}
-
-/// Shows a line on the terminal, in place of the previous one.
-fn progress(line: &str) {
-    let mut out = std::io::stderr();
-    // A progress line may fail without harm.
-    let _ = write!(out, "\r\x1b[K{line}").and_then(|()| out.flush());
 }

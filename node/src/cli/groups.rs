@@ -5,7 +5,6 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail};
 use clap::Subcommand;
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
-use horahora_system::disk::size;
 use serde_json::{Value, json};
 
 use super::{
@@ -13,9 +12,9 @@ use super::{
     client::Client,
     handover::{Handover, confirm_join, depart, print_preview},
     number_of_videos, print,
+    show::{items, size_of, text},
 };
 
-const DONE: ExitCode = ExitCode::SUCCESS;
 /// Interval at which the node is asked again whether the ticket was accepted.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of times that the node is asked.
@@ -205,9 +204,8 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     let response = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
         GroupCommand::Create { name, private, copies } => {
-            client
-                .post("/api/v1/groups", &json!({ "name": name, "private": private, "copies": copies }))
-                .await?
+            let body = json!({ "name": name, "private": private, "copies": copies });
+            client.post("/api/v1/groups", &body).await?
         }
         GroupCommand::Invite { group, role, expires, uses } => {
             let group = find(&client, group.as_deref()).await?;
@@ -271,7 +269,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     } else {
         print_answer(&command, &response);
     }
-    Ok(DONE)
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Prints the response as text.
@@ -280,13 +278,8 @@ fn print_answer(command: &GroupCommand, response: &Value) {
         GroupCommand::List => {
             for group in response.as_array().into_iter().flatten() {
                 let kind = if group["private"] == true { "private" } else { "public" };
-                print(format_args!(
-                    "{:<10} {kind:<8} members: {:<4} {:<28} {}",
-                    text(&group["role"]),
-                    group["members"],
-                    text(&group["name"]),
-                    text(&group["id"])
-                ));
+                let [role, name, id] = ["role", "name", "id"].map(|key| text(&group[key]));
+                print(format_args!("{role:<10} {kind:<8} members: {:<4} {name:<28} {id}", group["members"]));
             }
         }
         GroupCommand::Create { private, copies, .. } => {
@@ -306,13 +299,9 @@ fn print_answer(command: &GroupCommand, response: &Value) {
                 let away = if node["connected"] == true { "online" } else { "offline" };
                 let link =
                     node["address_kind"].as_str().unwrap_or(if node["here"] == true { "here" } else { "" });
-                print(format_args!(
-                    "{:<9} {away:<7} {link:<8} {:<20} {:>12}  {}",
-                    text(&node["role"]),
-                    text(&node["name"]),
-                    number_of_videos(node["videos"].as_u64().unwrap_or(0)),
-                    text(&node["node_id"])
-                ));
+                let [role, name, id] = ["role", "name", "node_id"].map(|key| text(&node[key]));
+                let videos = number_of_videos(node["videos"].as_u64().unwrap_or(0));
+                print(format_args!("{role:<9} {away:<7} {link:<8} {name:<20} {videos:>12}  {id}"));
             }
         }
         GroupCommand::Role { .. } => print("Role changed. The other members are updated within seconds."),
@@ -325,10 +314,9 @@ fn print_answer(command: &GroupCommand, response: &Value) {
         ),
         GroupCommand::Forget { .. } => print("Group removed from the list."),
         GroupCommand::Policy { dry_run: true, .. } => {
-            for part in response["fetched"].as_array().into_iter().flatten() {
+            for part in items(&response["fetched"]) {
                 let (name, videos) = (text(&part["name"]), number_of_videos(&part["videos"]));
-                let bytes = size(part["bytes"].as_u64().unwrap_or_default());
-                print(format_args!("{name} would fetch {videos}, {bytes}"));
+                print(format_args!("{name} would fetch {videos}, {}", size_of(&part["bytes"])));
             }
             print(format_args!(
                 "{} in total. Videos that would still have too few copies: {}. Copies that would not be needed: {}.",
@@ -356,7 +344,7 @@ fn print_answer(command: &GroupCommand, response: &Value) {
                 None | Some(0) => "Members do not have to keep copies of each other's videos.".to_owned(),
                 Some(copies) => format!("Number of other members that keep a copy of each video: {copies}."),
             });
-            for exception in response["exceptions"].as_array().into_iter().flatten() {
+            for exception in items(&response["exceptions"]) {
                 print(format_args!("Exception: {}", text(exception)));
             }
         }
@@ -409,7 +397,7 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
 /// Finds the ID of a group by its name, its ID or the first characters of the ID.
 pub(super) async fn find(client: &Client, named: Option<&str>) -> Result<String> {
     let groups = client.get("/api/v1/groups").await?;
-    let all: Vec<_> = groups.as_array().into_iter().flatten().collect();
+    let all = items(&groups);
     let id = |group: &Value| text(&group["id"]).to_owned();
     let Some(named) = named else {
         // Each node starts with a group of its own. It is the default only if there is no other group.
@@ -421,10 +409,8 @@ pub(super) async fn find(client: &Client, named: Option<&str>) -> Result<String>
         }
         return Ok(id(joined));
     };
-    let matching: Vec<_> = all
-        .iter()
-        .filter(|group| text(&group["name"]) == named || text(&group["id"]).starts_with(named))
-        .collect();
+    let is_match = |group: &&Value| text(&group["name"]) == named || text(&group["id"]).starts_with(named);
+    let matching: Vec<_> = all.iter().filter(is_match).collect();
     match matching.as_slice() {
         [one] => Ok(id(one)),
         [] => bail!("no group named {named}; `horahora group list` lists all groups"),
@@ -454,22 +440,14 @@ pub(super) async fn who(global: &Global, video: &str) -> Result<ExitCode> {
     let holders = client.get(&format!("/api/v1/videos/{}/who", id.in_path())).await?;
     if global.json {
         print(&holders);
-        return Ok(DONE);
+        return Ok(ExitCode::SUCCESS);
     }
-    if holders.as_array().is_none_or(Vec::is_empty) {
+    if items(&holders).is_empty() {
         print("No reachable node has this video.");
     }
     for holder in holders.as_array().into_iter().flatten() {
-        print(format_args!(
-            "{:<6} {:<20} {}",
-            text(&holder["copies"]),
-            text(&holder["name"]),
-            text(&holder["node"])
-        ));
+        let [copies, name, node] = ["copies", "name", "node"].map(|key| text(&holder[key]));
+        print(format_args!("{copies:<6} {name:<20} {node}"));
     }
-    Ok(DONE)
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
+    Ok(ExitCode::SUCCESS)
 }

@@ -1,19 +1,12 @@
 //! `horahora group leave`, `remove` and the question before `join`: the steps that move videos between members.
 
-use std::{
-    io::{IsTerminal, Write},
-    time::Duration,
-};
+use std::io::{IsTerminal, Write};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_system::disk::size;
 use serde_json::{Value, json};
 
-use super::{client::Client, number_of_videos, print, safety::print_videos};
-
-/// Interval at which the node is asked for the progress.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+use super::{POLL_INTERVAL, client::Client, number_of_videos, print, safety::print_videos, show::{size_of, text}};
 
 /// The options of a command that takes a node out of a group.
 #[derive(Debug, Args)]
@@ -72,17 +65,14 @@ pub(super) async fn depart(
     }
     match progress["state"].as_str() {
         None | Some("done") => Ok(json!({})),
-        Some("failed") => bail!(
-            "{} To continue without these videos, add --force",
-            progress["reason"].as_str().unwrap_or_default()
-        ),
+        Some("failed") => bail!("{} To continue without these videos, add --force", text(&progress["reason"])),
         Some(_) => bail!("the handover was cancelled; the node is still a member"),
     }
 }
 
 /// Prints the group of a ticket.
 pub(super) fn print_preview(preview: &Value) {
-    let (name, group) = (preview["name"].as_str().unwrap_or_default(), &preview["group"]);
+    let (name, group) = (text(&preview["name"]), &preview["group"]);
     if group.is_null() {
         return print(format_args!(
             "{name}: the size is unknown. Its members are offline or run an earlier version."
@@ -114,8 +104,4 @@ pub(super) fn confirm_join() -> Result<()> {
     let is_yes = std::io::stdin().read_line(&mut reply)? > 0
         && matches!(reply.trim().to_lowercase().as_str(), "" | "y" | "yes");
     if is_yes { Ok(()) } else { bail!("the group was not joined; the ticket is still valid") }
-}
-
-fn size_of(bytes: &Value) -> String {
-    size(bytes.as_u64().unwrap_or(0))
 }

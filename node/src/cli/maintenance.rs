@@ -3,7 +3,7 @@
 use std::{
     fs,
     io::{IsTerminal, Write},
-    path::{Path, PathBuf},
+    path::Path,
     process::ExitCode,
     sync::Arc,
 };
@@ -14,18 +14,19 @@ use horahora_http::check_names::title_of;
 use horahora_net::Multiaddr;
 use horahora_replication::{backup, peer_backup};
 use horahora_system::{disk::size, file_system, identity};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     Global, POLL_INTERVAL,
     client::{Client, node_key, start},
     counted, number_of_videos, print,
+    show::{items, text},
 };
 
 /// Prints the result of the health checks. The exit code is a failure if one of them needs immediate attention.
 pub(super) async fn doctor(global: &Global) -> Result<ExitCode> {
     let health = Client::new(global)?.get("/api/v1/health").await?;
-    let findings = health["findings"].as_array().cloned().unwrap_or_default();
+    let findings = items(&health["findings"]);
     if global.json {
         print(&health);
     }
@@ -54,38 +55,31 @@ pub(super) async fn pause(global: &Global, hours: Option<f64>) -> Result<ExitCod
 /// Resumes downloads and encoding.
 pub(super) async fn resume(global: &Global) -> Result<ExitCode> {
     let response = Client::new(global)?.delete("/api/v1/rest").await?;
-    print(if global.json { response.to_string() } else { "Resumed.".to_owned() });
+    global.report(response, "Resumed.");
     Ok(ExitCode::SUCCESS)
 }
 
 /// Writes a backup of the running node to a file.
 pub(super) async fn backup(global: &Global, file: &Path) -> Result<ExitCode> {
     let bytes = save(global, "/api/v1/backup", file, |_| Ok(())).await?;
-    if global.json {
-        print(json!({ "file": file, "bytes": bytes }));
-    } else {
-        print(format_args!(
-            "Backup saved to {} ({}). Anyone with this file can impersonate the node: store it like a password.",
-            file.display(),
-            size(bytes)
-        ));
-    }
+    let message = format!(
+        "Backup saved to {} ({}). Anyone with this file can impersonate the node: store it like a password.",
+        file.display(),
+        size(bytes)
+    );
+    global.report(json!({ "file": file, "bytes": bytes }), message);
     Ok(ExitCode::SUCCESS)
 }
 
 /// Sends a new encrypted backup to group members.
 pub(super) async fn store_with_members(global: &Global) -> Result<ExitCode> {
     let left = Client::new(global)?.post("/api/v1/backup", &json!({})).await?;
-    if global.json {
-        print(left);
-    } else {
-        let members = left["with"].as_array().map_or(0, Vec::len);
-        print(format_args!(
-            "An encrypted backup of accounts, lists and settings is stored by {members} other member{}. To restore \
-             this node from any of them, run `horahora restore` with the phrase that `horahora recovery-phrase` prints.",
-            if members == 1 { "" } else { "s" }
-        ));
-    }
+    let members = counted(items(&left["with"]).len(), "other member", "other members");
+    let message = format!(
+        "An encrypted backup of accounts, lists and settings is stored by {members}. To restore \
+         this node from any of them, run `horahora restore` with the phrase that `horahora recovery-phrase` prints."
+    );
+    global.report(left, message);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -93,7 +87,7 @@ pub(super) async fn store_with_members(global: &Global) -> Result<ExitCode> {
 pub(super) fn words(global: &Global) -> Result<ExitCode> {
     let key = node_key(&global.data_dir())?;
     let phrase = identity::words(&key)?;
-    print(if global.json { json!({ "words": phrase }).to_string() } else { phrase });
+    global.report(json!({ "words": phrase }), &phrase);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -111,14 +105,11 @@ pub(super) async fn restore_from_members(global: &Global, from: Vec<Multiaddr>) 
     }
     let (at, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from).await?;
     backup::restore_small(&dir, &key, &packed)?;
-    if global.json {
-        print(json!({ "data_dir": dir, "node": key.node_id(), "at": at }));
-    } else {
-        print(format_args!(
-            "Node restored. Start it with `{}`. It copies its videos back from other group members.",
-            start(&dir)
-        ));
-    }
+    let message = format!(
+        "Node restored. Start it with `{}`. It copies its videos back from other group members.",
+        start(&dir)
+    );
+    global.report(json!({ "data_dir": dir, "node": key.node_id(), "at": at }), message);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -178,16 +169,13 @@ pub(super) async fn scrub(global: &Global) -> Result<ExitCode> {
             progress(round["bytes"].as_u64().unwrap_or_default());
         }
     }
-    let lost = round["lost"].as_array().cloned().unwrap_or_default();
+    let lost = items(&round["lost"]);
     if global.json {
         print(&round);
     } else {
-        for video in &lost {
-            let id = video["video"].as_str().unwrap_or_default();
-            print(format_args!(
-                "{id}: damaged, and no connected node has the missing data ({})",
-                video["blobs"]
-            ));
+        for video in lost {
+            let (id, blobs) = (text(&video["video"]), &video["blobs"]);
+            print(format_args!("{id}: damaged, and no connected node has the missing data ({blobs})"));
         }
         let [bytes, swept] = ["bytes", "swept"].map(|key| round[key].as_u64().unwrap_or_default());
         print(format_args!(
@@ -240,18 +228,14 @@ pub(super) async fn rebuild(global: &Global, options: RunOptions) -> Result<Exit
 
 /// Restores a data folder from a backup file.
 pub(super) fn restore(global: &Global, file: &Path) -> Result<ExitCode> {
-    let dir: PathBuf = global.data_dir();
+    let dir = global.data_dir();
     let videos = backup::restore(&dir, file)?;
     let _ = fs::remove_file(dir.join(crate::node::ADDRESS_FILE));
-    let response: Value = json!({ "data_dir": dir, "videos": videos });
-    if global.json {
-        print(response);
-    } else {
-        print(format_args!(
-            "Node restored. Start it with `{}`. It copies {} back from other members.",
-            start(&dir),
-            number_of_videos(videos)
-        ));
-    }
+    let message = format!(
+        "Node restored. Start it with `{}`. It copies {} back from other members.",
+        start(&dir),
+        number_of_videos(videos)
+    );
+    global.report(json!({ "data_dir": dir, "videos": videos }), message);
     Ok(ExitCode::SUCCESS)
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{
     Global,
     client::{Client, Refused},
-    number_of_videos, print,
+    number_of_videos,
 };
 
 #[derive(Debug, Subcommand)]
@@ -43,14 +43,11 @@ pub(super) async fn media(global: &Global, command: MediaCommand) -> Result<Exit
             Err(error) => return Err(error),
         }
     }
-    if global.json {
-        print(json!({ "asked": asked }));
-    } else {
-        print(format_args!(
-            "Checking {}. Outdated files are re-encoded. `horahora status` shows the progress.",
-            number_of_videos(asked.len())
-        ));
-    }
+    let message = format!(
+        "Checking {}. Outdated files are re-encoded. `horahora status` shows the progress.",
+        number_of_videos(asked.len())
+    );
+    global.report(json!({ "asked": asked }), message);
     Ok(ExitCode::SUCCESS)
 }
 

@@ -3,22 +3,16 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use horahora_system::disk::size;
 use serde_json::{Value, json};
 
-use super::{Global, POLL_INTERVAL, client::Client, number_of_videos, print};
+use super::{Global, POLL_INTERVAL, client::Client, number_of_videos, print, show::{items, size_of, text}};
 
 pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCode> {
     let client = Client::new(global)?;
     if let Some(address) = add {
         let added = client.post("/api/v1/nodes", &json!({ "address": address })).await?;
-        if global.json {
-            print(&added);
-        } else {
-            print(
-                "Node added. This node follows it once they are connected; `horahora nodes` shows the state.",
-            );
-        }
+        let message = "Node added. This node follows it once they are connected; `horahora nodes` shows the state.";
+        global.report(&added, message);
         return Ok(ExitCode::SUCCESS);
     }
     let nodes = client.get("/api/v1/nodes").await?;
@@ -26,11 +20,11 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
         print(&nodes);
         return Ok(ExitCode::SUCCESS);
     }
-    let items = nodes["items"].as_array().cloned().unwrap_or_default();
-    if items.is_empty() {
+    let known = items(&nodes["items"]);
+    if known.is_empty() {
         print("No other nodes known yet. Add one with `horahora nodes --add ADDRESS`.");
     }
-    for node in &items {
+    for node in known {
         let state = match (node["connected"] == true, text(&node["link"])) {
             (true, "relayed") => "relayed",
             (true, _) => "connected",
@@ -41,7 +35,7 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
             "{state:<10} {:<20} {:>12} {:>9}  {}",
             text(&node["name"]),
             number_of_videos(holds["videos"].as_u64().unwrap_or(0)),
-            size(holds["bytes"].as_u64().unwrap_or(0)),
+            size_of(&holds["bytes"]),
             text(&node["node_id"])
         ));
     }
@@ -56,14 +50,11 @@ pub(super) async fn audit(global: &Global, node: &str) -> Result<ExitCode> {
     let named =
         known.find(|known| text(&known["name"]) == node).map_or(node, |known| text(&known["node_id"]));
     let response = client.post(&format!("/api/v1/nodes/{named}/audit"), &json!({})).await?;
-    if global.json {
-        print(&response);
-    } else {
-        print(format_args!(
-            "The node proved that it has {} of {} checked blobs.",
-            response["proven"], response["asked"]
-        ));
-    }
+    let message = format!(
+        "The node proved that it has {} of {} checked blobs.",
+        response["proven"], response["asked"]
+    );
+    global.report(&response, message);
     Ok(if response["failing_since"].is_null() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -107,8 +98,4 @@ pub(super) async fn keep(global: &Global, video: &str, let_go: bool, wait: bool)
         }
         return Ok(ExitCode::SUCCESS);
     }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

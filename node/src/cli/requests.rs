@@ -100,10 +100,8 @@ impl RequestOptions {
         set("comments", self.comments.map(Value::from));
         set("media", self.media.map(Value::from));
         // The API knows the normal priority as `usual`.
-        set(
-            "priority",
-            self.priority.as_deref().map(|name| Value::from(if name == "normal" { "usual" } else { name })),
-        );
+        let priority = self.priority.as_deref().map(|name| if name == "normal" { "usual" } else { name });
+        set("priority", priority.map(Value::from));
         if options.is_empty() { Value::Null } else { Value::Object(options) }
     }
 

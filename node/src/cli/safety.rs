@@ -7,7 +7,7 @@ use clap::Args;
 use horahora_replication::own_disk;
 use serde_json::{Value, json};
 
-use super::{Global, client::Client, number_of_videos, print};
+use super::{Global, client::Client, number_of_videos, print, show::{items, text}};
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;
@@ -35,14 +35,11 @@ pub(super) async fn safety(global: &Global, args: &Safety) -> Result<ExitCode> {
 
 pub(super) async fn new_disk(global: &Global) -> Result<ExitCode> {
     let videos = own_disk::replace(&global.own_dir()).await?;
-    if global.json {
-        print(json!({ "videos": videos }));
-    } else {
-        print(format_args!(
-            "The node accepts the disk that is there now. Start it; it then fetches {} again.",
-            number_of_videos(videos as u64)
-        ));
-    }
+    let message = format!(
+        "The node accepts the disk that is there now. Start it; it then fetches {} again.",
+        number_of_videos(videos as u64)
+    );
+    global.report(json!({ "videos": videos }), message);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -55,9 +52,9 @@ pub(super) fn print_videos(videos: &Value) {
 
 fn print_overview(safety: &Value) {
     let count = |state: &Value| state["videos"].as_u64().unwrap_or(0);
-    let total: u64 = items(&safety["states"]).map(count).sum();
+    let total: u64 = items(&safety["states"]).iter().map(count).sum();
     let unsafe_states: Vec<_> =
-        items(&safety["states"]).filter(|state| state["state"] != "safe" && count(state) > 0).collect();
+        items(&safety["states"]).iter().filter(|state| state["state"] != "safe" && count(state) > 0).collect();
     match unsafe_states.iter().map(|state| count(state)).sum::<u64>() {
         _ if total == 0 => print("The archive has no videos yet."),
         0 => print("The archive is safe: every video has enough copies."),
@@ -66,25 +63,22 @@ fn print_overview(safety: &Value) {
             number_of_videos(total)
         )),
     }
-    for state in items(&safety["states"]).filter(|_| total > 0) {
+    for state in items(&safety["states"]).iter().filter(|_| total > 0) {
         let bar = "█".repeat((count(state) * CHART_WIDTH).div_ceil(total) as usize);
         print(format!("  {:<10}{:>7}  {bar}", text(&state["state"]), count(state)).trim_end());
     }
     for state in unsafe_states {
         print(format_args!("\n{}: {}", text(&state["state"]), text(&state["advice"])));
         print_videos(&state["examples"]);
-        if count(state) > items(&state["examples"]).count() as u64 {
+        if count(state) > items(&state["examples"]).len() as u64 {
             print(format_args!("  `horahora safety {}` lists all.", text(&state["state"])));
         }
     }
     print("\nVideos that exist only on one node:");
     for member in items(&safety["members"]) {
         let offline = if member["connected"] == true { "" } else { " (offline)" };
-        print(format_args!(
-            "  {:>7}  {}{offline}",
-            member["only_here"].as_u64().unwrap_or(0),
-            text(&member["name"])
-        ));
+        let videos = member["only_here"].as_u64().unwrap_or(0);
+        print(format_args!("  {videos:>7}  {}{offline}", text(&member["name"])));
     }
     for (field, label) in [
         ("rescued", "Deleted on their site and saved here"),
@@ -94,12 +88,4 @@ fn print_overview(safety: &Value) {
             print(format_args!("{label}: {}", number_of_videos(&safety[field])));
         }
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

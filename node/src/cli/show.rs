@@ -12,7 +12,7 @@ use horahora_http::format::step_name;
 use horahora_ledger::{
     announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups,
 };
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, VideoId};
 use horahora_replication::verify as check;
 use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{clock, disk::size};
@@ -24,20 +24,16 @@ use super::{
     counted, print,
 };
 
-const DONE: ExitCode = ExitCode::SUCCESS;
-
 /// Waits until a request ends, and shows the progress. Returns the request.
 pub(super) async fn wait_for(global: &Global, client: &Client, path: &str) -> Result<Value> {
     let request = follow(client, path, global.json).await?;
     if global.json {
         print(&request);
     } else {
-        for video in request["videos"].as_array().into_iter().flatten() {
-            print(format_args!(
-                "{}  {}",
-                text(video),
-                client.url(&format!("/watch/{}", encoded(text(video))))
-            ));
+        for video in items(&request["videos"]) {
+            let id = text(video);
+            let in_path = id.parse::<VideoId>().map_or_else(|_| id.to_owned(), |id| id.in_path());
+            print(format_args!("{id}  {}", client.url(&format!("/watch/{in_path}"))));
         }
     }
     Ok(request)
@@ -46,12 +42,8 @@ pub(super) async fn wait_for(global: &Global, client: &Client, path: &str) -> Re
 pub(super) async fn inspect(global: &Global, url: &str, offline: bool) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let found = client.get(&format!("/api/v1/inspect?offline={offline}&url={}", in_query(url))).await?;
-    if global.json {
-        print(&found);
-    } else {
-        print(text(&found["says"]));
-    }
-    Ok(DONE)
+    global.report(&found, text(&found["says"]));
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Start of the reason of a request whose list broke off.
@@ -110,11 +102,10 @@ pub(super) async fn videos(global: &Global) -> Result<ExitCode> {
         print(json!({ "items": all }));
     } else if all.is_empty() {
         print("No videos yet. Start with `horahora archive URL`.");
-    }
-    if !global.json {
+    } else {
         all.iter().for_each(print_video);
     }
-    Ok(DONE)
+    Ok(ExitCode::SUCCESS)
 }
 
 fn print_video(video: &Value) {
@@ -129,11 +120,11 @@ pub(super) async fn search(global: &Global, text: &str) -> Result<ExitCode> {
     let found = Client::new(global)?.get(&format!("/api/v1/search?q={query}&limit=50")).await?;
     if global.json {
         print(found);
-        return Ok(DONE);
+        return Ok(ExitCode::SUCCESS);
     }
-    let items = found["items"].as_array().map_or(&[][..], Vec::as_slice);
-    items.iter().for_each(print_video);
-    let (shown, total) = (items.len() as u64, found["total"].as_u64().unwrap_or(0));
+    let videos = items(&found["items"]);
+    videos.iter().for_each(print_video);
+    let (shown, total) = (videos.len() as u64, found["total"].as_u64().unwrap_or(0));
     print(match total {
         0 => "Nothing found. The title, tags or creator's name must contain all keywords.".to_owned(),
         _ if total > shown => {
@@ -141,7 +132,7 @@ pub(super) async fn search(global: &Global, text: &str) -> Result<ExitCode> {
         }
         _ => format!("{total} found."),
     });
-    Ok(DONE)
+    Ok(ExitCode::SUCCESS)
 }
 
 pub(super) async fn status(global: &Global) -> Result<ExitCode> {
@@ -153,15 +144,11 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
     );
     if global.json {
         print(json!({ "node": node, "jobs": jobs["items"], "requests": requests["items"] }));
-        return Ok(DONE);
+        return Ok(ExitCode::SUCCESS);
     }
-    print(format_args!(
-        "{} ({}), horahora {}",
-        text(&node["name"]),
-        text(&node["node_id"]),
-        text(&node["version"])
-    ));
-    for tool in node["tools_status"].as_array().into_iter().flatten() {
+    let [name, id, version] = ["name", "node_id", "version"].map(|key| text(&node[key]));
+    print(format_args!("{name} ({id}), horahora {version}"));
+    for tool in items(&node["tools_status"]) {
         let version = node["tools"][text(&tool["name"])].as_str();
         let state = version
             .map_or_else(|| format!("{} {}", text(&tool["state"]), text(&tool["message"])), str::to_owned);
@@ -186,18 +173,14 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
         };
         print(format_args!("Paused until `horahora resume`{ends}. No new downloads or encoding."));
     }
-    for job in jobs["items"].as_array().into_iter().flatten() {
+    for job in items(&jobs["items"]) {
         let step = job["doing"].as_str().map(|doing| {
             let (name, amount) = doing.split_at(doing.find(", ").unwrap_or(doing.len()));
             step_name(name).unwrap_or_else(|| name.to_owned()) + amount
         });
         let why = step.as_deref().or(job["reason"].as_str()).unwrap_or_default();
-        print(format_args!(
-            "{:<14} {}  {}  {why}",
-            text(&job["state"]),
-            text(&job["kind"]),
-            text(&job["title"])
-        ));
+        let [state, kind, title] = ["state", "kind", "title"].map(|key| text(&job[key]));
+        print(format_args!("{state:<14} {kind}  {title}  {why}"));
     }
     let has_problem = |request: &&Value| match text(&request["state"]) {
         "done" | "running" | "queued" => false,
@@ -206,12 +189,8 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
         _ => true,
     };
     for request in requests["items"].as_array().into_iter().flatten().filter(has_problem) {
-        print(format_args!(
-            "{:<14} {}  {}",
-            text(&request["state"]),
-            text(&request["url"]),
-            text(&request["reason"])
-        ));
+        let [state, url, reason] = ["state", "url", "reason"].map(|key| text(&request[key]));
+        print(format_args!("{state:<14} {url}  {reason}"));
     }
     // Followed sources are often older than the first page of requests.
     if !requests["next"].is_null()
@@ -220,7 +199,7 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
         let findings = health["findings"].as_array().into_iter().flatten();
         findings.filter(|one| one["title"] == "Followed sources").for_each(|one| print(text(&one["said"])));
     }
-    Ok(DONE)
+    Ok(ExitCode::SUCCESS)
 }
 
 pub(super) async fn id(global: &Global) -> Result<ExitCode> {
@@ -233,28 +212,24 @@ pub(super) async fn id(global: &Global) -> Result<ExitCode> {
     };
     if global.json {
         print(json!({ "node_id": id, "addresses": addresses }));
-        return Ok(DONE);
+        return Ok(ExitCode::SUCCESS);
     }
     print(id);
     addresses.as_array().into_iter().flatten().for_each(|address| print(text(address)));
-    Ok(DONE)
+    Ok(ExitCode::SUCCESS)
 }
 
 pub(super) async fn login(global: &Global) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let response = client.post("/api/v1/login-links", &json!({})).await?;
     let link = client.url(text(&response["path"]));
-    if global.json {
-        print(json!({ "login": link }));
-    } else {
-        print(format_args!("One-time login link: {link}"));
-    }
-    Ok(DONE)
+    global.report(json!({ "login": link }), format_args!("One-time login link: {link}"));
+    Ok(ExitCode::SUCCESS)
 }
 
 pub(super) async fn verify(global: &Global, video: Option<&str>, options: RunOptions) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let report = if client.is_named() && client.answers().await {
+    let report = if client.is_named && client.answers().await {
         let response = client.post("/api/v1/verify", &json!({ "video": video })).await?;
         serde_json::from_value(response)?
     } else {
@@ -278,7 +253,7 @@ pub(super) async fn verify(global: &Global, video: Option<&str>, options: RunOpt
             counted(strays, "unreferenced blob", "unreferenced blobs")
         ));
     }
-    Ok(if report.problems.is_empty() { DONE } else { ExitCode::FAILURE })
+    Ok(if report.problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Opens the data folder directly. This works only if no node is running.
@@ -302,10 +277,16 @@ pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-pub(super) fn in_query(text: &str) -> impl std::fmt::Display {
-    percent_encoding::utf8_percent_encode(text, percent_encoding::NON_ALPHANUMERIC)
+/// The elements of a JSON array. Empty for any other value.
+pub(super) fn items(list: &Value) -> &[Value] {
+    list.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-fn encoded(id: &str) -> String {
-    id.parse::<horahora_protocol::VideoId>().map_or_else(|_| id.to_owned(), |id| id.in_path())
+/// Formats a JSON number of bytes.
+pub(super) fn size_of(bytes: &Value) -> String {
+    size(bytes.as_u64().unwrap_or(0))
+}
+
+pub(super) fn in_query(text: &str) -> impl std::fmt::Display {
+    percent_encoding::utf8_percent_encode(text, percent_encoding::NON_ALPHANUMERIC)
 }

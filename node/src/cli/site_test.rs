@@ -24,7 +24,7 @@ use super::{Global, client::Client, print, tools::follow};
 pub(super) async fn test_sites(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let client = Client::new(global)?;
     // Only the running node has the options that it was started with, and its current request counts.
-    let uses_node = global.api.is_some() || (client.is_named() && client.answers().await);
+    let uses_node = global.api.is_some() || (client.is_named && client.answers().await);
     let tests = if uses_node {
         let path = |site: &str| format!("/api/v1/sites/{site}/test");
         each_site(global, async |site| {
