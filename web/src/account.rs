@@ -4,7 +4,6 @@ use askama::Template;
 
 use crate::{Frame, ReportView};
 
-/// The login page.
 #[derive(Debug, Clone, Default)]
 pub struct LoginPage {
     pub frame: Frame,
@@ -19,7 +18,6 @@ pub struct LoginPage {
     pub visitors: bool,
 }
 
-/// The sign-up page.
 #[derive(Debug, Clone, Default)]
 pub struct SignUpPage {
     pub frame: Frame,

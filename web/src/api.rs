@@ -87,12 +87,6 @@ impl ApiOperation {
     }
 }
 
-impl ApiPage {
-    pub(crate) fn words(&self) -> String {
-        crate::house::prose(&self.about)
-    }
-}
-
 /// Converts a line of Markdown to HTML, without a paragraph around it.
 pub(crate) fn line(text: &str) -> String {
     let html = crate::house::prose(text);

@@ -12,7 +12,6 @@ pub struct FollowingPage {
     pub searches: Vec<FollowedSearch>,
 }
 
-/// A followed search.
 #[derive(Debug, Clone, Default)]
 pub struct FollowedSearch {
     /// Description, such as `tag: 音MAD, without piano`.

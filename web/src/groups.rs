@@ -3,7 +3,6 @@
 use crate::{
     NodesPage, StateView, Text,
     map::{self, Map, Point, Reach},
-    qr::{self, Qr},
     text, tr,
 };
 
@@ -186,7 +185,7 @@ impl GroupView {
 
     /// The map of the members. None without other members.
     pub(crate) fn map(&self) -> Option<Map> {
-        let own = self.members.iter().find(|row| row.here)?;
+        let own = self.own_row()?;
         let others: Vec<_> = self.members.iter().filter(|row| !row.here).collect();
         let max = others.iter().filter_map(|row| row.free.as_ref()).map(|free| free.0).max().unwrap_or(0);
         let names: Vec<_> = others.iter().map(|row| row.title()).collect();
@@ -225,11 +224,7 @@ impl GroupView {
 impl MemberRow {
     /// Its name, or a short ID if the name is not known.
     pub(crate) fn title(&self) -> String {
-        if self.name.trim().is_empty() { self.short_id() } else { self.name.clone() }
-    }
-
-    pub(crate) fn short_id(&self) -> String {
-        text::short(&self.id)
+        if self.name.trim().is_empty() { text::short(&self.id) } else { self.name.clone() }
     }
 
     /// `member, this node`
@@ -264,12 +259,6 @@ impl MemberRow {
             // The area of the symbol shows the free disk space, so its width is the square root.
             size: if max == 0 { 0.5 } else { (free as f64 / max as f64).sqrt() },
         }
-    }
-}
-
-impl TicketView {
-    pub(crate) fn qr(&self) -> Option<Qr> {
-        qr::draw(&self.text)
     }
 }
 

@@ -18,12 +18,6 @@ pub struct HousePage {
     pub error: Option<String>,
 }
 
-impl HousePage {
-    pub(crate) fn html(&self) -> String {
-        prose(&self.text)
-    }
-}
-
 /// Converts Markdown (CommonMark) to safe HTML: without embedded HTML or images, and with links only to web and mail addresses.
 pub(crate) fn prose(text: &str) -> String {
     let quiet = |event| match event {

@@ -4,7 +4,6 @@ use askama::Template;
 
 use crate::Frame;
 
-/// The page.
 #[derive(Debug, Clone, Default)]
 pub struct JoinPage {
     pub frame: Frame,
@@ -25,7 +24,6 @@ struct Full<'a> {
     here: &'static str,
 }
 
-/// Renders the page.
 pub fn join(page: &JoinPage) -> String {
     crate::render(&Full { page, here: "nodes" })
 }

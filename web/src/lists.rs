@@ -12,7 +12,6 @@ pub struct ListsPage {
     pub error: Option<String>,
 }
 
-/// A list in the overview.
 #[derive(Debug, Clone, Default)]
 pub struct ListRow {
     pub id: String,

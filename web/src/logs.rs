@@ -16,7 +16,6 @@ pub struct LogPage {
     pub older: Option<String>,
 }
 
-/// A line of the log.
 #[derive(Debug, Clone, Default)]
 pub struct LogRow {
     pub level: String,

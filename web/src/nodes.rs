@@ -94,8 +94,7 @@ const FIRST_ADDRESSES: usize = 2;
 impl NodesPage {
     /// The map of all nodes. None without other nodes, or if the page has the map of a group.
     pub(crate) fn map(&self) -> Option<Map> {
-        let name = |row: &NodeRow| row.title();
-        let names: Vec<_> = self.nodes.iter().map(name).collect();
+        let names: Vec<_> = self.nodes.iter().map(NodeRow::title).collect();
         let points: Vec<_> = self.nodes.iter().zip(&names).map(|(row, name)| row.point(name)).collect();
         (!points.is_empty() && !self.has_group_map()).then(|| map::draw(&self.here.title(), &points))
     }
@@ -121,11 +120,7 @@ impl NodesPage {
 impl NodeRow {
     /// Its name, or a short ID if the name is not known.
     pub(crate) fn title(&self) -> String {
-        if self.name.trim().is_empty() { self.short_id() } else { self.name.clone() }
-    }
-
-    pub(crate) fn short_id(&self) -> String {
-        text::short(&self.id)
+        if self.name.trim().is_empty() { text::short(&self.id) } else { self.name.clone() }
     }
 
     fn point<'a>(&self, name: &'a str) -> Point<'a> {

@@ -20,7 +20,6 @@ pub struct PeoplePage {
     pub error: Option<String>,
 }
 
-/// A user.
 #[derive(Debug, Clone, Default)]
 pub struct PersonRow {
     pub id: String,
@@ -51,17 +50,15 @@ pub struct InvitationRow {
     pub until: String,
 }
 
-/// The roles from the lowest to the highest, with the keys of their name and their description.
-const RANKS: [(&str, &str, &str); 4] = [
-    ("viewer", "rank-name-viewer", "rank-viewer"),
-    ("trusted", "rank-name-trusted", "rank-trusted"),
-    ("moderator", "rank-name-moderator", "rank-moderator"),
-    ("admin", "rank-name-admin", "rank-admin"),
-];
-
 impl PeoplePage {
+    /// The roles from the lowest to the highest, with the keys of their name and their description.
     pub(crate) fn ranks(&self) -> [(&'static str, &'static str, &'static str); 4] {
-        RANKS
+        [
+            ("viewer", "rank-name-viewer", "rank-viewer"),
+            ("trusted", "rank-name-trusted", "rank-trusted"),
+            ("moderator", "rank-name-moderator", "rank-moderator"),
+            ("admin", "rank-name-admin", "rank-admin"),
+        ]
     }
 }
 

@@ -23,7 +23,6 @@ pub struct ReportsPage {
     pub error: Option<String>,
 }
 
-/// A report.
 #[derive(Debug, Clone, Default)]
 pub struct ReportView {
     pub id: String,

@@ -7,7 +7,6 @@ use crate::{Frame, Lede, StateView};
 /// Smallest share of the chart for a state with videos, so that a single lost video is visible.
 const MIN_SHARE: f64 = 2.0;
 
-/// The page.
 #[derive(Debug, Clone, Default)]
 pub struct SafetyPage {
     pub frame: Frame,
@@ -110,7 +109,6 @@ struct Live<'a> {
     page: &'a SafetyPage,
 }
 
-/// Renders the page.
 pub fn safety(page: &SafetyPage) -> String {
     crate::render(&Full { page, here: "nodes" })
 }

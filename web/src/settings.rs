@@ -70,7 +70,6 @@ pub struct SettingsPart {
     pub fields: Vec<Field>,
 }
 
-/// A setting.
 #[derive(Debug, Clone, Default)]
 pub struct Field {
     pub key: String,
@@ -101,17 +100,6 @@ pub enum FieldKind {
 }
 
 impl Field {
-    pub(crate) fn is(&self, kind: &str) -> bool {
-        let own = match self.kind {
-            FieldKind::Text => "text",
-            FieldKind::Number => "number",
-            FieldKind::Lines => "lines",
-            FieldKind::Switch => "switch",
-            FieldKind::Choice => "choice",
-        };
-        own == kind
-    }
-
     pub(crate) fn on(&self) -> bool {
         self.value == "true"
     }

@@ -4,7 +4,6 @@ use askama::Template;
 
 use crate::{Frame, SafetyRow};
 
-/// The page.
 #[derive(Debug, Clone, Default)]
 pub struct SharingPage {
     pub frame: Frame,
@@ -46,7 +45,6 @@ struct Full<'a> {
     here: &'static str,
 }
 
-/// Renders the page.
 pub fn sharing(page: &SharingPage) -> String {
     crate::render(&Full { page, here: "nodes" })
 }

@@ -148,7 +148,6 @@ pub struct Share {
     pub embed: String,
 }
 
-/// A chapter of the video.
 #[derive(Debug, Clone, Default)]
 pub struct Chapter {
     pub at_s: f64,
@@ -282,15 +281,6 @@ impl WatchPage {
 
     pub(crate) fn copies(&self) -> String {
         if self.is_lost { tr("copies-lost").into() } else { holders::copies(&self.holders) }
-    }
-
-    /// One value per copy symbol: whether the copy is complete.
-    pub(crate) fn arches(&self) -> Vec<bool> {
-        holders::arches(&self.holders)
-    }
-
-    pub(crate) fn holders_sentence(&self) -> String {
-        holders::sentence(&self.holders)
     }
 
     /// Whether this node keeps a copy. Only admins see the button that starts it.
