@@ -71,11 +71,8 @@ pub(crate) async fn api_password(
     Json(typed): Json<Passwords>,
 ) -> Result<Response, ApiError> {
     let person = state.auth.me(&headers)?;
-    state
-        .accounts
-        .change_password(&person.id, &typed.old, &typed.new, &client::client(from.ip(), &headers).to_string())
-        .await?;
-    let cookie = state.logins.restart_session(&person, &headers).await?;
+    let from = client::client(from.ip(), &headers).to_string();
+    let cookie = state.logins.change_password(&person, &typed.old, &typed.new, &from, &headers).await?;
     Ok(([(header::SET_COOKIE, cookie)], StatusCode::NO_CONTENT).into_response())
 }
 

@@ -8,9 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
-use horahora_accounts::PersonalList;
 use horahora_http::{
-    auth::client::client,
     error::ApiError,
     services::comments::post_id,
     state::{AppState, Shared, viewer::CurrentViewer},
@@ -109,11 +107,7 @@ pub(crate) async fn view(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    let video = state.videos.get(&id)?;
-    state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
-    if let Some(person) = state.auth.who(&headers).person {
-        state.accounts.lists.add(&person.id, PersonalList::History, &video.id)?;
-    }
+    state.videos.count_view(&state.videos.get(&id)?.id, from.ip(), &headers)?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -9,11 +9,11 @@ use axum::{
 use horahora_archive::sharing::Added;
 use horahora_http::{
     error::ApiError,
-    services::memberships::TicketPreview,
+    services::memberships::{Admission, TicketPreview},
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_ledger::{events::Event, feeds::membership, groups::View};
-use horahora_net::{Joining, find_holders, join_group};
+use horahora_net::find_holders;
 use horahora_protocol::{NodeId, message::Copies};
 use serde::Deserialize;
 
@@ -64,17 +64,15 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Response, ApiError> {
-    let ticket = body.read("bad-ticket")?.ticket;
-    match join_group(&state.sync, &ticket).await? {
-        Joining::Joined(group) => {
+    match state.memberships.join(&body.read("bad-ticket")?.ticket).await? {
+        Admission::Joined(group) => {
             let name = state.groups.get(&group).map(|view| view.name.clone());
             Ok(Json(Joined { state: "joined".to_owned(), id: group.to_string(), name }).into_response())
         }
-        Joining::Waiting(reason) => {
+        Admission::Waiting(reason) => {
             let waits = Waits { state: "waiting".to_owned(), reason };
             Ok((StatusCode::ACCEPTED, Json(waits)).into_response())
         }
-        Joining::Refused(why) => Err(ApiError::new(StatusCode::CONFLICT, "ticket-refused", why)),
     }
 }
 

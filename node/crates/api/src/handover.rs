@@ -14,7 +14,7 @@ use horahora_http::{
     services::memberships::handover_failure,
     state::{AppState, Shared},
 };
-use horahora_ledger::{events::Event, feeds::MembershipError};
+use horahora_ledger::events::Event;
 use horahora_replication::handover::{Membership, Progress, Stage};
 use serde::Deserialize;
 
@@ -75,11 +75,7 @@ pub(crate) async fn cancel(
     State(state): Shared,
     Path((group, node)): Path<(String, String)>,
 ) -> Result<Json<Nothing>, ApiError> {
-    state
-        .handovers
-        .cancel((state.memberships.group(&group)?.id, node_id(&node)?))
-        .await
-        .map_err(MembershipError::from)?;
+    state.memberships.cancel_handover((state.memberships.group(&group)?.id, node_id(&node)?)).await?;
     state.events.emit(Event::Nodes);
     Ok(Json(Nothing {}))
 }

@@ -9,7 +9,7 @@ use horahora_accounts::{PersonalList, Progress, UserRow};
 use horahora_http::{
     error::ApiError,
     queries::library::ShelfQuery,
-    services::videos::{next_page, unknown_video},
+    services::videos::next_page,
     state::{AppState, Shared},
 };
 use horahora_protocol::{Timestamp, VideoId};
@@ -34,9 +34,7 @@ pub(crate) async fn keep_favourite(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    let (me, video) = (state.auth.me(&headers)?.id, state.videos.visible(&headers, &id)?.id);
-    state.accounts.lists.add(&me, PersonalList::Favourites, &video)?;
-    state.accounts.positions.notify_apps(&me, &video);
+    state.videos.change_list(&headers, PersonalList::Favourites, &id, true)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -45,7 +43,8 @@ pub(crate) async fn drop_favourite(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, PersonalList::Favourites, &id)
+    state.videos.change_list(&headers, PersonalList::Favourites, &id, false)?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 pub(crate) async fn later(
@@ -71,7 +70,8 @@ pub(crate) async fn drop_later(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, PersonalList::Later, &id)
+    state.videos.change_list(&headers, PersonalList::Later, &id, false)?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 pub(crate) async fn history(
@@ -101,19 +101,7 @@ pub(crate) async fn forget(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<StatusCode, ApiError> {
-    off_shelf(&state, &headers, PersonalList::History, &id)
-}
-
-fn off_shelf(
-    state: &AppState,
-    headers: &HeaderMap,
-    shelf: PersonalList,
-    id: &str,
-) -> Result<StatusCode, ApiError> {
-    let video = id.parse::<VideoId>().map_err(|_| unknown_video())?;
-    let me = state.auth.me(headers)?.id;
-    state.accounts.lists.remove(&me, shelf, Some(&video))?;
-    state.accounts.positions.notify_apps(&me, &video);
+    state.videos.change_list(&headers, PersonalList::History, &id, false)?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -8,7 +8,7 @@ use axum::{
 };
 use horahora_http::{
     error::ApiError,
-    services::decisions::{NewMeasure, node_of, spelled, threshold_text},
+    services::decisions::{NewMeasure, node_of, spelled},
     state::Shared,
 };
 use horahora_ledger::measures::EffectiveMeasure;
@@ -73,8 +73,7 @@ pub(crate) async fn threshold(
     State(state): Shared,
     Json(Threshold { threshold }): Json<Threshold>,
 ) -> Result<Response, ApiError> {
-    state.measures.set_threshold(threshold).await?;
-    let done = threshold_text(threshold);
+    let done = state.decisions.set_threshold(threshold).await?;
     Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 

@@ -13,7 +13,6 @@ use horahora_http::{
     queries::search::SearchQuery,
     state::{AppState, Shared},
 };
-use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
 
 use crate::{
@@ -63,7 +62,7 @@ async fn set(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>, b
         state.accounts.positions.play(asker.me(), &[played])?;
     }
     if let Some(favourite) = body.flag("IsFavorite") {
-        favour_video(&state, &asker, &video, favourite)?;
+        state.videos.set_listed(asker.me(), PersonalList::Favourites, &video.id, favourite)?;
     }
     Ok(told(&asker, user_data(&state, &asker, &video)?))
 }
@@ -86,7 +85,7 @@ async fn set_favourite(State(state): Shared, asker: AppUser, method: Method, pat
     let found = path.find(state, asker).await?;
     match &found {
         Found::Video(video) => {
-            favour_video(state, asker, video, favourite)?;
+            state.videos.set_listed(asker.me(), PersonalList::Favourites, &video.id, favourite)?;
             return Ok(told(asker, user_data(state, asker, video)?));
         }
         Found::Creator(creator, _) => {
@@ -98,16 +97,4 @@ async fn set_favourite(State(state): Shared, asker: AppUser, method: Method, pat
         Found::Playlist(_) | Found::Tag(..) | Found::View(_) => {}
     }
     Ok(told(asker, details(state, asker, found).await?.user_data.unwrap_or_default()))
-}
-
-fn favour_video(
-    state: &AppState,
-    asker: &AppUser,
-    video: &VideoRow,
-    favourite: bool,
-) -> Result<(), ApiError> {
-    match favourite {
-        true => Ok(state.accounts.lists.add(asker.me(), PersonalList::Favourites, &video.id)?),
-        false => Ok(state.accounts.lists.remove(asker.me(), PersonalList::Favourites, Some(&video.id))?),
-    }
 }

@@ -51,45 +51,39 @@ pub(crate) async fn change(
 ) -> Result<Response, ApiError> {
     let user = state.auth.me(&headers)?;
     let from = client::client(from.ip(), &headers).to_string();
-    let (message, cookie) = match change.what.as_str() {
-        "end" => (
-            state
-                .accounts
-                .sessions
-                .end_by_id(&user.id, &change.session)
-                .await
-                .map(|()| tr("account-ended").to_string())
-                .map_err(ApiError::from),
-            None,
-        ),
-        "password" => match state.accounts.change_password(&user.id, &change.old, &change.new, &from).await {
-            // The current session gets a new secret.
-            Ok(()) => (
-                Ok(tr("account-changed").to_string()),
-                Some(state.logins.restart_session(&user, &headers).await?),
-            ),
-            Err(error) => (Err(error.into()), None),
-        },
+    let mut cookie = None;
+    let message = match change.what.as_str() {
+        "end" => {
+            let ended = state.accounts.sessions.end_by_id(&user.id, &change.session).await;
+            ended.map(|()| tr("account-ended").to_string()).map_err(ApiError::from)
+        }
+        "password" => {
+            let changed = state.logins.change_password(&user, &change.old, &change.new, &from, &headers).await;
+            changed.map(|session| {
+                cookie = Some([(header::SET_COOKIE, session)]);
+                tr("account-changed").to_string()
+            })
+        }
         "connect" => {
             // A stolen token must not be able to log in more apps.
             let me = state.auth.in_person(&headers)?.id;
             let connected = quick.allow(&change.code, &me);
             let message = connected.map(|app| tr("account-connected").with("app", app).to_string());
-            (message.ok_or_else(quick_connect::expired), None)
+            message.ok_or_else(quick_connect::expired)
         }
         "remove" => match state.logins.remove(&user, &change.password, &from).await {
             Ok(()) => {
                 let cookie = session_cookie("", &headers);
                 return Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/")).into_response());
             }
-            Err(error) => (Err(error.into()), None),
+            Err(error) => Err(error.into()),
         },
         _ => return Err(ApiError::bad("bad-change", "`do` must be end, password, connect or remove.")),
     };
     let mut view = account_view(&state, &user, &headers)?;
     let status = match message {
         Ok(done) => {
-            view.done = Some(done.to_owned());
+            view.done = Some(done);
             StatusCode::OK
         }
         Err(error) => {
@@ -97,11 +91,7 @@ pub(crate) async fn change(
             error.status
         }
     };
-    let page = Html(horahora_web::account(&view));
-    Ok(match cookie {
-        Some(cookie) => (status, [(header::SET_COOKIE, cookie)], page).into_response(),
-        None => (status, page).into_response(),
-    })
+    Ok((status, cookie, Html(horahora_web::account(&view))).into_response())
 }
 
 /// The response to a visitor without an account. An admin with a login link may have none yet.

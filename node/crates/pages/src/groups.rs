@@ -12,6 +12,7 @@ use horahora_archive::sharing::Added;
 use horahora_http::{
     error::ApiError,
     format::{ago, count, date, translated},
+    services::memberships::Admission,
     state::{AppState, Shared},
 };
 use horahora_ledger::{
@@ -19,7 +20,6 @@ use horahora_ledger::{
     feeds::{DEFAULT_EXTRA_COPIES, membership},
     groups::{View, Visibility},
 };
-use horahora_net::{Joining, join_group};
 use horahora_protocol::{
     Cid,
     approval::Rules,
@@ -107,18 +107,16 @@ pub(crate) struct JoinForm {
 
 /// `POST /groups/join`
 pub(crate) async fn join(State(state): Shared, headers: HeaderMap, Form(form): Form<JoinForm>) -> PageResult {
-    let joining = match form.preview {
+    let error = match form.preview {
         Some(_) => match preview(&state, &headers, &form.ticket).await {
             Ok(page) => return Ok(page.into_response()),
-            Err(error) => Err(error),
+            Err(error) => error,
         },
-        None => join_group(&state.sync, &form.ticket).await.map_err(ApiError::from),
-    };
-    let error = match joining {
-        Ok(Joining::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
-        Ok(Joining::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
-        Ok(Joining::Refused(why)) => ApiError::new(StatusCode::CONFLICT, "ticket-refused", why),
-        Err(error) => error,
+        None => match state.memberships.join(&form.ticket).await {
+            Ok(Admission::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
+            Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
+            Err(error) => error,
+        },
     };
     let (join_ticket, join_error) = (form.ticket, Some(error.said()));
     let forms = GroupForms { join_ticket, join_error, ..GroupForms::default() };

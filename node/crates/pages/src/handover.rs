@@ -12,7 +12,6 @@ use horahora_http::{
     services::memberships::handover_failure,
     state::{AppState, Shared},
 };
-use horahora_ledger::feeds::MembershipError;
 use horahora_protocol::group::GroupId;
 use horahora_replication::handover::Stage;
 use horahora_system::disk::size;
@@ -39,10 +38,8 @@ pub(crate) async fn leave(
     // The form of earlier versions has no fields, so it may come without a media type.
     let force = url::form_urlencoded::parse(&body).any(|(name, _)| name == "force");
     let begin = async {
-        state
-            .memberships
-            .begin_handover((state.memberships.group(&group)?.id, state.key.node_id()), force, Duration::ZERO)
-            .await
+        let member = (state.memberships.group(&group)?.id, state.key.node_id());
+        state.memberships.begin_handover(member, force, Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&state, &headers, &group, done).await
@@ -71,7 +68,7 @@ pub(crate) async fn cancel(
     Form(form): Form<Departure>,
 ) -> PageResult {
     let member = (state.memberships.group(&group)?.id, node_id(&form.node)?);
-    let done = state.handovers.cancel(member).await.map_err(|error| MembershipError::from(error).into());
+    let done = state.memberships.cancel_handover(member).await;
     respond(&state, &headers, &group, done).await
 }
 

@@ -194,40 +194,28 @@ pub(super) fn unfinished(
 
 fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Result<Response, ApiError> {
     let me = state.auth.me(headers)?.id;
-    let video = || change.video.parse::<VideoId>().map_err(|_| unknown_video());
+    let set = |list, listed| state.videos.change_list(headers, list, &change.video, listed);
     let mut to = path(OwnVideos::Watched).to_owned();
     match change.what.as_str() {
         "add" | "drop" => {
-            if change.what == "add" {
-                state.accounts.lists.add(
-                    &me,
-                    PersonalList::Favourites,
-                    &state.videos.visible(headers, &change.video)?.id,
-                )?;
-            } else {
-                state.accounts.lists.remove(&me, PersonalList::Favourites, Some(&video()?))?;
-            }
+            set(PersonalList::Favourites, change.what == "add")?;
             to = match state.videos.get(&change.video) {
                 Ok(row) if change.at == "watch" => watch_path(&row),
                 _ => path(OwnVideos::Favourites).to_owned(),
             };
         }
         // These buttons are on the cards of all pages.
-        "later" | "not-later" | "rewind" => {
-            match change.what.as_str() {
-                "later" => {
-                    state.accounts.lists.add(
-                        &me,
-                        PersonalList::Later,
-                        &state.videos.visible(headers, &change.video)?.id,
-                    )?;
-                }
-                "not-later" => state.accounts.lists.remove(&me, PersonalList::Later, Some(&video()?))?,
-                _ => state.accounts.positions.rewind(&me, &video()?)?,
-            }
+        "later" | "not-later" => {
+            set(PersonalList::Later, change.what == "later")?;
             to = previous_page(headers);
         }
-        "forget" => state.accounts.lists.remove(&me, PersonalList::History, Some(&video()?))?,
+        "rewind" => {
+            let video = change.video.parse::<VideoId>().map_err(|_| unknown_video())?;
+            state.accounts.positions.rewind(&me, &video)?;
+            state.accounts.positions.notify_apps(&me, &video);
+            to = previous_page(headers);
+        }
+        "forget" => set(PersonalList::History, false)?,
         "clear" => state.accounts.lists.remove(&me, PersonalList::History, None)?,
         "rest" | "go-on" => state.accounts.lists.set_paused(&me, change.what == "rest")?,
         _ => {
@@ -236,9 +224,6 @@ fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Re
                 "`do` must be add, drop, later, not-later, rewind, forget, clear, rest or go-on.",
             ));
         }
-    }
-    if let Ok(video) = video() {
-        state.accounts.positions.notify_apps(&me, &video);
     }
     Ok(Redirect::to(&to).into_response())
 }

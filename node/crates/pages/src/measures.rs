@@ -12,7 +12,7 @@ use horahora_http::{
     auth::audit::actor,
     error::ApiError,
     format::ago,
-    services::decisions::{Hide, NewMeasure, node_of, spelled, threshold_text},
+    services::decisions::{Hide, NewMeasure, node_of, spelled},
     state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
 };
 use horahora_ledger::measures::EffectiveMeasure;
@@ -115,9 +115,7 @@ pub(crate) async fn change(
         }
         "threshold" => {
             admin()?;
-            let threshold = number()?;
-            state.measures.set_threshold(threshold).await?;
-            Ok(threshold_text(threshold))
+            Ok(state.decisions.set_threshold(number()?).await?)
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be decide, weight or threshold.")),
     };

@@ -16,11 +16,9 @@ use horahora_http::{
         sign_up::Credentials,
     },
     error::ApiError,
-    format::translated,
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
-use horahora_net::{Joining, join_group};
 use horahora_system::{
     disk::size,
     settings::{Publish, written::gigabytes},
@@ -179,21 +177,16 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
         let restart = (!state.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
         return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());
     }
-    let group = match choice {
-        "new" => membership::create(&state.feeds, &typed.group_name, !typed.private.is_empty(), copies)
-            .await
-            .map(|_| None),
-        "ticket" => join_group(&state.sync, &typed.ticket).await.map(|joining| match joining {
-            Joining::Refused(why) => Some(translated(&why)),
-            Joining::Joined(_) | Joining::Waiting(_) => None,
-        }),
-        _ => Ok(None),
+    let private = !typed.private.is_empty();
+    let error = match choice {
+        "new" => membership::create(&state.feeds, &typed.group_name, private, copies).await.err().map(ApiError::from),
+        "ticket" => state.memberships.join(&typed.ticket).await.err(),
+        _ => None,
     };
-    let problem = group.unwrap_or_else(|error| Some(ApiError::from(error).said()));
-    let page = match problem {
+    let page = match error {
         // The account exists now, so the form cannot be used again. The group can be joined on the nodes page.
-        Some(why) => {
-            let mut message = tr("setup-trouble").with("why", why).to_string();
+        Some(error) => {
+            let mut message = tr("setup-trouble").with("why", error.said()).to_string();
             if !state.config.waiting()?.is_empty() {
                 message = format!("{message} {}", tr("setup-restart"));
             }

@@ -110,6 +110,11 @@ impl Decisions {
         }))
     }
 
+    pub async fn set_threshold(&self, threshold: u32) -> Result<ActionText, ApiError> {
+        self.measures.set_threshold(threshold).await?;
+        Ok(ActionText::new(|| tr("did-threshold").with("n", threshold.to_string())))
+    }
+
     pub async fn retag(
         &self,
         videos: &[String],
@@ -148,10 +153,6 @@ impl Decisions {
                 .to_string(),
         }
     }
-}
-
-pub fn threshold_text(threshold: u32) -> ActionText {
-    ActionText::new(|| tr("did-threshold").with("n", threshold.to_string()))
 }
 
 pub fn node_of(text: &str) -> Result<NodeId, ApiError> {

@@ -111,8 +111,16 @@ impl Logins {
         Ok(session_cookie(&secret, headers))
     }
 
-    /// Starts a new session for a person who just changed their password.
-    pub async fn restart_session(&self, user: &UserRow, headers: &HeaderMap) -> Result<String, ApiError> {
+    /// Changes the password, which ends all sessions. Returns the cookie of a new session.
+    pub async fn change_password(
+        &self,
+        user: &UserRow,
+        old: &str,
+        new: &str,
+        from: &str,
+        headers: &HeaderMap,
+    ) -> Result<String, ApiError> {
+        self.accounts.change_password(&user.id, old, new, from).await?;
         let user = self.accounts.get(&user.id)?.ok_or(AccountError::Unknown)?;
         self.start_session(&user, headers).await
     }

@@ -11,7 +11,7 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
     groups::{Groups, View},
 };
-use horahora_net::{FeedSync, Net, preview_group};
+use horahora_net::{FeedSync, Joining, Net, join_group, preview_group};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::{GroupId, Role, fold::Gone},
@@ -51,6 +51,14 @@ pub struct GroupSize {
     pub copies: u64,
     pub share_bytes: u64,
     pub free_bytes: u64,
+}
+
+/// Result of a ticket that was not refused.
+#[derive(Debug)]
+pub enum Admission {
+    Joined(GroupId),
+    /// The reason why no member could admit this node yet. The attempt is repeated automatically.
+    Waiting(String),
 }
 
 /// Finds and changes the groups of this node.
@@ -167,6 +175,15 @@ impl Memberships {
         Ok((ticket.to_string(), expires))
     }
 
+    /// Joins the group of a ticket. A refusal is an error.
+    pub async fn join(&self, ticket: &str) -> Result<Admission, ApiError> {
+        match join_group(&self.sync, ticket).await? {
+            Joining::Joined(group) => Ok(Admission::Joined(group)),
+            Joining::Waiting(reason) => Ok(Admission::Waiting(reason)),
+            Joining::Refused(reason) => Err(ApiError::new(StatusCode::CONFLICT, "ticket-refused", reason)),
+        }
+    }
+
     /// The group of a ticket, without joining it.
     pub async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
         let (ticket, preview) = preview_group(&self.sync, ticket).await?;
@@ -235,6 +252,11 @@ impl Memberships {
             "only an admin who is closer to the group's founder than that node can change its role",
         );
         if member.1 == self.catalogue.me() { Err(own.into()) } else { Ok(member) }
+    }
+
+    /// Cancels the handover of a member, which then stays in its group.
+    pub async fn cancel_handover(&self, member: Membership) -> Result<(), ApiError> {
+        Ok(self.handovers.cancel(member).await.map_err(MembershipError::from)?)
     }
 
     /// Starts to take a member out of its group, and waits for the end up to `limit`.

@@ -1,16 +1,20 @@
 //! Lookup of videos, and their lists for a viewer.
 
-use std::{sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use axum::http::{HeaderMap, StatusCode};
-use horahora_app::services::{
-    names::Names,
-    visibility::{HiddenReason, Viewer, VisibilityRules},
+use horahora_accounts::{Accounts, PersonalList};
+use horahora_app::{
+    comments::Community,
+    services::{
+        names::Names,
+        visibility::{HiddenReason, Viewer, VisibilityRules},
+    },
 };
 use horahora_archive::jobs::Jobs;
 use horahora_ledger::{catalogue::Catalogue, measures::EffectiveMeasure};
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, VideoId, limits, manifest::Manifest, moderation::Action};
+use horahora_protocol::{Cid, NodeId, VideoId, limits, manifest::Manifest, moderation::Action};
 use horahora_search::Found;
 use horahora_storage::{
     blobs::Blobs,
@@ -20,6 +24,7 @@ use horahora_storage::{
 use horahora_web::tr;
 
 use crate::{
+    auth::client::client,
     error::ApiError,
     state::{NodeParts, auth::Auth},
 };
@@ -33,9 +38,11 @@ const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Finds videos and the captures to play.
 #[derive(Debug, Clone)]
 pub struct Videos {
+    accounts: Accounts,
     auth: Arc<Auth>,
     blobs: Blobs,
     catalogue: Catalogue,
+    community: Community,
     fetch: Fetch,
     jobs: Jobs,
     store: Store,
@@ -46,9 +53,11 @@ pub struct Videos {
 impl Videos {
     pub fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
         Self {
+            accounts: parts.accounts.clone(),
             auth: Arc::clone(&parts.auth),
             blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
+            community: parts.community.clone(),
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
             store: parts.store.clone(),
@@ -67,6 +76,45 @@ impl Videos {
     pub fn visible(&self, headers: &HeaderMap, id: &str) -> Result<VideoRow, ApiError> {
         let row = self.get(id)?;
         if self.visibility.shows(self.auth.viewer(headers), &row)? { Ok(row) } else { Err(unknown_video()) }
+    }
+
+    /// Adds a video to a personal list, or removes it.
+    pub fn set_listed(
+        &self,
+        user: &NodeId,
+        list: PersonalList,
+        video: &VideoId,
+        listed: bool,
+    ) -> Result<(), ApiError> {
+        match listed {
+            true => Ok(self.accounts.lists.add(user, list, video)?),
+            false => Ok(self.accounts.lists.remove(user, list, Some(video))?),
+        }
+    }
+
+    /// Changes a personal list of the sender, and notifies their apps. Hidden and unknown videos can only be removed.
+    pub fn change_list(
+        &self,
+        headers: &HeaderMap,
+        list: PersonalList,
+        id: &str,
+        listed: bool,
+    ) -> Result<(), ApiError> {
+        let me = self.auth.me(headers)?.id;
+        let video: VideoId =
+            if listed { self.visible(headers, id)?.id } else { id.parse().map_err(|_| unknown_video())? };
+        self.set_listed(&me, list, &video, listed)?;
+        self.accounts.positions.notify_apps(&me, &video);
+        Ok(())
+    }
+
+    /// Counts a view, and adds the video to the sender's watch history.
+    pub fn count_view(&self, video: &VideoId, from: IpAddr, headers: &HeaderMap) -> Result<(), ApiError> {
+        self.community.viewed(video, &client(from, headers).to_string())?;
+        if let Some(user) = self.auth.who(headers).person {
+            self.accounts.lists.add(&user.id, PersonalList::History, video)?;
+        }
+        Ok(())
     }
 
     /// The record of a deletion, if this node's copy of the video was deleted.

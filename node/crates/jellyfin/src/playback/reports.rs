@@ -9,7 +9,6 @@ use axum::{
 use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
     apps::{query::Params, videos::app_video},
-    auth::client::client,
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -104,9 +103,8 @@ async fn played(state: &AppState, asker: &AppUser, sender: Sender, id: &str, at_
         clock::now().ms_since(before.at) > PAUSE_MS || (before.position_ms == 0 && !before.watched)
     });
     if is_new {
-        state.community.viewed(&video.id, &client(from.ip(), &headers).to_string())?;
-    }
-    if is_new || !state.accounts.lists.contains(asker.me(), PersonalList::History, &video.id)? {
+        state.videos.count_view(&video.id, from.ip(), &headers)?;
+    } else if !state.accounts.lists.contains(asker.me(), PersonalList::History, &video.id)? {
         state.accounts.lists.add(asker.me(), PersonalList::History, &video.id)?;
     }
     let position_ms = at_ms.unwrap_or(video.duration_ms);
