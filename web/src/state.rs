@@ -36,7 +36,8 @@ impl StateView {
         StateView::new(class, icon, word)
     }
 
-    pub(crate) fn new(class: &str, icon: &str, word: impl Into<String>) -> StateView {
+    /// A view with a CSS class and the name of an icon.
+    pub fn new(class: &str, icon: &str, word: impl Into<String>) -> StateView {
         StateView { class: class.to_owned(), icon: icon.to_owned(), word: word.into() }
     }
 

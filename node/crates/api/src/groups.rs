@@ -6,6 +6,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
+use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_http::{
     error::ApiError,
@@ -19,7 +20,6 @@ use serde::Deserialize;
 
 use crate::{
     body::Body,
-    members::member_for,
     types::{
         Nothing,
         bodies::{NewGroup, NewRole, NewTicket, Ticket},
@@ -181,5 +181,27 @@ pub(super) fn group_in_short(state: &AppState, view: &View) -> Group {
         private: !view.group.public,
         members: view.group.members.len() as u64,
         since: state.memberships.joined_at(&view.id).map(|since| since.0),
+    }
+}
+
+/// Converts a member for a viewer. Only trusted users see its address.
+fn member_for(member: &MemberStatus, viewer: Viewer) -> Member {
+    Member {
+        node_id: member.node.to_string(),
+        name: member.name.clone(),
+        role: member.role.into(),
+        via: member.via.to_string(),
+        here: member.here,
+        connected: member.connected,
+        address_kind: member.kind.map(str::to_owned),
+        address: member.address.clone().filter(|_| viewer.is_insider()),
+        version: member.software.clone(),
+        last_seen: member.seen.map(|seen| seen.0),
+        head: member.head,
+        videos: member.holds.map(|(videos, _, _)| videos),
+        parts: member.holds.map(|(_, parts, _)| parts),
+        bytes: member.holds.map(|(_, _, bytes)| bytes),
+        free: member.free,
+        forked: member.forked,
     }
 }

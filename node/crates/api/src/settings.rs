@@ -50,11 +50,8 @@ pub(crate) async fn set(
     };
     let done = state.settings.set(&new.into_iter().map(text).collect())?;
     let waiting = state.config.waiting()?.into_iter().map(str::to_owned).collect();
-    let mut answer = Json(Changed { changed: done.is_some(), waiting }).into_response();
-    if let Some(done) = done {
-        answer.extensions_mut().insert(done);
-    }
-    Ok(answer)
+    let changed = Changed { changed: done.is_some(), waiting };
+    Ok((done.map(axum::Extension), Json(changed)).into_response())
 }
 
 pub(crate) async fn restart() -> Response {

@@ -11,7 +11,10 @@ use horahora_http::{
     error::ApiError,
     format::without_folders,
     params::{Paging, cursor_text},
-    services::missing_parts::{Missing, reason},
+    services::{
+        copies,
+        missing_parts::{Missing, reason},
+    },
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::{
@@ -24,14 +27,13 @@ use horahora_subtitles::texts;
 use horahora_system::secrets;
 
 use crate::{
-    holders::{held, holders_for},
     jobs::job_response,
     safety::SafetyFilter,
     sharing::visibility_name,
     types::{
         Id, Page,
         videos::{
-            Board, Capture, CaptureInfo, Chapter, Look, Loudness, Making, MissingPart, Recipe, Rendition,
+            Board, Capture, CaptureInfo, Chapter, Holder, Look, Loudness, Making, MissingPart, Recipe, Rendition,
             Video, VideoContent, VideoInFull, VideoMore,
         },
     },
@@ -252,5 +254,31 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, 
         published_at: row.published_at.map(|at| at.0),
         gone_at: row.gone.map(|at| at.0),
         poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
+    })
+}
+
+async fn holders_for(
+    state: &AppState,
+    row: &VideoRow,
+    manifest: Option<&Manifest>,
+) -> Result<Vec<Holder>, ApiError> {
+    let one = |holder: copies::Holder| Holder {
+        node: holder.node.to_string(),
+        held: if holder.is_whole() { "whole" } else { "part" }.to_owned(),
+        name: holder.name,
+        blobs: holder.blobs,
+        of_blobs: holder.of,
+    };
+    Ok(state.copies.holders(row, manifest).await?.into_iter().map(one).collect())
+}
+
+/// The copy on this node: `whole`, `part` or `none`.
+fn held(state: &AppState, row: &VideoRow) -> Result<&'static str, ApiError> {
+    let held = row.manifest.map(|cid| state.catalogue.holdings.get(&cid)).transpose()?;
+    Ok(match (held, &row.capture) {
+        (Some(held), _) if held.is_whole() => "whole",
+        (Some(held), _) if held.blobs > 0 => "part",
+        (None, Some(capture)) if !state.jobs.renditions_in_progress(capture)?.is_empty() => "part",
+        _ => "none",
     })
 }

@@ -1,28 +1,19 @@
 //! The clean-up rules on the Settings page. They are turned on only after a preview.
 
-use std::collections::BTreeMap;
-
 use axum::{
     Form,
     extract::State,
     http::{HeaderMap, StatusCode},
     response::{Html, IntoResponse, Response},
 };
-use horahora_app::{
-    cleanup::{Plan, Protected, Rules},
-    config::settings,
-};
-use horahora_http::{
-    error::ApiError,
-    services::cleaner::cleanup_reason,
-    state::{AppState, Shared},
-};
+use horahora_app::cleanup::{Plan, Protected, Rules};
+use horahora_http::{error::ApiError, services::cleaner::cleanup_reason, state::Shared};
 use horahora_system::{disk::size, settings::written};
 use horahora_web::{CleanupForm, CleanupPreview, CleanupRow, SettingsPage, settings as view, tr};
 use serde::Deserialize;
 
 use crate::{
-    settings::{Remarks, settings_page},
+    settings::{Remarks, saved_values, settings_page},
     watch_path,
 };
 
@@ -49,12 +40,15 @@ pub(crate) async fn change(
     headers: HeaderMap,
     Form(typed): Form<CleanupFields>,
 ) -> Result<Response, ApiError> {
-    let page = |cleanup| page_with_cleanup(&state, &headers, cleanup);
+    let page = |cleanup: CleanupForm| {
+        let page = settings_page(&state, &headers, &saved_values(&state)?, &Remarks::default());
+        Ok::<_, ApiError>(Html(view(&SettingsPage { cleanup, ..page })))
+    };
     if typed.r#do == "off" {
         let off = Rules::default();
         let done = state.cleaner.set_rules(off).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(off) };
-        return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
+        return Ok((axum::Extension(done), page(form)?).into_response());
     }
     let Some(rules) = typed.rules() else {
         let form = CleanupForm {
@@ -62,17 +56,17 @@ pub(crate) async fn change(
             on: state.cleaner.cleanup.rules()?.are_on(),
             ..typed.form()
         };
-        return Ok((StatusCode::BAD_REQUEST, Html(view(&page(form)?))).into_response());
+        return Ok((StatusCode::BAD_REQUEST, page(form)?).into_response());
     };
     // A form that changed after the preview needs another preview first.
     if typed.r#do == "on" && typed.seen == seen(rules) {
         let done = state.cleaner.set_rules(rules).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(rules) };
-        return Ok((axum::Extension(done), Html(view(&page(form)?))).into_response());
+        return Ok((axum::Extension(done), page(form)?).into_response());
     }
     let preview = Some(preview(rules, &state.cleaner.plan(rules).await?));
     let on = state.cleaner.cleanup.rules()?.are_on();
-    Ok(Html(view(&page(CleanupForm { preview, on, ..cleanup_form(rules) })?)).into_response())
+    Ok(page(CleanupForm { preview, on, ..cleanup_form(rules) })?.into_response())
 }
 
 impl CleanupFields {
@@ -148,14 +142,4 @@ fn preview(rules: Rules, plan: &Plan) -> CleanupPreview {
         rows: rows.collect(),
         kept: kept.into_iter().filter(|(n, _)| *n > 0).map(|(_, text)| text.into()).collect(),
     }
-}
-
-fn page_with_cleanup(
-    state: &AppState,
-    headers: &HeaderMap,
-    cleanup: CleanupForm,
-) -> Result<SettingsPage, ApiError> {
-    let now = settings::read(&state.config.data_dir)?;
-    let now: BTreeMap<_, _> = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
-    Ok(SettingsPage { cleanup, ..settings_page(state, headers, &now, &Remarks::default()) })
 }

@@ -29,16 +29,11 @@ use horahora_search::{Page, Query};
 use horahora_storage::tables::{GROUPS, GroupRow};
 use horahora_system::disk::size;
 use horahora_web::{
-    FollowedRow, GroupForms, GroupView, JoinView, Link, MemberRow, StateView, TicketView, tr,
+    FollowedRow, GroupForms, GroupView, JoinView, Link, MemberRow, NodesPage, StateView, TicketView, tr,
 };
 use serde::Deserialize;
 
-use crate::{
-    PageResult,
-    handover::views,
-    join::preview,
-    nodes::{FormOutcome, nodes_page},
-};
+use crate::{PageResult, handover::views, join::preview, nodes::nodes_page};
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
 pub(crate) async fn to_page() -> Redirect {
@@ -63,15 +58,8 @@ pub(crate) async fn create(
 ) -> PageResult {
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
     let created = async {
-        Ok::<_, ApiError>(
-            membership::create(
-                &state.feeds,
-                &make.name,
-                private,
-                extra_copies(make.total_copies.as_deref())?,
-            )
-            .await?,
-        )
+        let copies = extra_copies(make.total_copies.as_deref())?;
+        Ok::<_, ApiError>(membership::create(&state.feeds, &make.name, private, copies).await?)
     };
     match created.await {
         Ok(group) => {
@@ -82,17 +70,15 @@ pub(crate) async fn create(
             Ok(changed(&state, &format!("/nodes?group={group}#group-{group}")))
         }
         Err(error) => {
-            let (make_error, make_name) = (Some(error.said()), make.name);
-            let make_videos = Some(videos);
             let forms = GroupForms {
-                make_name,
+                make_name: make.name,
                 make_public: !private,
                 make_copies: make.total_copies,
-                make_videos,
-                make_error,
+                make_videos: Some(videos),
+                make_error: Some(error.said()),
                 ..GroupForms::default()
             };
-            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+            answer(&state, &headers, error.status, forms).await
         }
     }
 }
@@ -120,7 +106,7 @@ pub(crate) async fn join(State(state): Shared, headers: HeaderMap, Form(form): F
     };
     let (join_ticket, join_error) = (form.ticket, Some(error.said()));
     let forms = GroupForms { join_ticket, join_error, ..GroupForms::default() };
-    answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+    answer(&state, &headers, error.status, forms).await
 }
 
 #[derive(Debug, Deserialize)]
@@ -161,12 +147,12 @@ pub(crate) async fn invite(
     let forms = if brings { add_videos(&state, &form.group, forms).await? } else { forms };
     match ticket {
         Ok(ticket) => {
-            let outcome = FormOutcome { forms, ticket: Some(ticket), ..FormOutcome::default() };
-            answer(&state, &headers, StatusCode::OK, outcome).await
+            let page = nodes_page(&state, &headers, forms).await?;
+            Ok(Html(horahora_web::nodes(&NodesPage { ticket: Some(ticket), ..page })).into_response())
         }
         Err(error) => {
             let forms = GroupForms { invite_error: Some(error.said()), ..forms };
-            answer(&state, &headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+            answer(&state, &headers, error.status, forms).await
         }
     }
 }
@@ -185,11 +171,9 @@ pub(crate) async fn role(
     headers: HeaderMap,
     Form(form): Form<MemberForm>,
 ) -> PageResult {
-    let role =
-        form.role.ok_or_else(|| ApiError::bad("bad-role", "The role must be admin, member or follower."));
-    let done = match role {
-        Ok(role) => state.memberships.set_role(&group, &form.node, role).await,
-        Err(error) => Err(error),
+    let done = match form.role {
+        Some(role) => state.memberships.set_role(&group, &form.node, role).await,
+        None => Err(ApiError::bad("bad-role", "The role must be admin, member or follower.")),
     };
     respond(&state, &headers, &group, done).await
 }
@@ -227,7 +211,7 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
 /// `POST /groups/{group}/bring`: adds this node's own videos. The response shows their number.
 pub(crate) async fn bring(State(state): Shared, Path(group): Path<String>, headers: HeaderMap) -> PageResult {
     let forms = add_videos(&state, &group, GroupForms::default()).await?;
-    answer(&state, &headers, StatusCode::OK, FormOutcome { forms, ..FormOutcome::default() }).await
+    answer(&state, &headers, StatusCode::OK, forms).await
 }
 
 /// `POST /groups/{group}/forget`
@@ -263,13 +247,8 @@ fn changed(state: &AppState, to: &str) -> Response {
     Redirect::to(to).into_response()
 }
 
-async fn answer(
-    state: &AppState,
-    headers: &HeaderMap,
-    status: StatusCode,
-    outcome: FormOutcome,
-) -> PageResult {
-    let page = nodes_page(state, headers, outcome).await?;
+async fn answer(state: &AppState, headers: &HeaderMap, status: StatusCode, forms: GroupForms) -> PageResult {
+    let page = nodes_page(state, headers, forms).await?;
     Ok((status, Html(horahora_web::nodes(&page))).into_response())
 }
 
@@ -305,7 +284,7 @@ pub(super) async fn respond(
         }
         Err(error) => {
             let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
-            answer(state, headers, error.status, FormOutcome { forms, ..FormOutcome::default() }).await
+            answer(state, headers, error.status, forms).await
         }
     }
 }
@@ -439,7 +418,7 @@ fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
         role: member.role.name().to_owned(),
         here: member.here,
         reach,
-        state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
+        state: StateView::new(class, icon, tr(word)),
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         only_here: 0,

@@ -40,13 +40,17 @@ pub(crate) struct ListForm {
 /// `GET /lists`
 pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    let rows = state.accounts.playlists.owned_by(&user.id)?;
-    let page = ListsPage {
-        frame: page_frame(&state, &headers),
-        rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
-        error: None,
-    };
-    Ok(Html(horahora_web::lists(&page)).into_response())
+    Ok(lists_page(&state, &headers, &user.id, None)?.into_response())
+}
+
+fn lists_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    user: &NodeId,
+    error: Option<String>,
+) -> Result<Html<String>, ApiError> {
+    let rows = state.accounts.playlists.owned_by(user)?.iter().map(|(id, row)| list_view(id, row)).collect();
+    Ok(Html(horahora_web::lists(&ListsPage { frame: page_frame(state, headers), rows, error })))
 }
 
 /// `POST /lists`: creates a list, with its first video if the form has one.
@@ -68,13 +72,7 @@ pub(crate) async fn make(
         Ok(id) => Ok(Redirect::to(&back(&change.at, &id, video.as_ref())).into_response()),
         Err(error) => {
             let error = ApiError::from(error);
-            let rows = state.accounts.playlists.owned_by(&me.id)?;
-            let page = ListsPage {
-                frame: page_frame(&state, &headers),
-                rows: rows.iter().map(|(id, row)| list_view(id, row)).collect(),
-                error: Some(error.said()),
-            };
-            Ok((error.status, Html(horahora_web::lists(&page))).into_response())
+            Ok((error.status, lists_page(&state, &headers, &me.id, Some(error.said()))?).into_response())
         }
     }
 }

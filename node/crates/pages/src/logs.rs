@@ -9,9 +9,8 @@ use horahora_http::{
     error::ApiError,
     format::ago,
     queries::logs::{LINES_PER_PAGE, LogQuery},
-    state::{AppState, Shared, frame::page_frame},
+    state::{Shared, frame::page_frame},
 };
-use horahora_system::logs::Wanted;
 use horahora_web::{LogPage, LogRow, logs};
 
 /// `GET /settings/log`
@@ -20,25 +19,20 @@ pub(crate) async fn page(
     Query(query): Query<LogQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let wanted = query.wanted()?;
-    Ok(Html(logs(&log_page(&state, &headers, &query, &wanted))).into_response())
-}
-
-fn log_page(state: &AppState, headers: &HeaderMap, asked: &LogQuery, wanted: &Wanted) -> LogPage {
-    let lines = state.logs.last(wanted, LINES_PER_PAGE);
-    let level = if asked.level.is_empty() { "info" } else { &asked.level };
+    let lines = state.logs.last(&query.wanted()?, LINES_PER_PAGE);
+    let level = if query.level.is_empty() { "info" } else { &query.level };
     let older = lines.last().filter(|_| lines.len() == LINES_PER_PAGE).map(|last| {
-        let query = url::form_urlencoded::Serializer::new(String::new())
+        let older = url::form_urlencoded::Serializer::new(String::new())
             .append_pair("level", level)
-            .append_pair("q", &asked.q)
+            .append_pair("q", &query.q)
             .append_pair("before", &last.number.to_string())
             .finish();
-        format!("/settings/log?{query}")
+        format!("/settings/log?{older}")
     });
-    LogPage {
-        frame: page_frame(state, headers),
+    let page = LogPage {
+        frame: page_frame(&state, &headers),
         level: level.to_owned(),
-        search: asked.q.clone(),
+        search: query.q.clone(),
         lines: lines
             .into_iter()
             .map(|line| LogRow {
@@ -49,5 +43,6 @@ fn log_page(state: &AppState, headers: &HeaderMap, asked: &LogQuery, wanted: &Wa
             })
             .collect(),
         older,
-    }
+    };
+    Ok(Html(logs(&page)).into_response())
 }

@@ -12,12 +12,12 @@ use horahora_http::{
     format::{ago, count},
     state::{AppState, Shared, frame::page_frame},
 };
-use horahora_ledger::catalogue::Totals;
+use horahora_ledger::{catalogue::Totals, groups::Visibility};
 use horahora_net::{Flow, Offence, Peer};
 use horahora_protocol::NodeId;
 use horahora_storage::tables::{VIDEOS, VideoRow};
 use horahora_system::{clock, disk::size, process::Strength};
-use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, StateView, TicketView, tr};
+use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -32,7 +32,7 @@ pub(crate) async fn nodes(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
-    let page = nodes_page(&state, &headers, FormOutcome { forms, ..FormOutcome::default() }).await?;
+    let page = nodes_page(&state, &headers, forms).await?;
     let html =
         if view.fragment.is_some() { horahora_web::nodes_live(&page) } else { horahora_web::nodes(&page) };
     Ok(Html(html).into_response())
@@ -53,10 +53,8 @@ pub(crate) async fn add_form(
     match state.net.add(&add.address).await {
         Ok(_) => Ok(Redirect::to("/nodes").into_response()),
         Err(error) => {
-            let message = ApiError::from(error).said();
-            let outcome =
-                FormOutcome { address: add.address, error: Some(message), ..FormOutcome::default() };
-            let page = nodes_page(&state, &headers, outcome).await?;
+            let page = nodes_page(&state, &headers, GroupForms::default()).await?;
+            let page = NodesPage { address: add.address, error: Some(ApiError::from(error).said()), ..page };
             Ok((StatusCode::BAD_REQUEST, Html(horahora_web::nodes(&page))).into_response())
         }
     }
@@ -77,30 +75,17 @@ pub(crate) async fn forget_form(
     Ok(Redirect::to("/nodes").into_response())
 }
 
-/// Input and result of a form, for the page that is the response to it.
-#[derive(Debug, Default)]
-pub(super) struct FormOutcome {
-    /// Input of "Add a node", and the reason if it was rejected.
-    pub(crate) address: String,
-    pub(crate) error: Option<String>,
-    pub(crate) forms: GroupForms,
-    pub(crate) ticket: Option<TicketView>,
-}
-
+/// The page, with the input and the results of the group forms.
 pub(super) async fn nodes_page(
     state: &AppState,
     headers: &HeaderMap,
-    outcome: FormOutcome,
+    forms: GroupForms,
 ) -> Result<NodesPage, ApiError> {
     let viewer = state.auth.viewer(headers);
     let known = state.peers.known_nodes();
     let connected = known.iter().filter(|known| known.peer.is_some()).count();
     let away = known.len() - connected;
-    let status = |class: &str, icon: &str, word: &'static str| StateView {
-        class: class.to_owned(),
-        icon: icon.to_owned(),
-        word: tr(word).into(),
-    };
+    let status = |class: &str, icon: &str, word: &'static str| StateView::new(class, icon, tr(word));
     let lede = match (connected, away) {
         _ if state.feeds.key_use().is_shared() => Lede {
             state: status("bad", "warn", "nodes-key-shared"),
@@ -144,25 +129,19 @@ pub(super) async fn nodes_page(
     };
     let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
     let refused = state.net.refusals().counts();
+    let has_videos = state.search.total(Visibility::Trusted)? > 0;
     Ok(NodesPage {
         frame: page_frame(state, headers),
         lede,
         here,
         addresses: state.net.addresses(),
-        address: outcome.address,
-        error: outcome.error,
+        address: String::new(),
+        error: None,
         groups: group_views(state, viewer).await?,
         followed: followed_rows(state, viewer)?,
         joins: join_views(state, viewer)?,
-        forms: GroupForms {
-            make_videos: outcome.forms.make_videos.or((state
-                .search
-                .total(horahora_ledger::groups::Visibility::Trusted)?
-                > 0)
-            .then_some(true)),
-            ..outcome.forms
-        },
-        ticket: outcome.ticket,
+        forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
+        ticket: None,
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),
         confined: match Strength::here() {
@@ -242,7 +221,7 @@ fn node_row(state: &AppState, known: &KnownNode, viewer: Viewer) -> Result<NodeR
         id: known.id.to_string(),
         here: false,
         connected: known.peer.is_some(),
-        state: StateView { class: class.to_owned(), icon: icon.to_owned(), word: tr(word).into() },
+        state: StateView::new(class, icon, tr(word)),
         since: match &known.peer {
             Some(peer) => length(peer.since.0),
             None if known.row.seen.0 == 0 => tr("node-never").into(),

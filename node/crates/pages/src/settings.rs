@@ -30,8 +30,7 @@ use crate::{cleanup::cleanup_form, messages::restart_page};
 
 /// `GET /settings`
 pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
-    let now = settings::read(&state.config.data_dir)?;
-    let now = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
+    let now = saved_values(&state)?;
     Ok(Html(view(&settings_page(&state, &headers, &now, &Remarks::default()))).into_response())
 }
 
@@ -85,14 +84,10 @@ pub(crate) async fn change(
         Err(error) => return Err(error),
     };
     remarks.note_sent(state.notifier.test_results(&to).await);
-    let now = settings::read(&state.config.data_dir)?;
-    let now = now.into_iter().map(|(key, text)| (key.to_owned(), text)).collect();
+    let now = saved_values(&state)?;
     let (saved, unsent) = (done.is_some(), remarks.errors.contains_key("notify"));
     let page = SettingsPage { saved, unsent, ..settings_page(&state, &headers, &now, &remarks) };
-    Ok(match done {
-        Some(done) => (axum::Extension(done), Html(view(&page))).into_response(),
-        None => Html(view(&page)).into_response(),
-    })
+    Ok((done.map(axum::Extension), Html(view(&page))).into_response())
 }
 
 /// Texts below single fields, by key.
@@ -118,6 +113,12 @@ impl Remarks {
             }
         }
     }
+}
+
+/// The values of the configuration file, by key.
+pub(super) fn saved_values(state: &AppState) -> Result<BTreeMap<String, String>, ApiError> {
+    let values = settings::read(&state.config.data_dir)?;
+    Ok(values.into_iter().map(|(key, text)| (key.to_owned(), text)).collect())
 }
 
 /// The page with the values of the configuration file or of the submitted form.

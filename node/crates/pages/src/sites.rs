@@ -1,7 +1,5 @@
 //! The page of video sites, with their request limits, their cookies and a form that tests a link.
 
-use std::sync::Arc;
-
 use axum::{
     Form,
     extract::{Query, State},
@@ -38,8 +36,7 @@ pub(crate) async fn page(
         link if viewer.is(Rank::Admin) && !link.is_empty() => Some(try_link(&state, link).await),
         _ => None,
     };
-    let mut page = sites_view(&state, viewer, &headers, String::new(), None);
-    (page.tried, page.outcome) = (tried.link, message);
+    let page = SitesPage { tried: tried.link, outcome: message, ..sites_page(&state, viewer, &headers) };
     Html(horahora_web::sites(&page)).into_response()
 }
 
@@ -73,8 +70,9 @@ pub(crate) async fn change(
         Ok(()) => Ok(Redirect::to("/sites").into_response()),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let page = sites_page(&state, viewer, &headers, change.site, Some(error.said()));
-            Ok((error.status, page).into_response())
+            let page = sites_page(&state, viewer, &headers);
+            let page = SitesPage { link: change.site, error: Some(error.said()), ..page };
+            Ok((error.status, Html(horahora_web::sites(&page))).into_response())
         }
         Err(error) => Err(error),
     }
@@ -97,33 +95,10 @@ async fn try_link(state: &AppState, text: &str) -> (bool, String) {
     }
 }
 
-fn sites_page(
-    state: &Arc<AppState>,
-    viewer: Viewer,
-    headers: &HeaderMap,
-    asked: String,
-    error: Option<String>,
-) -> Html<String> {
-    Html(horahora_web::sites(&sites_view(state, viewer, headers, asked, error)))
-}
-
-fn sites_view(
-    state: &Arc<AppState>,
-    viewer: Viewer,
-    headers: &HeaderMap,
-    asked: String,
-    error: Option<String>,
-) -> SitesPage {
+fn sites_page(state: &AppState, viewer: Viewer, headers: &HeaderMap) -> SitesPage {
     let sites = if viewer.is(Rank::Admin) { state.requests.ingest().sites() } else { Vec::new() };
     let sites = sites.iter().map(row).collect();
-    SitesPage {
-        frame: page_frame(state, headers),
-        sites,
-        link: asked,
-        error,
-        tried: String::new(),
-        outcome: None,
-    }
+    SitesPage { frame: page_frame(state, headers), sites, ..SitesPage::default() }
 }
 
 fn row(site: &SiteView) -> SiteRow {

@@ -1,6 +1,6 @@
 //! The upload page, and the moderators' page of uploads that need approval.
 
-use std::{io, sync::Arc};
+use std::io;
 
 use axum::{
     Form,
@@ -138,7 +138,7 @@ pub(crate) async fn judge(
 
 /// Reads the form. A complete file is kept even if the fields after it have errors, and a rejected file does not stop the
 /// others.
-async fn read_form(state: &Arc<AppState>, headers: &HeaderMap, form: &mut Multipart) -> Result<(), ApiError> {
+async fn read_form(state: &AppState, headers: &HeaderMap, form: &mut Multipart) -> Result<(), ApiError> {
     let cut = |_| ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
     let (mut files, mut refused, mut picture) = (Vec::new(), None, Vec::new());
     let (mut title, mut description, mut tags, mut group) = <(String, String, String, String)>::default();
@@ -210,7 +210,7 @@ async fn take_file(
 }
 
 async fn upload_page(
-    state: &Arc<AppState>,
+    state: &AppState,
     headers: &HeaderMap,
     error: Option<String>,
 ) -> Result<UploadPage, ApiError> {
@@ -224,7 +224,7 @@ async fn upload_page(
 
 /// The form for files, as the upload page and the archive page have it.
 pub(super) async fn upload_form(
-    state: &Arc<AppState>,
+    state: &AppState,
     headers: &HeaderMap,
     group: &str,
 ) -> Result<UploadForm, ApiError> {
@@ -254,7 +254,8 @@ fn uploads_page(
 fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
     let metadata = one.row.words.clone().unwrap_or_default();
     let is_trusted = state.uploads.is_trusted(&one.row).unwrap_or(false);
-    let (mut status, mut detail, mut href) = stand_of(one, is_trusted);
+    let (mut status, mut detail) = stand_of(one, is_trusted);
+    let mut href = None;
     let mut moves = matches!(one.state(), "waiting" | "reading") && is_trusted;
     if let UploadStatus::Taken(id) = &one.row.stand
         && let Ok(Some(video)) = state.catalogue.video(id)
@@ -288,8 +289,8 @@ fn upload_row(state: &AppState, one: &Upload) -> UploadRow {
     }
 }
 
-/// State of an upload, with a detail and a link.
-fn stand_of(one: &Upload, is_trusted: bool) -> (StateView, String, Option<String>) {
+/// State of an upload, with a detail.
+fn stand_of(one: &Upload, is_trusted: bool) -> (StateView, String) {
     let (state, word, detail) = match one.state() {
         "coming" => {
             let how = tr("upload-coming-how").with("here", size(one.offset)).with("all", size(one.row.bytes));
@@ -302,7 +303,7 @@ fn stand_of(one: &Upload, is_trusted: bool) -> (StateView, String, Option<String
         "refused" => ("failed", "upload-refused", reason_of(one)),
         _ => ("failed", "state-failed", reason_of(one)),
     };
-    (StateView { word: tr(word).into(), ..StateView::of(state) }, detail, None)
+    (StateView { word: tr(word).into(), ..StateView::of(state) }, detail)
 }
 
 fn reason_of(one: &Upload) -> String {
