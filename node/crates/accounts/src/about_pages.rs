@@ -1,7 +1,7 @@
 //! The pages about this node that admins write.
 
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Store, StoreError},
     tables::PAGES,
 };
 
@@ -22,12 +22,10 @@ impl AboutPages {
 
     /// Sets the text of a page. An empty text restores the default one.
     pub async fn set(&self, name: &str, text: &str) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
         match text.is_empty() {
-            true => batch.remove(&PAGES, page_key(name).as_bytes()),
-            false => batch.put(&PAGES, page_key(name).as_bytes(), &text.to_owned()),
+            true => self.store.remove(&PAGES, page_key(name).as_bytes())?,
+            false => self.store.put(&PAGES, page_key(name).as_bytes(), &text.to_owned())?,
         }
-        self.store.write(batch)?;
         self.store.durable().await
     }
 }

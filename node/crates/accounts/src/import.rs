@@ -119,8 +119,7 @@ impl AccountExport {
         for search in searches.into_iter().take(MAX_SEARCHES) {
             fits(accounts.lists.set_followed(&user.id, &search, true))?;
         }
-        let lists = self.lists.into_iter().take(MAX_PLAYLISTS).collect::<Vec<_>>();
-        for List { name, about, public, videos } in lists.into_iter().rev() {
+        for List { name, about, public, videos } in self.lists.into_iter().take(MAX_PLAYLISTS).rev() {
             let (name, about, public, videos) = (Some(name), Some(about), Some(public), Some(videos));
             let list = ListChange { name, about, public, videos, ..ListChange::default() };
             fits(accounts.playlists.create(&user, list).await.map(|_| ()))?;

@@ -213,10 +213,8 @@ impl Accounts {
                 self.positions.all(&user.id)?.into_iter().filter(|(_, row)| row.watched || !to_the_end);
             rows.for_each(|(video, row)| note(video, row.at));
             if !to_the_end {
-                self.lists
-                    .videos(&user.id, PersonalList::History)?
-                    .into_iter()
-                    .for_each(|(video, at)| note(video, at));
+                let history = self.lists.videos(&user.id, PersonalList::History)?;
+                history.into_iter().for_each(|(video, at)| note(video, at));
             }
         }
         Ok(last)
@@ -263,34 +261,22 @@ impl Accounts {
                     self.invitations.redeem(code, self.access_policy()?.sign_up, &mut batch)?
                 }
             };
-            let user = self.insert(name, password, rank, secret, &mut batch)?;
+            let folded = fold(name);
+            if self.store.get(&NAMES, folded.as_bytes())?.is_some() {
+                return Err(AccountError::Taken);
+            }
+            let id = NodeKey::from_secret(&secret).node_id();
+            if exists(&self.store, &id)? {
+                return Err(AccountError::Here);
+            }
+            let (name, secret) = (name.to_owned(), ByteBuf::from(secret));
+            let user = UserRow { id, name, password, rank, secret, since: clock::now(), banned: None };
+            batch.put(&USERS, id.public_key(), &user);
+            batch.put(&NAMES, folded.as_bytes(), &id);
             self.store.write(batch)?;
             user
         };
         self.store.durable().await?;
-        Ok(user)
-    }
-
-    fn insert(
-        &self,
-        name: &str,
-        password: String,
-        rank: Rank,
-        secret: [u8; 32],
-        batch: &mut Batch,
-    ) -> Result<UserRow, AccountError> {
-        let folded = fold(name);
-        if self.store.get(&NAMES, folded.as_bytes())?.is_some() {
-            return Err(AccountError::Taken);
-        }
-        let id = NodeKey::from_secret(&secret).node_id();
-        if self.get(&id)?.is_some() {
-            return Err(AccountError::Here);
-        }
-        let (name, secret) = (name.to_owned(), ByteBuf::from(secret));
-        let user = UserRow { id, name, password, rank, secret, since: clock::now(), banned: None };
-        batch.put(&USERS, id.public_key(), &user);
-        batch.put(&NAMES, folded.as_bytes(), &id);
         Ok(user)
     }
 

@@ -191,13 +191,8 @@ impl PersonalLists {
     /// Pauses or resumes the watch history.
     pub fn set_paused(&self, user: &NodeId, paused: bool) -> Result<(), StoreError> {
         let _changing = self.store.changing();
-        let mut batch = Batch::default();
         let key = key(user, PersonalList::History, PAUSED);
-        match paused {
-            true => batch.put(&SHELVES, &key, &clock::now()),
-            false => batch.remove(&SHELVES, &key),
-        }
-        self.store.write(batch)
+        if paused { self.store.put(&SHELVES, &key, &clock::now()) } else { self.store.remove(&SHELVES, &key) }
     }
 
     pub(super) fn clear(&self, user: &NodeId, batch: &mut Batch) -> Result<(), StoreError> {

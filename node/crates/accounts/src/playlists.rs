@@ -130,7 +130,7 @@ impl Playlists {
     }
 
     fn get_own(&self, owner: &NodeId, id: &str) -> Result<ListRow, AccountError> {
-        let row: Option<ListRow> = self.store.get(&LISTS, id.as_bytes())?;
+        let row = self.store.get(&LISTS, id.as_bytes())?;
         row.filter(|row| row.owner == *owner).ok_or(AccountError::UnknownList)
     }
 

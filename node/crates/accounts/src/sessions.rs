@@ -65,8 +65,7 @@ impl Sessions {
             let mut batch = Batch::default();
             if let Some(user) = user {
                 user.check_unchanged(&self.store)?;
-                let mut old = self.rows(&user.id)?;
-                old.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
+                let old = self.rows(&user.id)?;
                 old.iter().skip(SESSIONS_EACH - 1).for_each(|(key, _)| batch.remove(&SESSIONS, key));
             }
             let user = user.map(|user| user.id);
@@ -104,9 +103,7 @@ impl Sessions {
 
     /// The sessions of a user, last used first.
     pub fn list(&self, user: &NodeId) -> Result<Vec<SessionView>, StoreError> {
-        let mut all = self.rows(user)?;
-        all.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
-        Ok(all.into_iter().map(|(key, row)| SessionView { id: name_of(&key), row }).collect())
+        Ok(self.rows(user)?.into_iter().map(|(key, row)| SessionView { id: name_of(&key), row }).collect())
     }
 
     /// The ID of the session for the secret of a cookie.
@@ -120,11 +117,9 @@ impl Sessions {
     /// # Errors
     /// If the user has no session with this ID.
     pub async fn end_by_id(&self, user: &NodeId, id: &str) -> Result<(), AccountError> {
-        let mut batch = Batch::default();
         let all = self.rows(user)?;
         let (key, _) = all.iter().find(|(key, _)| name_of(key) == id).ok_or(AccountError::Unknown)?;
-        batch.remove(&SESSIONS, key);
-        self.store.write(batch)?;
+        self.store.remove(&SESSIONS, key)?;
         Ok(self.store.durable().await?)
     }
 
@@ -137,6 +132,7 @@ impl Sessions {
     fn rows(&self, user: &NodeId) -> Result<Vec<(Vec<u8>, SessionRow)>, StoreError> {
         let mut all = self.store.scan(&SESSIONS, b"", None, usize::MAX)?;
         all.retain(|(_, row)| row.person == Some(*user));
+        all.sort_by_key(|(_, row)| std::cmp::Reverse(row.seen));
         Ok(all)
     }
 }

@@ -324,9 +324,7 @@ impl Catalogue {
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         let key = body.capture.to_bytes();
-        let Some(mut row): Option<CaptureRow> = self.store.get_after(tx, &CAPTURES, &key)? else {
-            return Ok(());
-        };
+        let Some(mut row) = self.store.get_after(tx, &CAPTURES, &key)? else { return Ok(()) };
         if disputed {
             row.disputed = true;
             tx.put(&CAPTURES, &key, &row);
@@ -397,8 +395,7 @@ impl Catalogue {
                 tx.put(&CAPTURES, &key, &row);
                 self.update_shown(&row.video, &mut tx)?;
             } else if stored.is_none_or(|stored| stored.blobs == 0) {
-                let revisions = row.revisions.clone();
-                self.drop_capture(&key, &row, &revisions, &mut tx)?;
+                self.drop_capture(&key, &row, &row.revisions, &mut tx)?;
             }
         }
         tx.commit()

@@ -109,10 +109,8 @@ impl Catalogue {
                 && let Ok(block) = blobs.read_verified(*last).await
                 && let Ok(manifest) = Manifest::decode(&block)
             {
-                let mut batch = Batch::default();
                 let made = ManifestRow { capture, video: row.video, by: me };
-                batch.put(&MANIFESTS, &last.to_bytes(), &made);
-                catalogue.store.write(batch)?;
+                catalogue.store.put(&MANIFESTS, &last.to_bytes(), &made)?;
                 catalogue.holdings.count(*last, &manifest)?;
             }
         }

@@ -189,7 +189,7 @@ impl Copies {
             changed |= all.entry(*group).or_default().entry(self.me).or_default().held.set(capture, whole);
         }
         if changed {
-            self.own.send_modify(|count| *count += 1);
+            self.announce();
         }
     }
 
@@ -210,7 +210,7 @@ impl Copies {
             nodes.extend(now.map(|now| (self.me, now)));
         }
         if changed {
-            self.own.send_modify(|count| *count += 1);
+            self.announce();
         }
     }
 

@@ -420,18 +420,11 @@ impl Feeds {
 
     /// Writes missing blobs of the last entries again after a crash. Earlier blobs are already synced.
     async fn restore_blobs(&self) -> Result<(), FeedsError> {
-        for block in self.last_blocks(RESTORED_ENTRIES).await? {
-            let cid = Cid::of(Codec::DagCbor, &block);
-            if !self.blobs.has(&cid) {
-                self.keep(cid, block).await?;
-            }
-        }
+        self.keep_missing(self.last_blocks(RESTORED_ENTRIES).await?).await?;
         let own = self.own.lock().await.clone();
         for (group, OwnFeed { genesis: Block(genesis), .. }) in own {
             // After a restore the blocks are only in the database.
-            if !self.blobs.has(&group) {
-                self.keep(group, genesis).await?;
-            }
+            self.keep_missing(vec![genesis]).await?;
             self.keep_changes(&group).await?;
         }
         Ok(())
@@ -445,10 +438,14 @@ impl Feeds {
 
     /// Stores missing changes of this group as blobs, so that a rebuilt database knows the members.
     async fn keep_changes(&self, group: &GroupId) -> Result<(), FeedsError> {
-        if !self.own.lock().await.contains_key(group) {
-            return Ok(());
+        if self.own.lock().await.contains_key(group) {
+            self.keep_missing(self.changes(group)?).await?;
         }
-        for block in self.changes(group)? {
+        Ok(())
+    }
+
+    async fn keep_missing(&self, blocks: Vec<Vec<u8>>) -> Result<(), BlobError> {
+        for block in blocks {
             let cid = Cid::of(Codec::DagCbor, &block);
             if !self.blobs.has(&cid) {
                 self.keep(cid, block).await?;
@@ -471,8 +468,7 @@ impl Feeds {
     /// Applies changes to groups before the feeds with these entries arrive again.
     pub fn remember<'a>(&self, entries: impl Iterator<Item = &'a EntryBlocks>) -> Result<(), StoreError> {
         for EntryBlocks { entry, body } in entries {
-            let signed = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES);
-            let (Ok(Ok(entry)), Some(body)) = (signed.map(Signed::verify), body) else { continue };
+            let (Some(entry), Some(body)) = (verified_entry(entry), body) else { continue };
             let Ok(Body::Group(record)) = Body::decode(&entry.kind, body) else { continue };
             let mut batch = Batch::default();
             let fact = Groups::note(&entry, &record.change, body, &mut batch);
@@ -481,6 +477,11 @@ impl Feeds {
         }
         Ok(())
     }
+}
+
+/// Decodes an entry, unless its signature is invalid.
+pub(crate) fn verified_entry(block: &[u8]) -> Option<Verified<Entry>> {
+    codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES).ok()?.verify().ok()
 }
 
 fn new_genesis(key: &NodeKey, name: &str, public: bool) -> Verified<Genesis> {

@@ -16,10 +16,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{
-        Block, CHANGES, FORKS, GROUPS, GroupRow, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, entry_key,
-        entry_of,
-    },
+    tables::{Block, CHANGES, FORKS, GROUPS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, entry_key, entry_of},
 };
 use parking_lot::Mutex;
 
@@ -148,14 +145,12 @@ impl Groups {
     pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
         let groups =
             Self { me: key.node_id(), local: local_genesis(key).block().0, store, known: Arc::default() };
-        let rows: Vec<(Vec<u8>, GroupRow)> = groups.store.scan(&GROUPS, b"", None, usize::MAX)?;
-        let mut geneses: Vec<_> = rows.into_iter().map(|(_, row)| row.genesis).collect();
-        let own: Option<OwnFeed> = groups.store.get(&OWN_FEED, OWN_FEED_KEY)?;
-        geneses.extend(own.map(|own| own.genesis));
-        let more: Vec<(Vec<u8>, OwnFeed)> = groups.store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
-        geneses.extend(more.into_iter().map(|(_, own)| own.genesis));
-        for genesis in geneses {
-            groups.add(&genesis.0)?;
+        for (_, row) in groups.store.scan(&GROUPS, b"", None, usize::MAX)? {
+            groups.add(&row.genesis.0)?;
+        }
+        let joined = groups.store.scan(&OWN_FEEDS, b"", None, usize::MAX)?.into_iter().map(|(_, own)| own);
+        for own in joined.chain(groups.store.get(&OWN_FEED, OWN_FEED_KEY)?) {
+            groups.add(&own.genesis.0)?;
         }
         Ok(groups)
     }
@@ -240,8 +235,7 @@ impl Groups {
     #[must_use]
     pub fn joined(&self) -> Vec<GroupId> {
         let home = self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten().map(|own| own.group);
-        let rows: Vec<(Vec<u8>, OwnFeed)> =
-            self.store.scan(&OWN_FEEDS, b"", None, usize::MAX).unwrap_or_default();
+        let rows = self.store.scan(&OWN_FEEDS, b"", None, usize::MAX).unwrap_or_default();
         rows.into_iter().filter(|(_, own)| !own.left).map(|(_, own)| own.group).chain(home).collect()
     }
 

@@ -192,7 +192,7 @@ impl CapturesInProgress {
         if known.is_none_or(|known| known.run < record.run) {
             let theirs = captures.values().filter(|making| making.node == record.node).count();
             let others = captures.values().filter(|making| making.node != self.key.node_id()).count();
-            if is_unknown(&captures, record) && (theirs >= PER_NODE || others >= MAX_OTHERS) {
+            if known.is_none() && (theirs >= PER_NODE || others >= MAX_OTHERS) {
                 return AppliedRecord::Old;
             }
             captures.insert(record.capture, UnfinishedCapture::of(record));
@@ -289,10 +289,6 @@ impl CapturesInProgress {
         });
         gone
     }
-}
-
-fn is_unknown(captures: &BTreeMap<Cid, UnfinishedCapture>, record: &CaptureProgress) -> bool {
-    !captures.contains_key(&record.capture)
 }
 
 impl UnfinishedCapture {

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 use horahora_protocol::Timestamp;
 use horahora_storage::{
     data_usage::DataUsage,
-    db::{Batch, Store, StoreError, Table},
+    db::{Store, StoreError, Table},
 };
 use horahora_system::{clock, settings::LiveSettings};
 use serde::{Deserialize, Serialize};
@@ -89,15 +89,13 @@ impl QuietHours {
         self.at(clock::now())
     }
 
+    fn current_override(&self, now: Timestamp) -> Option<Override> {
+        self.manual.borrow().clone().filter(|manual| manual.until.is_none_or(|until| until > now))
+    }
+
     fn at(&self, now: Timestamp) -> Option<QuietPeriod> {
-        let pause = self
-            .manual
-            .borrow()
-            .as_ref()
-            .filter(|manual| manual.rests && manual.counts(now))
-            .map(|manual| manual.until);
-        match pause {
-            Some(until) => Some(QuietPeriod { until, why: Why::Said }),
+        match self.current_override(now).filter(|manual| manual.rests) {
+            Some(manual) => Some(QuietPeriod { until: manual.until, why: Why::Said }),
             None => self.automatic(now).next(),
         }
     }
@@ -111,13 +109,7 @@ impl QuietHours {
 
     /// Automatic pauses, without those that a user has overridden.
     fn automatic(&self, now: Timestamp) -> impl Iterator<Item = QuietPeriod> + use<> {
-        let over = self
-            .manual
-            .borrow()
-            .as_ref()
-            .filter(|manual| manual.counts(now))
-            .map(|manual| manual.over.clone());
-        let over = over.unwrap_or_default();
+        let over = self.current_override(now).map(|manual| manual.over).unwrap_or_default();
         self.set(now).into_iter().flatten().filter(move |resting| !over.contains(&resting.why))
     }
 
@@ -149,12 +141,10 @@ impl QuietHours {
     }
 
     fn say(&self, manual: Option<Override>) -> Result<(), StoreError> {
-        let mut batch = Batch::default();
         match &manual {
-            Some(manual) => batch.put(&OVERRIDE, OVERRIDE_KEY, manual),
-            None => batch.remove(&OVERRIDE, OVERRIDE_KEY),
+            Some(manual) => self.store.put(&OVERRIDE, OVERRIDE_KEY, manual)?,
+            None => self.store.remove(&OVERRIDE, OVERRIDE_KEY)?,
         }
-        self.store.write(batch)?;
         self.manual.send_replace(manual);
         Ok(())
     }
@@ -168,12 +158,6 @@ impl QuietHours {
             };
             let _ = timeout(resting.wait(clock::now()), news).await;
         }
-    }
-}
-
-impl Override {
-    fn counts(&self, now: Timestamp) -> bool {
-        self.until.is_none_or(|until| until > now)
     }
 }
 

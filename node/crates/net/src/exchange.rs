@@ -63,12 +63,6 @@ pub(super) struct Links {
     tasks: Tasks,
 }
 
-impl std::fmt::Debug for Links {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Links")
-    }
-}
-
 #[derive(Debug, Clone)]
 struct Link {
     orders: mpsc::Sender<Order>,
@@ -266,7 +260,7 @@ async fn read(
         let response: Answer = match timeout(READ_TIMEOUT, codec::read(&mut stream)).await {
             Ok(Ok(response)) => response,
             Ok(Err(error)) => return blame(waiting, of_io(&error)?),
-            Err(_) if waiting.lock().is_empty() => idle_response(),
+            Err(_) if waiting.lock().is_empty() => continue,
             Err(_) => return blame(waiting, Offence::Stalled),
         };
         if response.id == 0 {
@@ -319,10 +313,6 @@ async fn body(
         traffic.received(node, piece.len());
     }
     Ok((hash.finalize(), blob.into()))
-}
-
-fn idle_response() -> Answer {
-    Answer { id: 0, bytes: None }
 }
 
 /// Attributes an unreadable answer to the oldest request.

@@ -112,10 +112,7 @@ impl FetchError {
     /// Whether the fetched object is invalid, so that asking other nodes cannot help.
     #[must_use]
     pub fn is_wrong(&self) -> bool {
-        match self {
-            Self::BadManifest(_) => true,
-            Self::NoHolder { .. } | Self::Late | Self::Unknown | Self::Disk(_) | Self::Full => false,
-        }
+        matches!(self, Self::BadManifest(_))
     }
 }
 
@@ -368,19 +365,14 @@ impl Fetch {
             let fetch = self.clone();
             self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });
         }
-        let holds = |node: &NodeId| {
-            holders
-                .as_ref()
-                .and_then(|(_, stored)| stored.as_ref())
-                .is_some_and(|stored| stored.iter().any(|(holder, _)| holder == node))
-        };
+        let holders = holders.and_then(|(_, stored)| stored).unwrap_or_default();
+        let holds = |node: &NodeId| holders.iter().any(|(holder, _)| holder == node);
         let (now, paces) = (clock::now(), self.0.paces.lock());
         let pace = |node: &NodeId| paces.get(node).copied().unwrap_or_default();
-        let peers = self.0.net.peers();
+        let peers = self.0.net.compatible_peers();
         let mut nodes: Vec<_> = peers
             .iter()
-            .filter(|(_, peer)| peer.is_compatible)
-            .map(|(node, _)| {
+            .map(|node| {
                 let Pace { rate, owed, avoid_until } = pace(node);
                 let class = u8::from(holds(node) || source.maker == Some(*node));
                 let milliseconds = (owed + size) as f64 / rate * 1000.0;

@@ -4,7 +4,7 @@
 //!
 //! A stream carries the group's id and the proof, and then ends.
 
-use std::{fmt, time::Duration};
+use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use futures::{AsyncReadExt, AsyncWriteExt, StreamExt};
@@ -26,12 +26,6 @@ const GROUP: usize = 36;
 /// Sends notifications of forks.
 pub(super) struct Forks(Control);
 
-impl fmt::Debug for Forks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Forks")
-    }
-}
-
 impl Forks {
     /// Also receives notifications. They are passed on to `news` and verified there.
     pub(super) fn start(mut control: Control, news: mpsc::Sender<NetEvent>, tasks: &Tasks) -> Result<Self> {
@@ -49,6 +43,7 @@ impl Forks {
         Ok(Self(control))
     }
 
+    /// Sends a node the proof of a fork in its own feed.
     pub(super) async fn tell(&self, node: &NodeId, group: &GroupId, proof: &[u8]) {
         let mut control = self.0.clone();
         let sent = timeout(TIME_LIMIT, async {

@@ -112,10 +112,15 @@ struct Place {
 }
 
 /// Handle to the network. Cheap to clone.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Net(Opaque<Inner>);
 
-#[derive(Debug)]
+impl std::fmt::Debug for Net {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Net")
+    }
+}
+
 struct Inner {
     me: NodeId,
     commands: mpsc::Sender<Command>,
@@ -200,7 +205,7 @@ impl Net {
         let (tell_place, place) = watch::channel(Place::default());
         let (announce_peers, peers) = watch::channel(Peers::new());
         let (refusals, traffic, book) =
-            (Misbehaviour::default(), Traffic::new(options.limits), PeerStore::new(store.clone()));
+            (Misbehaviour::default(), Traffic::new(options.limits), PeerStore(store.clone()));
         let owner = swarm::SwarmTask::new(
             swarm,
             options.peers,
@@ -213,25 +218,21 @@ impl Net {
             book.clone(),
         );
         tasks.keep("net", owner.run());
-        let links = exchange::Links::new(control.clone(), traffic.clone(), tasks.clone());
-        let me = key.node_id();
-        let provider = blob_provider.clone();
-        let inner = Inner {
-            me,
+        let net = Self(Opaque::new(Inner {
+            me: key.node_id(),
             commands,
             place,
             port_changes,
             peers,
-            links,
+            links: exchange::Links::new(control.clone(), traffic.clone(), tasks.clone()),
             forks,
             previews: preview::Previews(control.clone()),
             refusals,
             traffic,
             book,
-            blob_provider: provider,
-        };
-        let net = Self(Opaque::new(inner));
-        serve::start(control, &net, blob_provider, tasks)?;
+            blob_provider,
+        }));
+        serve::start(control, &net, tasks)?;
         Ok((net, NetEvents(event_receiver)))
     }
 
@@ -396,11 +397,6 @@ impl Net {
         let (tell, found) = mpsc::channel(64);
         self.send(Command::Providers(key, tell)).await;
         found
-    }
-
-    /// Sends a node the proof of a fork in its own feed.
-    async fn send_fork(&self, node: &NodeId, group: &GroupId, proof: &[u8]) {
-        self.0.forks.tell(node, group, proof).await;
     }
 
     /// Records an offence of a peer, and blocks the peer if there are too many.

@@ -14,13 +14,9 @@ const ADDRESSES: usize = 12;
 
 /// Handle to the known nodes. Cheap to clone. If the disk fails, only addresses are lost.
 #[derive(Debug, Clone)]
-pub struct PeerStore(Store);
+pub struct PeerStore(pub(super) Store);
 
 impl PeerStore {
-    pub(super) fn new(store: Store) -> Self {
-        Self(store)
-    }
-
     /// All known nodes.
     #[must_use]
     pub fn all(&self) -> Vec<(NodeId, PeerRow)> {

@@ -27,7 +27,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{Net, Offence, Traffic, codec, misbehaviour::of_io, node_id};
+use super::{Net, Offence, codec, misbehaviour::of_io, node_id};
 
 mod proofs;
 
@@ -46,48 +46,39 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
 struct Server {
     net: Net,
-    blob_provider: BlobProvider,
-    traffic: Traffic,
     members: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
     streams: Mutex<BTreeMap<NodeId, usize>>,
     tasks: Tasks,
 }
 
-pub(super) fn start(
-    mut control: Control,
-    net: &Net,
-    blob_provider: BlobProvider,
-    tasks: &Tasks,
-) -> Result<()> {
+pub(super) fn start(mut control: Control, net: &Net, tasks: &Tasks) -> Result<()> {
     let incoming = control
         .accept(StreamProtocol::new(message::BLOBS))
         .map_err(|error| anyhow!("could not serve blobs: {error}"))?;
     let server = Arc::new(Server {
         net: net.clone(),
-        blob_provider,
-        traffic: net.traffic().clone(),
         members: Arc::new(Semaphore::new(MEMORY)),
         strangers: Arc::new(Semaphore::new(MEMORY)),
         streams: Mutex::default(),
         tasks: tasks.clone(),
     });
-    tasks.spawn("serve", accept(server, incoming, tasks.clone()));
+    tasks.spawn("serve", accept(server, incoming));
     Ok(())
 }
 
-async fn accept(server: Arc<Server>, mut incoming: IncomingStreams, tasks: Tasks) {
+async fn accept(server: Arc<Server>, mut incoming: IncomingStreams) {
     while let Some((peer, stream)) = incoming.next().await {
         let Some(node) = node_id(&peer) else { continue };
         if !server.enter(&node) {
             let net = server.net.clone();
-            tasks.spawn("refuse", async move { net.refuse(&node, Offence::Flood).await });
+            server.tasks.spawn("refuse", async move { net.refuse(&node, Offence::Flood).await });
             continue;
         }
-        let server = Arc::clone(&server);
-        tasks.spawn("serve-one", async move {
-            server.serve(node, stream).await;
-            server.leave(&node);
+        let serving = Arc::clone(&server);
+        server.tasks.spawn("serve-one", async move {
+            serving.serve(node, stream).await;
+            serving.leave(&node);
         });
     }
 }
@@ -125,11 +116,8 @@ impl Server {
     fn enter(&self, node: &NodeId) -> bool {
         let mut streams = self.streams.lock();
         let open = streams.entry(*node).or_default();
-        *open += 1;
-        let allowed = *open <= STREAMS_PER_PEER;
-        if !allowed {
-            *open -= 1;
-        }
+        let allowed = *open < STREAMS_PER_PEER;
+        *open += usize::from(allowed);
         allowed
     }
 
@@ -242,20 +230,20 @@ impl Server {
     }
 
     fn memory(&self, node: &NodeId) -> Arc<Semaphore> {
-        let fellow = self.blob_provider.catalogue.groups().is_fellow(node);
+        let fellow = self.net.blob_provider().catalogue.groups().is_fellow(node);
         Arc::clone(if fellow { &self.members } else { &self.strangers })
     }
 
     /// Memory units needed for an answer.
     fn units(&self, (_, wanted): Wanted) -> u32 {
-        let size = wanted.and_then(|(cid, _)| self.blob_provider.blobs.size(&cid).ok()).unwrap_or(0);
+        let size = wanted.and_then(|(cid, _)| self.net.blob_provider().blobs.size(&cid).ok()).unwrap_or(0);
         u32::try_from(size.div_ceil(UNIT)).unwrap_or(u32::MAX).clamp(1, MEMORY as u32)
     }
 
     /// Reads a blob if the node may have it.
     async fn read(&self, node: &NodeId, (_, wanted): Wanted, urgent: bool) -> Option<Bytes> {
-        let (cid, of) = wanted.filter(|_| self.traffic.limits().gives(urgent))?;
-        if self.blob_provider.gives(node, cid, of).await { self.checked(cid).await } else { None }
+        let (cid, of) = wanted.filter(|_| self.net.traffic().limits().gives(urgent))?;
+        if self.net.blob_provider().gives(node, cid, of).await { self.checked(cid).await } else { None }
     }
 
     async fn give(
@@ -271,20 +259,20 @@ impl Server {
         let Some(blob) = blob else { return timeout(WRITE_TIMEOUT, writer.flush()).await? };
         let mut rest = &blob[..];
         while !rest.is_empty() {
-            let (piece, others) = rest.split_at(self.traffic.limits().piece().min(rest.len()));
-            self.traffic.limits().wait_to_send(piece.len(), hurries()).await;
+            let (piece, others) = rest.split_at(self.net.traffic().limits().piece().min(rest.len()));
+            self.net.traffic().limits().wait_to_send(piece.len(), hurries()).await;
             timeout(WRITE_TIMEOUT, writer.write_all(piece)).await??;
-            self.traffic.sent(node, piece.len());
+            self.net.traffic().sent(node, piece.len());
             rest = others;
         }
         timeout(WRITE_TIMEOUT, writer.flush()).await??;
-        self.traffic.sent_blob(node);
+        self.net.traffic().sent_blob(node);
         Ok(())
     }
 
     /// Reads a blob if it exists and is intact.
     async fn checked(&self, cid: Cid) -> Option<Bytes> {
-        match self.blob_provider.blobs.read_verified(cid).await {
+        match self.net.blob_provider().blobs.read_verified(cid).await {
             Ok(blob) => Some(blob),
             Err(BlobError::Missing(_)) => None,
             Err(error) => {

@@ -206,19 +206,11 @@ impl SwarmTask {
             Command::Providers(key, found) => self.queries.find_providers(&mut self.swarm, &key, found),
             Command::Forget(node) => {
                 self.near.remove(&peer_id(&node));
-                self.announce_peers.send_modify(|peers| {
-                    if let Some(peer) = peers.get_mut(&node) {
-                        peer.follow = false;
-                    }
-                });
+                self.change_peer(&node, |peer| peer.follow = false);
             }
             Command::Dial(node) => {
                 self.redial.remove(&node);
-                self.announce_peers.send_modify(|peers| {
-                    if let Some(peer) = peers.get_mut(&node) {
-                        peer.follow = true;
-                    }
-                });
+                self.change_peer(&node, |peer| peer.follow = true);
                 self.tell(NetEvent::Met(node));
                 self.dial_missing();
             }
@@ -406,11 +398,9 @@ impl SwarmTask {
             self.book.seen(&node, &texts);
         }
         let first = speaks && !peer.is_compatible;
-        self.announce_peers.send_modify(|peers| {
-            if let Some(peer) = peers.get_mut(&node) {
-                peer.is_compatible = speaks;
-                peer.software = info.agent_version.chars().take(64).collect();
-            }
+        self.change_peer(&node, |peer| {
+            peer.is_compatible = speaks;
+            peer.software = info.agent_version.chars().take(64).collect();
         });
         if first {
             // Search for more nodes at once. After later ones, the library starts a search within half a second.
@@ -419,6 +409,10 @@ impl SwarmTask {
             }
             self.tell(NetEvent::Met(node));
         }
+    }
+
+    fn change_peer(&self, node: &NodeId, change: impl FnOnce(&mut Peer)) {
+        self.announce_peers.send_modify(|peers| _ = peers.get_mut(node).map(change));
     }
 
     fn report_verdict(&mut self, parcel: &Parcel, verdict: gossipsub::MessageAcceptance) {

@@ -234,9 +234,7 @@ impl FeedSync {
 
     /// Random connected node that supports Horahora's protocols.
     fn random_peer(&self) -> Option<NodeId> {
-        let peers = self.deps().net.peers();
-        let speaking: Vec<_> =
-            peers.iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| *node).collect();
+        let speaking = self.deps().net.compatible_peers();
         let index = usize::from(u16::from_le_bytes(clock::random())) % speaking.len().max(1);
         speaking.get(index).copied()
     }

@@ -134,13 +134,8 @@ impl Handovers {
         if remaining.is_empty() {
             self.cancel(member).await?;
             self.deps.finish(member).await?;
-            return Ok(watch::channel(Progress {
-                stage: Stage::Done,
-                videos: 0,
-                bytes: 0,
-                remaining: Arc::default(),
-            })
-            .1);
+            let done = Progress { stage: Stage::Done, videos: 0, bytes: 0, remaining: Arc::default() };
+            return Ok(watch::channel(done).1);
         }
         if let Some((progress, _)) =
             self.known.lock().get(&member).filter(|(known, _)| known.borrow().stage == Stage::Copying)
@@ -317,14 +312,12 @@ impl Deps {
 
     /// Bytes that the other members store for the group. This changes while a single large video is copied.
     fn stored_by_others(&self, (group, node): Membership) -> u64 {
-        let members =
-            self.catalogue.groups().get(&group).map(|view| view.group.members.keys().copied().collect());
-        let members: Vec<NodeId> = members.unwrap_or_default();
+        let Some(view) = self.catalogue.groups().get(&group) else { return 0 };
         let stored = |other: &NodeId| match *other == self.feeds.me() {
             true => self.catalogue.holdings.totals_in(&group).bytes,
             false => self.sync.presence_in(&group, other).map_or(0, |presence| presence.bytes),
         };
-        members.iter().filter(|other| **other != node).map(stored).fold(0, u64::saturating_add)
+        view.group.members.keys().filter(|other| **other != node).map(stored).fold(0, u64::saturating_add)
     }
 }
 

@@ -347,12 +347,8 @@ impl Mirror {
         if self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some() {
             // The deletion relied on another copy. This node takes the video back if that copy would otherwise go.
             let is_needed = missing.iter().any(|version| {
-                snapshot.has_no_taker(
-                    video,
-                    version,
-                    &self.deps.catalogue.reported_holders(version),
-                    self.deps.me,
-                )
+                let holders = self.deps.catalogue.reported_holders(version);
+                snapshot.has_no_taker(video, version, &holders, self.deps.me)
             });
             return Ok(if is_needed { Why::Placed } else { Why::Deleted });
         }

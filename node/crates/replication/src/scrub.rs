@@ -178,7 +178,7 @@ impl Scrub {
     fn begin(&self, hurried: bool) -> Result<Round, StoreError> {
         let _changing = self.0.store.changing();
         let round = Round { begun: clock::now(), hurried, ..Round::default() };
-        self.write(&round)?;
+        self.0.store.put(&SCRUB, SCRUB_KEY, &round)?;
         Ok(round)
     }
 
@@ -187,11 +187,7 @@ impl Scrub {
         let _changing = self.0.store.changing();
         let is_now =
             self.round()?.is_some_and(|now| (now.begun, now.hurried) == (round.begun, round.hurried));
-        if is_now { self.write(round) } else { Ok(()) }
-    }
-
-    fn write(&self, round: &Round) -> Result<(), StoreError> {
-        self.0.store.put(&SCRUB, SCRUB_KEY, round)
+        if is_now { self.0.store.put(&SCRUB, SCRUB_KEY, round) } else { Ok(()) }
     }
 
     async fn run(&self) {

@@ -110,10 +110,8 @@ impl History {
 
     /// Bytes received and sent since the start.
     fn transferred(&self) -> (u64, u64) {
-        let flows = self.net.traffic().flows();
-        flows
-            .values()
-            .fold((0, 0), |(received, sent), flow| (received + flow.bytes_in, sent + flow.bytes_out))
+        let flows = self.net.traffic().flows().into_values();
+        flows.fold((0, 0), |(received, sent), flow| (received + flow.bytes_in, sent + flow.bytes_out))
     }
 
     fn note(&self) -> Result<(), StoreError> {

@@ -9,13 +9,13 @@ use horahora_protocol::{
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, RequestRow, State, VIDEOS,
+        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, REQUEST_VIDEOS, RequestRow, State, VIDEOS,
         VideoRow,
     },
 };
 use horahora_system::clock;
 
-use super::requests::{canonical, find, is_local, list_job, put, source, videos_of};
+use super::requests::{canonical, find, is_local, list_job, put, source};
 use crate::{approval::Approvals, catalogue::Transaction};
 
 /// Start time of paused jobs: the year 2100, so never.
@@ -48,18 +48,13 @@ pub fn change_request(
             }
         }
     }
-    let listing = list_job(row).key;
-    let status = row.stand;
-    update_job(store, tx, &listing, status, None)?;
-    let mut after: Option<Vec<u8>> = None;
-    loop {
-        let page = videos_of(store, &row.id, after.as_deref(), PAGE)?;
-        let Some((last, _)) = page.last() else { return Ok(()) };
-        after = Some(last.clone());
-        for (_, video) in &page {
-            update_video(store, approvals, tx, Some(row), video)?;
+    update_job(store, tx, &list_job(row).key, row.stand, None)?;
+    for page in store.pages(&REQUEST_VIDEOS, &row.id.to_bytes(), PAGE) {
+        for (_, video) in page? {
+            update_video(store, approvals, tx, Some(row), &video)?;
         }
     }
+    Ok(())
 }
 
 /// Lookup keys of a request's source: the one for its group, and the one that earlier versions used.
@@ -89,11 +84,8 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
     match status {
         Some(RequestStatus::Paused) => pause(&mut job),
         Some(RequestStatus::Removed) => {
-            (job.state, job.code, job.reason) = (
-                State::Refused,
-                Some(Code::Unwanted),
-                Some("The request for this video was removed.".to_owned()),
-            );
+            let reason = "The request for this video was removed.".to_owned();
+            (job.state, job.code, job.reason) = (State::Refused, Some(Code::Unwanted), Some(reason));
         }
         Some(RequestStatus::Active) | None => {
             if let Some(hold) = hold {

@@ -1,7 +1,7 @@
 //! Applies requests of this node and of other members to the database.
 
 use horahora_protocol::{
-    Cid, NodeId, Signed, Timestamp, Verified, VideoId, codec,
+    Cid, NodeId, Timestamp, Verified, VideoId,
     entry::{Body, Entry, Request},
     feed::FeedId,
     group::GroupId,
@@ -20,7 +20,7 @@ use horahora_system::{clock, source_url::check_link};
 use url::Url;
 
 use super::admission;
-use crate::{approval::Approvals, catalogue::Transaction};
+use crate::{approval::Approvals, catalogue::Transaction, feeds::verified_entry};
 
 /// Options of a new request by default: a list is also followed for later videos.
 pub fn default_options() -> Options {
@@ -65,8 +65,7 @@ pub(crate) fn find_after(
 
 /// Finds a request's key and row.
 pub fn find(store: &Store, id: &Cid) -> Result<Option<(Vec<u8>, RequestRow)>, StoreError> {
-    let Some(Block(key)) = store.get(&REQUEST_KEYS, &id.to_bytes())? else { return Ok(None) };
-    Ok(store.get(&REQUESTS, &key)?.map(|row| (key, row)))
+    find_after(store, &Batch::default(), id)
 }
 
 /// Writes a request's row.
@@ -195,8 +194,7 @@ pub(crate) fn take_early(
         batch.remove(&REQUEST_KEYS, &key);
         let row: Option<EntryBlocks> = store.get(&ENTRIES, &entry)?;
         let Some(EntryBlocks { entry, body: Some(body) }) = row else { continue };
-        if let Ok(signed) = codec::decode::<Signed<Entry>>(&entry, limits::ENTRY_BYTES)
-            && let Ok(entry) = signed.verify()
+        if let Some(entry) = verified_entry(&entry)
             && let Ok(body) = Body::decode(&entry.kind, &body)
         {
             bodies.push((entry, body));

@@ -57,14 +57,10 @@ fn withdraw_capture(
         row.groups.retain(|known| known != group);
     }
     if row.groups.is_empty() {
-        let is_complete = catalogue
-            .captures
-            .versions(&video)?
-            .iter()
-            .filter(|version| version.has(capture))
-            .try_fold(false, |found, version| {
-                Ok::<_, StoreError>(found || catalogue.holdings.is_stored(version)?)
-            })?;
+        let mut is_complete = false;
+        for version in catalogue.captures.versions(&video)?.iter().filter(|version| version.has(capture)) {
+            is_complete = is_complete || catalogue.holdings.is_stored(version)?;
+        }
         if !is_complete && store.get(&KEPT, &id)?.is_none() {
             return catalogue.drop_capture(&key, &row, &row.revisions, tx);
         }

@@ -176,12 +176,9 @@ impl Captures {
         group: &GroupId,
         by: &NodeId,
     ) -> Result<Option<Cid>, StoreError> {
-        let mut theirs = self
-            .after(video, &Batch::default())?
-            .into_iter()
-            .filter(|(_, row)| row.by.unwrap_or(self.me) == *by && row.groups.contains(group))
-            .map(|(_, row)| row);
-        Ok(theirs.next_back().and_then(|row| row.revisions.last().copied()))
+        let mut theirs = self.after(video, &Batch::default())?;
+        theirs.retain(|(_, row)| row.by.unwrap_or(self.me) == *by && row.groups.contains(group));
+        Ok(theirs.last().and_then(|(_, row)| row.revisions.last().copied()))
     }
 
     /// Whether a group has a capture of a video, as it will be once the batch is written.

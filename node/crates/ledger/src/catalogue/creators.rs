@@ -42,12 +42,11 @@ pub fn describe(
     video.poster = summary.poster.is_some();
     let name = summary.creator.as_ref().map(|creator| creator.name.clone());
     video.creator = name.filter(|name| !name.is_empty());
-    let creator = summary.creator.as_ref().and_then(|creator| creator.id.as_ref().map(|id| (id, creator)));
-    let creator = match creator {
-        Some((id, creator)) => {
-            Some((main_id(store, video.id.site(), id, creator.url.as_deref(), batch)?, creator))
+    let creator = match &summary.creator {
+        Some(creator @ Creator { id: Some(id), url, .. }) => {
+            Some((main_id(store, video.id.site(), id, url.as_deref(), batch)?, creator))
         }
-        None => None,
+        _ => None,
     };
     let before = std::mem::replace(&mut video.creator_id, creator.as_ref().map(|(id, _)| id.clone()));
     if let Some(before) = before.filter(|before| Some(before) != video.creator_id.as_ref()) {

@@ -96,11 +96,7 @@ impl Holdings {
                 replaced.remove(&HOLDINGS, &key);
                 continue;
             }
-            let groups = made
-                .as_ref()
-                .map(|made| self.captures.groups_of(&made.capture))
-                .transpose()?
-                .unwrap_or_default();
+            let groups = made.as_ref().map_or(Ok(Vec::new()), |made| self.captures.groups_of(&made.capture))?;
             change(&mut totals, &groups, None, Some(row));
             if let Some(made) = made.filter(|_| row.is_whole())
                 && !self.measures.is_taken_down(&made.video)?
@@ -221,10 +217,8 @@ impl Holdings {
     pub fn uncount(&self, manifests: impl IntoIterator<Item = (Cid, Cid)>) -> Result<(), StoreError> {
         for (cid, capture) in manifests {
             let mut totals = self.totals.lock();
-            let (key, mut batch) = (cid.to_bytes(), Batch::default());
-            let old = self.store.get(&HOLDINGS, &key)?;
-            batch.remove(&HOLDINGS, &key);
-            self.store.write(batch)?;
+            let old = self.store.get(&HOLDINGS, &cid.to_bytes())?;
+            self.store.remove(&HOLDINGS, &cid.to_bytes())?;
             let groups = self.captures.groups_of(&capture)?;
             change(&mut totals, &groups, old, None);
             self.copies.set_own(&groups, &capture, false);
@@ -258,19 +252,14 @@ impl Holdings {
     pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
+        let mut all = self.taken_down.lock().clone();
+        for (id, _) in rows.iter().take(limits::NEVER) {
+            all.extend(self.store.get(&VIDEOS, id)?.iter().flat_map(VideoRow::all_captures));
+        }
         let mut captures = Vec::new();
-        let taken_down = self.taken_down.lock().clone();
-        for capture in taken_down {
+        for capture in all {
             if self.captures.groups_of(&capture)?.contains(group) {
                 captures.push(capture);
-            }
-        }
-        for (id, _) in rows.iter().take(limits::NEVER) {
-            let video: Option<VideoRow> = self.store.get(&VIDEOS, id)?;
-            for capture in video.iter().flat_map(VideoRow::all_captures) {
-                if self.captures.groups_of(&capture)?.contains(group) {
-                    captures.push(capture);
-                }
             }
         }
         Ok(captures)

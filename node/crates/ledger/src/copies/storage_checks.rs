@@ -33,7 +33,7 @@ impl Copies {
         audits.insert(node, word);
         drop(audits);
         self.store.put(&STORAGE_CHECKS, node.public_key(), &word)?;
-        self.own.send_modify(|count| *count += 1);
+        self.announce();
         Ok(word)
     }
 

@@ -137,8 +137,7 @@ async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> 
     feeds.groups.add(&own.genesis.0)?;
     owns.insert(own.group, own.clone());
     drop(owns);
-    let genesis_block = own.genesis.0.clone();
-    feeds.keep(own.group, genesis_block).await?;
+    feeds.keep(own.group, own.genesis.0.clone()).await?;
     feeds.moved.send_replace(());
     Ok(())
 }
@@ -150,11 +149,8 @@ async fn publish_change(feeds: &Feeds, group: &GroupId, change: Change) -> Resul
 
 fn view(feeds: &Feeds, group: &GroupId) -> Result<std::sync::Arc<View>, MembershipError> {
     // The local group has no other members and no rules.
-    feeds
-        .groups
-        .get(group)
-        .filter(|view| view.id != feeds.groups.local())
-        .ok_or(MembershipError::UnknownGroup)
+    let view = feeds.groups.get(group).filter(|view| view.id != feeds.groups.local());
+    view.ok_or(MembershipError::UnknownGroup)
 }
 
 /// Creates a ticket.
@@ -252,8 +248,7 @@ pub fn read_ticket(text: &str) -> Result<(Cid, Ticket), MembershipError> {
     if invite.expires < clock::now() {
         return Err(MembershipError::Expired);
     }
-    let id = invite.block().0;
-    Ok((id, ticket))
+    Ok((invite.block().0, ticket))
 }
 
 /// Stores a ticket for redemption. The node retries until it succeeds or the ticket becomes invalid.

@@ -31,7 +31,7 @@ const RETRY_MS: [u64; 2] = [30_000, 15 * 60_000];
 const REQUIRED_RESULTS: u32 = 4;
 
 /// Reachability and relay reservations of this node.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct RelayState {
     /// Whether this node may act as a relay.
     relays: bool,
@@ -66,14 +66,7 @@ impl Answers {
 
 impl RelayState {
     pub(super) fn new(relays: bool) -> Self {
-        Self {
-            relays,
-            answers: Answers::default(),
-            found: BTreeSet::new(),
-            offers: BTreeMap::new(),
-            slots: BTreeMap::new(),
-            later: BTreeMap::new(),
-        }
+        Self { relays, ..Self::default() }
     }
 
     /// Delays the next request to a relay without a free slot.

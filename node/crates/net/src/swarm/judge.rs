@@ -35,8 +35,7 @@ pub(super) fn judge(
     message: &gossipsub::Message,
 ) -> Option<gossipsub::MessageAcceptance> {
     use gossipsub::MessageAcceptance::{Accept, Ignore};
-    let received = read(task, from, message);
-    let (source, group, news) = match received {
+    let (source, group, news) = match read(task, from, message) {
         Ok(received) => received,
         Err(verdict) => return Some(verdict),
     };
@@ -66,13 +65,11 @@ fn read(
     let gossip = Gossip::decode(&message.data).map_err(|error| of_message(&error));
     match gossip.and_then(|gossip| News::read(&group, gossip)) {
         Ok(news) => Ok((source, group, news)),
-        Err(reason) => Err(reject(task, &node, reason)),
+        Err(reason) => {
+            refuse(task, &node, reason);
+            Err(Reject)
+        }
     }
-}
-
-fn reject(task: &mut SwarmTask, node: &NodeId, reason: Offence) -> gossipsub::MessageAcceptance {
-    refuse(task, node, reason);
-    gossipsub::MessageAcceptance::Reject
 }
 
 fn refuse(task: &mut SwarmTask, node: &NodeId, reason: Offence) {

@@ -13,7 +13,7 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 use tokio::{sync::watch, time::timeout};
 
-use super::{ANTI_ENTROPY, FeedSync, heads::compare_with, publish::send_to_members};
+use super::{ANTI_ENTROPY, FeedSync, heads::compare_with, publish::{connected_members, send_gossip}};
 use crate::{Offence, misbehaviour::of_message, swarm::Command};
 
 /// Time limit for connecting to a witness.
@@ -30,7 +30,9 @@ impl FeedSync {
         if self.deps().groups.is_public(&group) {
             self.spawn(move |sync| async move { sync.deps().net.publish(group, gossip.encode()).await });
         } else {
-            send_to_members(self, group, &gossip);
+            for node in connected_members(self, &group) {
+                send_gossip(self, node, group, gossip.clone());
+            }
         }
     }
 

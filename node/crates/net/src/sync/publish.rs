@@ -164,27 +164,20 @@ fn send_changes(sync: &FeedSync, group: GroupId, changes: &Changes) {
     }
 }
 
-/// Sends gossip to all connected members of a private group.
-pub(super) fn send_to_members(sync: &FeedSync, group: GroupId, gossip: &Gossip) {
-    for node in connected_members(sync, &group) {
-        send_gossip(sync, node, group, gossip.clone());
-    }
-}
-
-fn connected_members(sync: &FeedSync, group: &GroupId) -> Vec<NodeId> {
+pub(super) fn connected_members(sync: &FeedSync, group: &GroupId) -> Vec<NodeId> {
     let Some(view) = sync.deps().groups.get(group) else { return Vec::new() };
     let peers = sync.deps().net.peers();
     view.group.members.keys().filter(|node| peers.contains_key(node)).copied().collect()
 }
 
-fn send_gossip(sync: &FeedSync, node: NodeId, group: GroupId, gossip: Gossip) {
+pub(super) fn send_gossip(sync: &FeedSync, node: NodeId, group: GroupId, gossip: Gossip) {
     sync.spawn(move |sync| async move { _ = sync.ask(&node, Request::News { group, gossip }).await });
 }
 
 /// Exchanges reports of copies with all nodes after a change here. The requested nodes also request the report of
 /// this one.
 fn compare_holdings_with_all(sync: &FeedSync) {
-    for (node, _) in sync.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
+    for node in sync.deps().net.compatible_peers() {
         sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
     }
 }
@@ -206,7 +199,7 @@ async fn subscribe(sync: &FeedSync, known: &mut BTreeSet<GroupId>) -> bool {
 
 /// Compares feeds with all connected nodes after a group was added.
 fn compare_with_all(sync: &FeedSync) {
-    for (node, _) in sync.deps().net.peers().into_iter().filter(|(_, peer)| peer.is_compatible) {
+    for node in sync.deps().net.compatible_peers() {
         sync.spawn(move |sync| async move { compare_with(&sync, node).await });
     }
 }

@@ -158,8 +158,7 @@ impl FeedSync {
     }
 
     /// Searches for the first entry before `end` that differs between a node and this one.
-    async fn prove_fork(&self, node: NodeId, feed: FeedId, end: u64) {
-        let mut end = end;
+    async fn prove_fork(&self, node: NodeId, feed: FeedId, mut end: u64) {
         while end > 0 {
             let from = end.saturating_sub(limits::BATCH_ENTRIES as u64);
             let Some(theirs) = self.entries(&node, feed, from).await else { return };
@@ -176,14 +175,8 @@ impl FeedSync {
                 }
             }
             // If all entries differ, the fork is earlier. If none does, the node's claim was wrong.
-            if theirs.first().is_some_and(|first| {
-                self.deps()
-                    .feeds
-                    .entry(&feed, from)
-                    .ok()
-                    .flatten()
-                    .is_some_and(|ours| ours == first.entry.as_slice())
-            }) {
+            let ours = self.deps().feeds.entry(&feed, from).ok().flatten();
+            if theirs.first().is_some_and(|first| ours.as_deref() == Some(first.entry.as_slice())) {
                 return;
             }
             end = from;
@@ -196,7 +189,7 @@ impl FeedSync {
             Ok(Some(liar)) => {
                 if liar != self.deps().key.node_id() {
                     // The node's admin may not know that its key is in use on two machines.
-                    self.deps().net.send_fork(&liar, group, proof).await;
+                    self.deps().net.0.forks.tell(&liar, group, proof).await;
                     self.deps().net.refuse(&liar, Offence::Fork).await;
                 }
                 self.deps().events.emit(Event::Node(liar));

@@ -48,11 +48,8 @@ fn copies_for_groups(mirror: &Mirror) -> Result<Vec<(VideoRow, u64)>, StoreError
         let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok());
         let Some(id) = id.filter(|id| !busy.contains(id)) else { continue };
         let Some(video) = if_readable(mirror.deps.catalogue.video(&id))? else { continue };
-        let stored = video
-            .manifest
-            .map(|cid| mirror.deps.catalogue.holdings.get(&cid))
-            .transpose()?
-            .unwrap_or_default();
+        let Some(manifest) = video.manifest else { continue };
+        let stored = mirror.deps.catalogue.holdings.get(&manifest)?;
         if stored.blobs > 0 && mirror.deps.catalogue.captures.own(&video)?.is_empty() {
             copies.push((video, stored.bytes));
         }

@@ -70,8 +70,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
     let (begun, mut contacted, mut best) = (clock::steady(), Vec::new(), None);
     let mut until = SEARCH_MS;
     while clock::steady().ms_since(begun) < until {
-        let peers = net.peers();
-        for node in peers.iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| *node) {
+        for node in net.compatible_peers() {
             if contacted.contains(&node) {
                 continue;
             }

@@ -1,16 +1,14 @@
 //! Forks: nodes with a conflicting history, which signed two entries with the same number in one feed.
 
 use horahora_protocol::{
-    NodeId, Signed, codec,
-    entry::Entry,
+    NodeId,
     feed::FeedId,
     group::{Fork, GroupId},
-    limits,
 };
 use horahora_storage::db::{Batch, StoreError};
 
 use super::revert::revert_excluded;
-use crate::feeds::{Feeds, feed_id};
+use crate::feeds::{Feeds, feed_id, verified_entry};
 
 /// Applies the proof of a fork: entries from the fork on no longer count. Returns the node if the fork is new.
 pub async fn apply_fork(feeds: &Feeds, group: &GroupId, proof: &[u8]) -> Result<Option<NodeId>, StoreError> {
@@ -48,8 +46,7 @@ fn check_key_use(feeds: &Feeds, fork: &Fork, feed: &FeedId, seq: u64) -> Result<
     let ours = feeds.entry(feed, seq)?;
     for block in [&fork.first, &fork.second] {
         if ours.as_deref() != Some(block.as_slice())
-            && let Ok(entry) = codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES)
-            && let Ok(entry) = entry.verify()
+            && let Some(entry) = verified_entry(block)
         {
             feeds.key_use.check_entry_time(entry.at);
         }

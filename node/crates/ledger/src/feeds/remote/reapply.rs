@@ -1,7 +1,7 @@
 //! Applies entries that arrived before this node became a member.
 
 use horahora_protocol::{
-    Signed, Verified, codec,
+    Verified,
     entry::{Body, Entry},
     group::GroupId,
     limits,
@@ -12,12 +12,12 @@ use horahora_storage::{
     tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
 };
 
-use crate::{catalogue::Transaction, feeds::Feeds};
+use crate::{catalogue::Transaction, feeds::{Feeds, verified_entry}};
 
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
 /// member yet, because only members share the work.
 pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
-    if has_reapplied(feeds, group)? {
+    if feeds.store.get(&CLAIMS, &reapplied_key(group))?.is_some() {
         return Ok(());
     }
     let Some(view) = feeds.groups.get(group) else { return Ok(()) };
@@ -36,14 +36,6 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
             tx.commit()?;
         }
     }
-    note_reapplied(feeds, group)
-}
-
-fn has_reapplied(feeds: &Feeds, group: &GroupId) -> Result<bool, StoreError> {
-    Ok(feeds.store.get(&CLAIMS, &reapplied_key(group))?.is_some())
-}
-
-fn note_reapplied(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
     feeds.store.put(&CLAIMS, &reapplied_key(group), &ClaimRow { granted: None, own: None })
 }
 
@@ -59,8 +51,7 @@ fn reapplied_key(group: &GroupId) -> Vec<u8> {
 
 /// Decodes an entry and its body if the entry has this kind.
 fn read(row: &EntryBlocks, kind: &str) -> Option<(Verified<Entry>, Body)> {
-    let signed: Signed<Entry> = codec::decode(&row.entry, limits::ENTRY_BYTES).ok()?;
-    let entry = signed.verify().ok().filter(|entry| entry.kind == kind)?;
+    let entry = verified_entry(&row.entry).filter(|entry| entry.kind == kind)?;
     let body = Body::decode(kind, row.body.as_ref()?).ok()?;
     Some((entry, body))
 }
