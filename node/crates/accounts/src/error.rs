@@ -11,31 +11,25 @@ pub enum AccountError {
         "A name must have 2 to 32 letters or digits. Single spaces, dots, hyphens and underscores are allowed between them."
     )]
     Name,
-    /// The name is taken.
     #[error("This name or a very similar one is already taken.")]
     Taken,
     /// The password is too short, too long or the same as the name.
     #[error("A password must have 8 to 256 characters, and must not be your name.")]
     Password,
-    /// The name or password is wrong.
     #[error("Wrong name or password.")]
     Wrong,
     /// There were too many failed attempts.
     #[error("Too many failed attempts. Try again in {}.", minutes(*.0))]
     TooMany(u64),
-    /// The account is locked.
     #[error("This account is locked: {0}")]
     Banned(String),
     /// The node does not allow this sign-up.
     #[error("{0}")]
     SignUpRefused(&'static str),
-    /// The file is not an exported account.
     #[error("This is not an exported account. Choose the file horahora-account.json.")]
     NotAnExport,
-    /// The imported account already exists.
     #[error("This account already exists on this node. Log in with its name and password.")]
     Here,
-    /// There is no account with this ID.
     #[error("There is no account with this ID on this node.")]
     Unknown,
     /// The last admin cannot be deleted, locked or given a lower role.
@@ -65,7 +59,6 @@ pub enum AccountError {
     /// The token does not exist.
     #[error("You do not have this token.")]
     UnknownToken,
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// A password could not be hashed because of an internal error.

@@ -13,7 +13,6 @@ use super::{AccountError, INVITATIONS, Rank, SignUp};
 /// Length of a code in characters, which is 80 bits.
 const CODE: usize = 20;
 
-/// A row of [`INVITATIONS`]: an invitation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InvitationRow {
     /// Role of the new users.
@@ -26,7 +25,6 @@ pub struct InvitationRow {
     pub by: Option<NodeId>,
 }
 
-/// The invitations of this node.
 #[derive(Debug, Clone)]
 pub struct Invitations {
     pub(super) store: Store,

@@ -76,7 +76,6 @@ const HOUR_MS: u64 = 3_600_000;
 /// A user account.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct UserRow {
-    /// The user's ID.
     pub id: NodeId,
     /// The user's name as entered.
     pub name: String,
@@ -149,7 +148,6 @@ pub struct Accounts {
 }
 
 impl Accounts {
-    /// Opens the accounts in this database.
     #[must_use]
     pub fn new(store: Store) -> Self {
         let positions = Positions::new(store.clone());
@@ -179,7 +177,6 @@ impl Accounts {
         self.store.durable().await
     }
 
-    /// One account.
     pub fn get(&self, id: &NodeId) -> Result<Option<UserRow>, StoreError> {
         self.store.get(&USERS, id.public_key())
     }

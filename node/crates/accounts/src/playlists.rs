@@ -23,7 +23,6 @@ const MAX_ABOUT_CHARS: usize = 2_000;
 /// A change of a list. Fields that are `None` stay unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct ListChange {
-    /// Name.
     pub name: Option<String>,
     /// Description.
     pub about: Option<String>,

@@ -23,9 +23,7 @@ const MAX_WAITING: usize = 64;
 /// A position that playback reached.
 #[derive(Debug, Clone)]
 pub struct Playback {
-    /// The video.
     pub video: VideoId,
-    /// The position.
     pub position_ms: u64,
     /// Duration of the video, or 0 if it is unknown.
     pub duration_ms: u64,

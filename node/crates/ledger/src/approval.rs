@@ -22,7 +22,6 @@ pub const VERDICTS: Table<VerdictRow> = Table::named("verdicts");
 /// Maximum number of a creator's videos searched for one that the group already has.
 const CREATOR_VIDEOS: usize = 200;
 
-/// A row of [`VERDICTS`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct VerdictRow {
     /// Video, creator or tag.
@@ -58,13 +57,11 @@ pub struct Approvals {
 }
 
 impl Approvals {
-    /// Creates a handle for this database.
     #[must_use]
     pub fn new(store: Store, groups: Groups) -> Self {
         Self { store, groups }
     }
 
-    /// Rules of a group.
     #[must_use]
     pub fn rules(&self, group: &GroupId) -> Rules {
         self.groups.get(group).map(|view| view.group.rules.clone()).unwrap_or_default()

@@ -122,13 +122,11 @@ impl Catalogue {
         Ok(catalogue)
     }
 
-    /// Id of this node.
     #[must_use]
     pub fn me(&self) -> NodeId {
         self.me
     }
 
-    /// Approvals of the groups.
     #[must_use]
     pub fn approvals(&self) -> &Approvals {
         &self.approvals
@@ -168,7 +166,6 @@ impl Catalogue {
         Ok(self.groups.visibility(if groups.is_empty() { &video.groups } else { &groups }))
     }
 
-    /// The groups that this node knows.
     #[must_use]
     pub fn groups(&self) -> &Groups {
         &self.groups
@@ -196,7 +193,6 @@ impl Catalogue {
         self.new_manifests.subscribe()
     }
 
-    /// Row of a video.
     pub fn video(&self, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {
         self.store.get(&VIDEOS, id.as_str().as_bytes())
     }

@@ -56,11 +56,9 @@ const APPLIED: usize = 4096;
 /// Content of an entry that was just stored.
 #[derive(Debug, Clone)]
 pub struct AppliedEntry {
-    /// Group of the entry.
     pub group: GroupId,
     /// Author of the entry.
     pub node: NodeId,
-    /// Body of the entry.
     pub body: Arc<Body>,
 }
 
@@ -100,10 +98,8 @@ pub enum FeedsError {
     /// Other nodes would reject the entry and all later entries of this node.
     #[error("could not publish to the group: {0}")]
     Unsayable(BodyError),
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The disk failed.
     #[error(transparent)]
     Blobs(#[from] BlobError),
 }
@@ -171,7 +167,6 @@ impl Feeds {
         Body::Profile(Profile { v: 1, name: self.name.to_string(), software })
     }
 
-    /// Id of this node.
     #[must_use]
     pub fn me(&self) -> NodeId {
         self.key.node_id()

@@ -64,9 +64,7 @@ pub struct Groups {
 /// State of a group according to the feeds known here.
 #[derive(Debug, Clone)]
 pub struct View {
-    /// Id of the group.
     pub id: GroupId,
-    /// Name of the group.
     pub name: String,
     /// Signed genesis.
     pub genesis: Vec<u8>,
@@ -174,18 +172,15 @@ impl Groups {
         Ok(())
     }
 
-    /// Removes a group.
     pub fn remove(&self, group: &GroupId) {
         self.known.lock().remove(group);
     }
 
-    /// State of a group.
     #[must_use]
     pub fn get(&self, group: &GroupId) -> Option<Arc<View>> {
         self.known.lock().get(group).cloned()
     }
 
-    /// States of all groups.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<View>> {
         self.known.lock().values().cloned().collect()
@@ -202,7 +197,6 @@ impl Groups {
         self.get(group).is_some_and(|view| view.group.may_read(node))
     }
 
-    /// Whether a group is public.
     #[must_use]
     pub fn is_public(&self, group: &GroupId) -> bool {
         self.get(group).is_some_and(|view| view.group.public)

@@ -24,7 +24,6 @@ struct HandoverRow {
 /// A member that is about to leave a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Leaving {
-    /// The group.
     pub group: GroupId,
     /// The member.
     pub node: NodeId,

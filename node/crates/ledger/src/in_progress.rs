@@ -33,7 +33,6 @@ pub struct CapturesInProgress {
     captures: Arc<Mutex<BTreeMap<Cid, UnfinishedCapture>>>,
 }
 
-/// Unfinished capture.
 #[derive(Debug)]
 struct UnfinishedCapture {
     node: NodeId,
@@ -79,7 +78,6 @@ pub enum AppliedRecord {
 pub struct Elsewhere {
     /// Node that makes the capture.
     pub node: NodeId,
-    /// Captured video.
     pub video: VideoId,
     /// Start time of the capture.
     pub began: Timestamp,
@@ -92,7 +90,6 @@ pub struct Elsewhere {
 }
 
 impl CapturesInProgress {
-    /// Creates an empty list.
     #[must_use]
     pub fn new(key: Arc<NodeKey>) -> Self {
         Self { key, captures: Arc::default() }

@@ -49,7 +49,6 @@ const DEFAULT_THRESHOLD: u32 = 2;
 /// Measure in effect against one target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EffectiveMeasure {
-    /// Target of the measure.
     pub target: Target,
     /// Action against the target. [`Action::Lift`] means that this node cancels the measures of others.
     pub action: Action,

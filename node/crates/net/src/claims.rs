@@ -94,7 +94,6 @@ pub enum Command {
 pub struct Ended {
     /// Name of the job.
     pub job: String,
-    /// New state of the job.
     pub state: State,
     /// Code and reason of the failure, if the job failed.
     pub failure: Option<(String, String)>,
@@ -105,7 +104,6 @@ pub struct Ended {
 /// State of a job in a group.
 #[derive(Debug, Clone)]
 pub struct JobView {
-    /// Group of the job.
     pub group: GroupId,
     /// Name of the job.
     pub job: String,

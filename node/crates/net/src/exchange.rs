@@ -43,7 +43,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Reason why a blob could not be fetched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum BlobFailure {
-    /// The node does not have the blob.
     #[error("the node does not have this blob")]
     Missing,
     /// The node is not reachable, or the connection broke.

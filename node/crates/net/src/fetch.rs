@@ -94,7 +94,6 @@ pub enum FetchError {
     /// The transfer took too long.
     #[error("the nodes with a copy are too slow or stopped sending; try again")]
     Late,
-    /// The manifest is not in the catalogue.
     #[error("this address is not in the catalogue")]
     Unknown,
     /// The block is not a valid manifest.
@@ -103,7 +102,6 @@ pub enum FetchError {
     /// This node's disk failed.
     #[error("{0}")]
     Disk(String),
-    /// This node's disk is full.
     #[error("the disk is full; free some space. No stored data was lost")]
     Full,
 }
@@ -166,7 +164,6 @@ impl Default for Pace {
 }
 
 impl Fetch {
-    /// Creates the handle without running transfers.
     #[must_use]
     pub fn new(blobs: Blobs, net: Net, catalogue: Catalogue, tasks: Tasks) -> Self {
         Self(Opaque::new(Inner {
@@ -185,9 +182,6 @@ impl Fetch {
 
     /// Makes sure that a blob is on this node. `bytes` is its size if known. A transfer continues even if the caller no
     /// longer waits for it.
-    ///
-    /// # Errors
-    /// See [`FetchError`].
     pub async fn blob(
         &self,
         cid: Cid,
@@ -204,9 +198,6 @@ impl Fetch {
     }
 
     /// Fetches a blob even if there already is one, because that one is damaged.
-    ///
-    /// # Errors
-    /// See [`FetchError`].
     pub async fn refetch(
         &self,
         cid: Cid,
@@ -253,7 +244,6 @@ impl Fetch {
         (now.ms_since(*at) < CACHED_MS).then(|| stored.clone())
     }
 
-    /// Whether a node is connected.
     #[must_use]
     pub fn is_connected(&self, node: &NodeId) -> bool {
         self.0.net.peers().contains_key(node)

@@ -136,7 +136,6 @@ struct Inner {
     blob_provider: BlobProvider,
 }
 
-/// Configuration of the network.
 #[derive(Debug)]
 pub struct NetOptions {
     /// Addresses to listen on. If empty, the default ones are used.
@@ -157,7 +156,6 @@ pub enum AskError {
     /// The node is not connected, or the connection broke.
     #[error("the node is not connected")]
     Gone,
-    /// The node did not answer in time.
     #[error("the node did not answer in time")]
     Late,
     /// The node does not support this version of the protocol.
@@ -176,7 +174,6 @@ pub enum AddressError {
         "the address must end with /p2p/ and the id of the node; copy it from the Nodes page of the other node"
     )]
     NoNode,
-    /// The address belongs to this node.
     #[error("this is the address of this node; enter the address of another one")]
     Own,
 }
@@ -236,7 +233,6 @@ impl Net {
         Ok((net, NetEvents(event_receiver)))
     }
 
-    /// Id of this node.
     #[must_use]
     pub fn me(&self) -> NodeId {
         self.0.me
@@ -249,7 +245,6 @@ impl Net {
         self.0.place.borrow().addresses.iter().map(ToString::to_string).collect()
     }
 
-    /// Reachability of this node.
     #[must_use]
     pub fn reach(&self) -> Reach {
         Reach { port_changes: self.0.port_changes, ..self.0.place.borrow().reach }
@@ -272,13 +267,11 @@ impl Net {
         self.0.peers.clone()
     }
 
-    /// Offences of peers.
     #[must_use]
     pub fn refusals(&self) -> &Misbehaviour {
         &self.0.refusals
     }
 
-    /// Transferred data.
     #[must_use]
     pub fn traffic(&self) -> &Traffic {
         &self.0.traffic
@@ -346,9 +339,6 @@ impl Net {
     }
 
     /// Sends a request to a connected node.
-    ///
-    /// # Errors
-    /// See [`AskError`].
     pub async fn ask(&self, node: &NodeId, request: Request) -> Result<Response, AskError> {
         let (reply, response) = oneshot::channel();
         self.send(Command::Ask(peer_id(node), request, reply)).await;

@@ -46,7 +46,6 @@ pub enum Offence {
 }
 
 impl Offence {
-    /// All offences.
     pub const ALL: [Self; 12] = [
         Self::WrongBytes,
         Self::WrongSize,

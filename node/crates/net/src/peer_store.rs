@@ -17,7 +17,6 @@ const ADDRESSES: usize = 12;
 pub struct PeerStore(pub(super) Store);
 
 impl PeerStore {
-    /// All known nodes.
     #[must_use]
     pub fn all(&self) -> Vec<(NodeId, PeerRow)> {
         let rows = self.0.scan(&PEERS, b"", None, usize::MAX).unwrap_or_default();
@@ -26,7 +25,6 @@ impl PeerStore {
             .collect()
     }
 
-    /// Entry of one node.
     #[must_use]
     pub fn get(&self, node: &NodeId) -> Option<PeerRow> {
         self.0.get(&PEERS, node.public_key()).ok().flatten()

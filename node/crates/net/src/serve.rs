@@ -303,7 +303,6 @@ pub struct BlobProvider {
 type Contents = VecDeque<(Cid, Arc<BTreeSet<Cid>>)>;
 
 impl BlobProvider {
-    /// Provides the blobs of this store.
     #[must_use]
     pub fn new(blobs: Blobs, catalogue: Catalogue, in_progress: CapturesInProgress) -> Self {
         Self {

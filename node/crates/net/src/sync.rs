@@ -71,33 +71,23 @@ const MAX_RELAYED: usize = 256;
 #[derive(Debug, Clone)]
 pub struct FeedSync(Opaque<Inner>);
 
-/// Dependencies of the feed sync.
 #[derive(Debug)]
 pub struct Deps {
-    /// Key of this node.
     pub key: Arc<NodeKey>,
-    /// Name of this node.
     pub name: String,
     /// Data folder, for the free disk space.
     pub dir: std::path::PathBuf,
-    /// Network.
     pub net: Net,
-    /// Feeds of this node and of others.
     pub feeds: Feeds,
-    /// Groups that this node knows.
     pub groups: Groups,
-    /// Catalogue of videos and captures.
     pub catalogue: Catalogue,
-    /// Unfinished captures.
     pub in_progress: CapturesInProgress,
-    /// Claims of jobs.
     pub claims: Claims,
     pub events: Events,
     /// Disk space that this node provides for copies.
     pub share: StorageQuota,
     /// Quiet hours and other pauses.
     pub quiet_hours: QuietHours,
-    /// Background tasks.
     pub tasks: Tasks,
 }
 
@@ -128,7 +118,6 @@ struct KnownPresence {
 }
 
 impl FeedSync {
-    /// Starts the background tasks.
     #[must_use]
     pub fn start(deps: Deps, net_events: NetEvents) -> Self {
         let tasks = deps.tasks.clone();

@@ -40,7 +40,6 @@ pub struct Flow {
 pub struct Traffic(Arc<Mutex<BTreeMap<NodeId, Flow>>>, Arc<Limits>);
 
 impl Traffic {
-    /// Creates empty counters with these bandwidth limits.
     #[must_use]
     pub fn new(limits: Limits) -> Self {
         Self(Arc::default(), Arc::new(limits))

@@ -53,7 +53,6 @@ pub enum Stage {
 /// The progress of a handover.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Progress {
-    /// The state.
     pub stage: Stage,
     /// Number of videos that only the member had at the start.
     pub videos: usize,
@@ -71,23 +70,18 @@ impl Progress {
     }
 }
 
-/// The parts of the node that handovers need.
 #[derive(Debug)]
 pub struct Deps {
-    /// Database.
     pub store: Store,
-    /// Videos and copies.
     pub catalogue: Catalogue,
     /// Entries of this node.
     pub feeds: Feeds,
     /// Counts copies.
     pub safety: Safety,
-    /// Connections.
     pub net: Net,
     /// Reports of other members.
     pub sync: FeedSync,
     pub events: Events,
-    /// Background tasks.
     pub tasks: Tasks,
 }
 

@@ -93,24 +93,16 @@ pub struct Mirror {
     passed: Arc<AtomicUsize>,
 }
 
-/// Dependencies of the mirror.
 #[derive(Debug)]
 pub struct Deps {
-    /// Database.
     pub store: Store,
-    /// Catalogue of videos and captures.
     pub catalogue: Catalogue,
-    /// Groups that this node knows.
     pub groups: Groups,
-    /// Feeds of this node and of others.
     pub feeds: Feeds,
-    /// Background jobs.
     pub jobs: Jobs,
-    /// Network.
     pub net: Net,
     /// Disk space that this node provides for copies.
     pub share: StorageQuota,
-    /// Id of this node.
     pub me: NodeId,
 }
 
@@ -129,7 +121,6 @@ struct Places {
 }
 
 impl Mirror {
-    /// Creates a mirror with these parts of the node.
     #[must_use]
     pub fn new(deps: Deps) -> Self {
         Self {
@@ -140,7 +131,6 @@ impl Mirror {
         }
     }
 
-    /// Starts the background task.
     pub fn start(&self, tasks: &Tasks) {
         let mirror = self.clone();
         tasks.keep("mirror", async move { mirror.run().await });

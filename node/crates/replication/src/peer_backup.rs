@@ -44,23 +44,16 @@ const NONCE: usize = 24;
 #[derive(Debug, Clone)]
 pub struct PeerBackups(Arc<Deps>);
 
-/// Dependencies of the backups.
 #[derive(Debug)]
 pub struct Deps {
-    /// Data folder.
     pub dir: PathBuf,
-    /// Key of this node.
     pub key: Arc<NodeKey>,
-    /// Database.
     pub store: Store,
-    /// Groups that this node knows.
     pub groups: Groups,
-    /// Network.
     pub net: Net,
 }
 
 impl PeerBackups {
-    /// Creates the backups with these parts of the node.
     #[must_use]
     pub fn new(deps: Deps) -> Self {
         Self(Arc::new(deps))

@@ -23,13 +23,10 @@ const SETTLE_MS: u64 = 120_000;
 /// The parts of the node that recovery needs.
 #[derive(Debug, Clone)]
 pub struct Recovery {
-    /// Videos and copies.
     pub catalogue: Catalogue,
     /// Entries of all members.
     pub feeds: Feeds,
-    /// Background jobs.
     pub jobs: Jobs,
-    /// The disk of this node.
     pub disk: Disk,
     pub events: Events,
 }

@@ -11,7 +11,6 @@ use horahora_system::tasks::Tasks;
 /// Number of this node's latest rules that were merged, under `merged_rules/ ‖ group`.
 const MERGED: Table<u32> = Table::named("meta");
 
-/// Starts the background task.
 pub fn start(store: Store, feeds: Feeds, groups: Groups, tasks: &Tasks) {
     tasks.spawn("merge-rules", async move {
         let mut entries = feeds.moved();

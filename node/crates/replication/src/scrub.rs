@@ -100,7 +100,6 @@ struct Inner {
 }
 
 impl Scrub {
-    /// Creates a scrub with these parts of the node.
     #[must_use]
     pub fn new(store: &Store, blobs: &Blobs, catalogue: &Catalogue, fetch: &Fetch, jobs: &Jobs) -> Self {
         Self(Opaque::new(Inner {
@@ -264,7 +263,6 @@ impl Scrub {
     }
 }
 
-/// Check of one capture.
 struct CaptureCheck<'a> {
     scrub: &'a Inner,
     capture: &'a CaptureRow,

@@ -58,13 +58,11 @@ pub struct History {
 }
 
 impl History {
-    /// Creates the statistics with these parts of the node.
     #[must_use]
     pub fn new(store: Store, catalogue: Catalogue, safety: Safety, net: Net, space: Disk) -> Self {
         Self { store, catalogue, safety, net, space, transferred: Arc::default(), latest: Arc::default() }
     }
 
-    /// Starts the background task.
     pub fn start(&self, tasks: &Tasks) {
         let history = self.clone();
         tasks.spawn("history", async move {

@@ -44,18 +44,13 @@ pub struct StorageChecks {
     tried: Arc<Mutex<BTreeMap<NodeId, Timestamp>>>,
 }
 
-/// Dependencies of the storage checks.
 #[derive(Debug)]
 pub struct Deps {
-    /// Database.
     pub store: Store,
-    /// Catalogue of videos and captures.
     pub catalogue: Catalogue,
-    /// Groups that this node knows.
     pub groups: Groups,
     /// Access to the blobs of other nodes.
     pub fetch: Fetch,
-    /// Network.
     pub net: Net,
     /// Disk space settings, with the time that a node may be offline before its copies are replaced.
     pub share: StorageQuota,
@@ -71,13 +66,11 @@ pub struct Outcome {
 }
 
 impl StorageChecks {
-    /// Creates the storage checks with these parts of the node.
     #[must_use]
     pub fn new(deps: Deps) -> Self {
         Self { deps: Arc::new(deps), tried: Arc::default() }
     }
 
-    /// Starts the background task.
     pub fn start(&self, tasks: &Tasks) {
         let audits = self.clone();
         tasks.spawn("audits", async move {

@@ -19,7 +19,6 @@ use horahora_system::clock;
 /// Origin of an entry.
 #[derive(Debug, Clone, Copy)]
 pub struct Source {
-    /// Group of the entry.
     pub group: GroupId,
     /// Node that wrote the entry.
     pub node: NodeId,

@@ -97,7 +97,6 @@ impl Captures {
         Ok(row.map_or_else(Vec::new, |row| row.groups))
     }
 
-    /// Groups of a manifest.
     pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
         self.manifest(manifest)?.map_or(Ok(Vec::new()), |made| self.groups_of(&made.capture))
     }

@@ -17,7 +17,6 @@ const MAX_NAMES: usize = 100;
 /// A row of [`CREATOR_NAMES`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NameRow {
-    /// Name of the creator.
     pub name: String,
     /// URL of the creator's page on the original site.
     pub url: Option<String>,

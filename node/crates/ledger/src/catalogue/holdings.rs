@@ -116,7 +116,6 @@ impl Holdings {
         last.map_or(Ok(false), |last| Ok(self.get(last)?.is_whole()))
     }
 
-    /// Totals of this node.
     #[must_use]
     pub fn totals(&self) -> Totals {
         self.totals.lock().get(&None).copied().unwrap_or_default()

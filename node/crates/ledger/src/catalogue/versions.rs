@@ -27,7 +27,6 @@ pub struct Version {
 /// A published capture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredCapture {
-    /// Id of the capture.
     pub id: Cid,
     /// Its latest manifest.
     pub manifest: Cid,

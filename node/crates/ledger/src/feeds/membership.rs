@@ -36,13 +36,11 @@ pub enum MembershipError {
     /// The name is empty, too long or has control characters.
     #[error("the name of a group must have 1 to {} bytes", limits::NAME_BYTES)]
     BadName,
-    /// This node is in too many groups.
     #[error("a node can be in at most {} groups; leave one first", limits::GROUPS)]
     TooMany,
     /// The text is not a valid ticket.
     #[error(transparent)]
     Ticket(#[from] TicketError),
-    /// The ticket has expired.
     #[error("the ticket has expired; ask for a new one")]
     Expired,
     /// The change could not be written.

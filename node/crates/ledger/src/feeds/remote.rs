@@ -54,7 +54,6 @@ pub enum AcceptError {
     /// A body does not match the hash or the kind in its entry.
     #[error("the body of entry {0} does not match the entry")]
     Body(u64),
-    /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }

@@ -14,11 +14,8 @@ const RECENT_MS: u64 = 5_000;
 pub struct Arrival {
     /// Node that sent the blobs.
     pub node: NodeId,
-    /// Manifest of the blobs.
     pub manifest: Cid,
-    /// Number of blobs.
     pub blobs: u64,
-    /// Size of the blobs in bytes.
     pub bytes: u64,
     /// Time at which the last one arrived.
     pub at: Timestamp,

@@ -9,9 +9,6 @@ use super::{Fetch, FetchError, Source};
 
 impl Fetch {
     /// Returns a manifest of the catalogue. Fetches it if necessary.
-    ///
-    /// # Errors
-    /// See [`FetchError`].
     pub async fn manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {
         let manifest = match self.0.manifests.get(&cid) {
             Some(kept) => kept,

@@ -32,7 +32,6 @@ pub struct Piece {
     pub of: Cid,
     /// Address of the blob.
     pub cid: Cid,
-    /// Size of the blob in bytes.
     pub bytes: u64,
 }
 

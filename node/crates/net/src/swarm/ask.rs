@@ -20,7 +20,6 @@ const WAITING: usize = 1_000;
 /// Channel for the answer to a request.
 type Reply = oneshot::Sender<Result<Response, AskError>>;
 
-/// Requests to one node.
 #[derive(Debug, Default)]
 struct RequestQueue {
     under_way: usize,

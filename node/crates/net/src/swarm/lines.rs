@@ -10,7 +10,6 @@ use libp2p::{Multiaddr, PeerId, core::ConnectedPoint, multiaddr::Protocol, swarm
 /// one.
 const OVERLAP: Duration = Duration::from_secs(1);
 
-/// Connection to a node.
 #[derive(Debug, Clone)]
 pub(super) struct Connection {
     pub(super) address: Multiaddr,
@@ -32,7 +31,6 @@ impl Connection {
     }
 }
 
-/// Connections to all nodes.
 #[derive(Debug, Default)]
 pub(super) struct Connections(BTreeMap<PeerId, BTreeMap<ConnectionId, Connection>>);
 
