@@ -178,7 +178,7 @@ impl Catalogue {
             introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), tx)?;
             self.put_video(tx, &video, fresh);
             let job = JobKey::Capture { video: item.video.clone() };
-            let job_known: Option<JobRow> = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
+            let job_known = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
             if job_known.is_none() && !self.captures.has_in(&video, group, tx)? {
                 JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
             }
@@ -344,8 +344,7 @@ impl Catalogue {
 
     /// Chooses the shown capture of a video again after its captures changed.
     pub(super) fn update_shown(&self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
-        let known: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, video.as_str().as_bytes())?;
-        if let Some(mut video) = known {
+        if let Some(mut video) = self.store.get_after(tx, &VIDEOS, video.as_str().as_bytes())? {
             self.captures.show(&mut video, tx)?;
             self.put_video(tx, &video, false);
         }

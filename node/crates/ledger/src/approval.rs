@@ -156,16 +156,12 @@ impl Approvals {
             Approve::NewCreators => self.knows_creator(batch, step, group, video)?,
             Approve::Always => false,
         };
-        let reason = match approve {
-            Approve::NewCreators => {
-                "Waiting for approval by a member: the group has no videos by this creator yet."
+        let reason = match (self.needed(group), approve) {
+            (1, Approve::NewCreators) => {
+                "Waiting for approval by a member: the group has no videos by this creator yet.".to_owned()
             }
-            Approve::Never | Approve::Always => "Waiting for approval by a member.",
-        };
-        let needed = self.needed(group);
-        let reason = match needed {
-            1 => reason.to_owned(),
-            needed => format!("Waiting for approval: {approvals} of {needed} approvals."),
+            (1, Approve::Never | Approve::Always) => "Waiting for approval by a member.".to_owned(),
+            (needed, _) => format!("Waiting for approval: {approvals} of {needed} approvals."),
         };
         Ok((!free).then_some(ApprovalHold { code: Code::Approval, reason }))
     }
@@ -221,9 +217,7 @@ impl Approvals {
         let (mut rulings, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
         for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
             let key = subject_key(group, step, &subject);
-            let Some(row): Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)? else {
-                continue;
-            };
+            let Some(row) = self.store.get_after(batch, &VERDICTS, &key)? else { continue };
             let (last, approved) = self.count_votes(group, &row);
             approvals = approvals.max(approved);
             // Approvals have no effect until there are enough of them.

@@ -320,12 +320,6 @@ impl Net {
         addresses.iter().filter(leads).cloned().collect()
     }
 
-    /// Connects to a node named in a ticket.
-    async fn call(&self, node: &NodeId, addresses: &[String]) {
-        self.0.book.at(node, addresses);
-        self.send(Command::Call(*node)).await;
-    }
-
     /// Stays connected to some of these nodes, the other members of this node's groups.
     async fn want(&self, fellows: Vec<NodeId>) {
         self.send(Command::Want(fellows)).await;

@@ -126,9 +126,7 @@ pub fn update_video(
     row: Option<&RequestRow>,
     id: &VideoId,
 ) -> Result<(), StoreError> {
-    let Some(mut video): Option<VideoRow> = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else {
-        return Ok(());
-    };
+    let Some(mut video) = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else { return Ok(()) };
     // The row of the given request may not be written yet.
     let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
     let others = stand_of(store, &others.collect::<Vec<_>>())?;
@@ -213,8 +211,7 @@ pub fn update_visibility(
     tx: &mut Transaction,
     id: &VideoId,
 ) -> Result<(), StoreError> {
-    let row: Option<VideoRow> = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())?;
-    let Some(mut video) = row else { return Ok(()) };
+    let Some(mut video) = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else { return Ok(()) };
     let unseen = approvals.unseen(tx, &video)?;
     if unseen != video.unseen {
         video.unseen = unseen;

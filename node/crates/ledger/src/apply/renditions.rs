@@ -45,8 +45,7 @@ pub(super) fn apply_capture(
     let title = summary.map_or_else(|| body.video.to_string(), |summary| summary.title.clone());
     for rung in body.missing.iter().filter(|rung| shares && picture(rung).is_some()) {
         let text = key(rung).text();
-        let known: Option<JobRow> = catalogue.store.get_after(batch, &JOBS, text.as_bytes())?;
-        if known.is_none() {
+        if catalogue.store.get_after(batch, &JOBS, text.as_bytes())?.is_none() {
             let at = entry.at.min(clock::now());
             let (video, url) = (Some(body.video.clone()), body.source_url.clone());
             let job = JobRow::queued(key(rung), video, url, title.clone(), at);

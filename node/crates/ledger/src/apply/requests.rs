@@ -58,8 +58,7 @@ pub(crate) fn find_after(
     batch: &Batch,
     id: &Cid,
 ) -> Result<Option<(Vec<u8>, RequestRow)>, StoreError> {
-    let known: Option<Block> = store.get_after(batch, &REQUEST_KEYS, &id.to_bytes())?;
-    let Some(Block(key)) = known else { return Ok(None) };
+    let Some(Block(key)) = store.get_after(batch, &REQUEST_KEYS, &id.to_bytes())? else { return Ok(None) };
     Ok(store.get_after(batch, &REQUESTS, &key)?.map(|row| (key, row)))
 }
 
@@ -103,8 +102,7 @@ pub(crate) fn apply_request(
     url.set_fragment(None);
     let (id, _) = entry.block();
     let canonical = canonical(&url, &entry.group);
-    let known: Option<Block> = store.get_after(batch, &REQUEST_KEYS, canonical.as_bytes())?;
-    if let Some(Block(key)) = known {
+    if let Some(Block(key)) = store.get_after(batch, &REQUEST_KEYS, canonical.as_bytes())? {
         return subscribe(store, &key, (&id, entry.node), batch);
     }
     insert_request(batch, entry, (&request.url, &url), told_options(request.follow));
@@ -192,8 +190,7 @@ pub(crate) fn take_early(
     let mut bodies = Vec::new();
     for (key, Block(entry)) in store.scan(&REQUEST_KEYS, &early_key(request), None, limits::BATCH_ENTRIES)? {
         batch.remove(&REQUEST_KEYS, &key);
-        let row: Option<EntryBlocks> = store.get(&ENTRIES, &entry)?;
-        let Some(EntryBlocks { entry, body: Some(body) }) = row else { continue };
+        let Some(EntryBlocks { entry, body: Some(body) }) = store.get(&ENTRIES, &entry)? else { continue };
         if let Some(entry) = verified_entry(&entry)
             && let Ok(body) = Body::decode(&entry.kind, &body)
         {

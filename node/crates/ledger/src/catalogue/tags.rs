@@ -105,8 +105,7 @@ pub fn apply(
         let mut row: TagsRow = catalogue.store.get_after(tx, &TAGS, key)?.unwrap_or_default();
         tags.add.iter().for_each(|tag| row.record(tag, true, group, author));
         tags.remove.iter().for_each(|tag| row.record(tag, false, group, author));
-        let video: Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, key)?;
-        if let Some(mut video) = video {
+        if let Some(mut video) = catalogue.store.get_after(tx, &VIDEOS, key)? {
             video.tags = row.apply(&video.tags, &groups_of(&catalogue.store, &video, tx)?);
             video.unseen = catalogue.approvals.unseen(tx, &video)?;
             catalogue.put_video(tx, &video, false);

@@ -301,8 +301,7 @@ pub async fn joined(
     let group = ticket.invite()?.group;
     let fits = Cid::of(horahora_protocol::Codec::DagCbor, genesis) == group;
     let read = Genesis::decode(genesis).ok().filter(|_| fits).ok_or(MembershipError::UnknownGroup)?;
-    let row: Option<JoinRow> = feeds.store.get(&JOINS, &id.to_bytes())?;
-    let Some(row) = row else { return Ok(group) };
+    let Some(row) = feeds.store.get(&JOINS, &id.to_bytes())? else { return Ok(group) };
     let known = feeds.own.lock().await.get(&group).cloned();
     if known.is_none_or(|own| own.left) {
         let own = OwnFeed {

@@ -193,10 +193,9 @@ async fn compare_group(sync: &FeedSync, node: NodeId, theirs: GroupHeads) {
                 let mut more = false;
                 for (writer, incarnation, head) in feeds {
                     let feed = FeedId { group, node: *writer, incarnation: *incarnation };
-                    if own.is_some_and(|(own, _)| own == feed) {
-                        continue;
+                    if own.is_none_or(|(own, _)| own != feed) {
+                        more |= sync.pull(node, feed, *head).await.is_more();
                     }
-                    more |= sync.pull(node, feed, *head).await.is_more();
                 }
                 if !more {
                     break;

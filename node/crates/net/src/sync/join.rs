@@ -14,7 +14,7 @@ use horahora_system::clock::{self, DAY_MS};
 use tokio::time::{interval, timeout};
 
 use super::{FeedSync, answer::copies, heads::compare_with};
-use crate::REQUEST_LIMIT;
+use crate::{REQUEST_LIMIT, swarm::Command};
 
 /// Interval between attempts to redeem a ticket.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -158,7 +158,8 @@ async fn reach(sync: &FeedSync, ticket: &Ticket) -> Result<Vec<NodeId>, Membersh
         }
     }
     for (node, addresses) in &named {
-        net.call(node, addresses).await;
+        net.book().at(node, addresses);
+        net.send(Command::Call(*node)).await;
     }
     let mut peers = net.peers_changed();
     let speaks = |peers: &crate::Peers, node: &NodeId| peers.get(node).is_some_and(|peer| peer.is_compatible);

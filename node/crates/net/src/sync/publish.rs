@@ -92,7 +92,10 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
                     let changed = copies_changed.has_changed().unwrap_or(false);
                     copies_changed.mark_unchanged();
                     if changed || announce_copies.is_some() {
-                        compare_holdings_with_all(sync);
+                        // The requested nodes also request the report of this one.
+                        for node in deps.net.compatible_peers() {
+                            sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
+                        }
                     }
                     announce_copies = changed.then(|| now.plus_ms(ANNOUNCE_COPIES_MS));
                 }
@@ -112,7 +115,9 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
             }
             () = sleep(until(compare_groups)), if compare_groups.is_some() => {
                 compare_groups = None;
-                compare_with_all(sync);
+                for node in deps.net.compatible_peers() {
+                    sync.spawn(move |sync| async move { compare_with(&sync, node).await });
+                }
             }
         }
     }
@@ -174,14 +179,6 @@ pub(super) fn send_gossip(sync: &FeedSync, node: NodeId, group: GroupId, gossip:
     sync.spawn(move |sync| async move { _ = sync.ask(&node, Request::News { group, gossip }).await });
 }
 
-/// Exchanges reports of copies with all nodes after a change here. The requested nodes also request the report of
-/// this one.
-fn compare_holdings_with_all(sync: &FeedSync) {
-    for node in sync.deps().net.compatible_peers() {
-        sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
-    }
-}
-
 /// Subscribes to all known public groups. Returns whether a group was added or removed.
 async fn subscribe(sync: &FeedSync, known: &mut BTreeSet<GroupId>) -> bool {
     let all = sync.deps().groups.all();
@@ -195,13 +192,6 @@ async fn subscribe(sync: &FeedSync, known: &mut BTreeSet<GroupId>) -> bool {
     public.sort_by_key(|view| !sync.deps().groups.takes_part(view));
     sync.deps().net.subscribe(public.into_iter().map(|view| view.id).collect()).await;
     true
-}
-
-/// Compares feeds with all connected nodes after a group was added.
-fn compare_with_all(sync: &FeedSync) {
-    for node in sync.deps().net.compatible_peers() {
-        sync.spawn(move |sync| async move { compare_with(&sync, node).await });
-    }
 }
 
 fn until(at: Option<Timestamp>) -> Duration {

@@ -19,26 +19,21 @@ pub async fn apply_fork(feeds: &Feeds, group: &GroupId, proof: &[u8]) -> Result<
     revert_excluded(feeds, &after)?;
     feeds.moved.send_replace(());
     feeds.store.durable().await?;
-    let fork = Fork::decode(proof);
-    let place = fork.as_ref().and_then(|fork| fork.proven(group));
-    let (feed, node) = (place.map(|(feed, _)| feed), place.map(|(feed, _)| feed.node));
-    if let (Some(fork), Some((feed, seq))) = (fork, place)
-        && feed.node == feeds.me()
-    {
+    let Some(fork) = Fork::decode(proof) else { return Ok(None) };
+    let Some((feed, seq)) = fork.proven(group) else { return Ok(None) };
+    if feed.node == feeds.me() {
         check_key_use(feeds, &fork, &feed, seq)?;
     }
     let own = feeds.own.lock().await.get(group).map(|own| feed_id(&feeds.key, own));
     // After a restored backup or a power cut, no node accepts more entries of this feed. Start a new one.
-    if own.is_some()
-        && own == feed
+    if own == Some(feed)
         && let Err(error) = feeds.reincarnate(group).await
     {
         tracing::error!(%group, "could not start a new feed for this node: {error}");
     }
-    if let Some(node) = node {
-        tracing::warn!(%node, %group, "node has a conflicting history: it signed two entries with the same number");
-    }
-    Ok(node)
+    let node = feed.node;
+    tracing::warn!(%node, %group, "node has a conflicting history: it signed two entries with the same number");
+    Ok(Some(node))
 }
 
 /// Checks whether the fork of an own feed was caused by another machine with this node's key.
