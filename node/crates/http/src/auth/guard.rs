@@ -179,10 +179,11 @@ pub(crate) fn check(
 
 /// Whether a request changes nothing, although its method is POST. Read-only tokens can send it.
 fn changes_nothing(path: &str) -> bool {
-    path.starts_with("/jellyfin/")
-        && ["/playbackinfo", "/sessions/capabilities", "/sessions/capabilities/full", "/livestreams/open"]
-            .iter()
-            .any(|end| path.ends_with(end))
+    let Some(path) = path.strip_prefix("/jellyfin/") else { return false };
+    matches!(
+        path.split('/').collect::<Vec<_>>().as_slice(),
+        ["items", _, "playbackinfo"] | ["sessions", "capabilities"] | ["sessions", "capabilities", "full"] | ["livestreams", "open"]
+    )
 }
 
 fn refusal(who: &Who, need: Need) -> ApiError {
@@ -201,5 +202,16 @@ fn refusal(who: &Who, need: Need) -> ApiError {
             "Log in first. The node's admin can open the login link that was printed when the node started; `horahora login` prints a new \
                 one.",
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parameter_cannot_make_a_write_look_read_only() {
+        assert!(changes_nothing("/jellyfin/items/1/playbackinfo"));
+        assert!(!changes_nothing("/jellyfin/displaypreferences/playbackinfo"));
     }
 }
