@@ -6,7 +6,12 @@ use anyhow::Result;
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::{Global, client::Client, number_of_videos, print, show::{items, size_of, text}};
+use super::{
+    Global,
+    client::Client,
+    number_of_videos, print,
+    show::{items, size_of, text},
+};
 
 #[derive(Debug, Args)]
 pub(super) struct Cleanup {

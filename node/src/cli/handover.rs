@@ -6,7 +6,13 @@ use anyhow::{Result, bail};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::{POLL_INTERVAL, client::Client, number_of_videos, print, safety::print_videos, show::{size_of, text}};
+use super::{
+    POLL_INTERVAL,
+    client::Client,
+    number_of_videos, print,
+    safety::print_videos,
+    show::{size_of, text},
+};
 
 /// The options of a command that takes a node out of a group.
 #[derive(Debug, Args)]
@@ -65,7 +71,9 @@ pub(super) async fn depart(
     }
     match progress["state"].as_str() {
         None | Some("done") => Ok(json!({})),
-        Some("failed") => bail!("{} To continue without these videos, add --force", text(&progress["reason"])),
+        Some("failed") => {
+            bail!("{} To continue without these videos, add --force", text(&progress["reason"]))
+        }
         Some(_) => bail!("the handover was cancelled; the node is still a member"),
     }
 }

@@ -5,13 +5,19 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
-use super::{Global, POLL_INTERVAL, client::Client, number_of_videos, print, show::{items, size_of, text}};
+use super::{
+    Global, POLL_INTERVAL,
+    client::Client,
+    number_of_videos, print,
+    show::{items, size_of, text},
+};
 
 pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCode> {
     let client = Client::new(global)?;
     if let Some(address) = add {
         let added = client.post("/api/v1/nodes", &json!({ "address": address })).await?;
-        let message = "Node added. This node follows it once they are connected; `horahora nodes` shows the state.";
+        let message =
+            "Node added. This node follows it once they are connected; `horahora nodes` shows the state.";
         global.report(&added, message);
         return Ok(ExitCode::SUCCESS);
     }
@@ -50,10 +56,8 @@ pub(super) async fn audit(global: &Global, node: &str) -> Result<ExitCode> {
     let named =
         known.find(|known| text(&known["name"]) == node).map_or(node, |known| text(&known["node_id"]));
     let response = client.post(&format!("/api/v1/nodes/{named}/audit"), &json!({})).await?;
-    let message = format!(
-        "The node proved that it has {} of {} checked blobs.",
-        response["proven"], response["asked"]
-    );
+    let message =
+        format!("The node proved that it has {} of {} checked blobs.", response["proven"], response["asked"]);
     global.report(&response, message);
     Ok(if response["failing_since"].is_null() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -7,7 +7,12 @@ use clap::Args;
 use horahora_replication::own_disk;
 use serde_json::{Value, json};
 
-use super::{Global, client::Client, number_of_videos, print, show::{items, text}};
+use super::{
+    Global,
+    client::Client,
+    number_of_videos, print,
+    show::{items, text},
+};
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;
@@ -53,8 +58,10 @@ pub(super) fn print_videos(videos: &Value) {
 fn print_overview(safety: &Value) {
     let count = |state: &Value| state["videos"].as_u64().unwrap_or(0);
     let total: u64 = items(&safety["states"]).iter().map(count).sum();
-    let unsafe_states: Vec<_> =
-        items(&safety["states"]).iter().filter(|state| state["state"] != "safe" && count(state) > 0).collect();
+    let unsafe_states: Vec<_> = items(&safety["states"])
+        .iter()
+        .filter(|state| state["state"] != "safe" && count(state) > 0)
+        .collect();
     match unsafe_states.iter().map(|state| count(state)).sum::<u64>() {
         _ if total == 0 => print("The archive has no videos yet."),
         0 => print("The archive is safe: every video has enough copies."),

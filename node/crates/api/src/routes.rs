@@ -9,7 +9,7 @@ use horahora_http::{
     },
     oembed::{self, Embedded},
     services::{
-        logins::NewToken, approvals::Judgement, cleaner::Deletion, decisions::NewMeasure,
+        approvals::Judgement, cleaner::Deletion, decisions::NewMeasure, logins::NewToken,
         memberships::TicketPreview, publishing::NewAudience, reports::Reported, settings::PageText,
     },
 };

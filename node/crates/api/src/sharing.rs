@@ -48,7 +48,8 @@ pub(crate) async fn set(
 
 /// The audience of a video: `public`, `group` for the members of private groups, or `private` for only this node.
 pub(crate) fn visibility_name(state: &AppState, video: &VideoRow) -> Result<&'static str, ApiError> {
-    let is_in_group = state.catalogue.groups_of_video(video)?.iter().any(|group| *group != state.groups.local());
+    let is_in_group =
+        state.catalogue.groups_of_video(video)?.iter().any(|group| *group != state.groups.local());
     Ok(match state.catalogue.visibility(video)? {
         Visibility::Public => "public",
         _ if is_in_group => "group",

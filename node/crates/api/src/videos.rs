@@ -33,8 +33,8 @@ use crate::{
     types::{
         Id, Page,
         videos::{
-            Board, Capture, CaptureInfo, Chapter, Holder, Look, Loudness, Making, MissingPart, Recipe, Rendition,
-            Video, VideoContent, VideoInFull, VideoMore,
+            Board, Capture, CaptureInfo, Chapter, Holder, Look, Loudness, Making, MissingPart, Recipe,
+            Rendition, Video, VideoContent, VideoInFull, VideoMore,
         },
     },
 };

@@ -51,8 +51,17 @@ pub async fn extract(
 /// Converts one subtitle stream to WebVTT. Returns `None` if it contains no text.
 async fn vtt_of(tools: &Toolset, file: &Path, stream: usize) -> Option<String> {
     let map = format!("0:s:{stream}");
-    let invocation = ffmpeg_reading(tools, &["-nostdin", "-v", "error"], file)
-        .args(["-map", &map, "-map_metadata", "-1", "-flags", "+bitexact", "-f", "webvtt", "pipe:1"]);
+    let invocation = ffmpeg_reading(tools, &["-nostdin", "-v", "error"], file).args([
+        "-map",
+        &map,
+        "-map_metadata",
+        "-1",
+        "-flags",
+        "+bitexact",
+        "-f",
+        "webvtt",
+        "pipe:1",
+    ]);
     match invocation.output(CONVERT_LIMIT, BYTES).await {
         Ok(bytes) => clean_ffmpeg_output(&String::from_utf8_lossy(&bytes)),
         Err(error) => {

@@ -43,9 +43,10 @@ async fn run(
     limit: Duration,
 ) -> Result<String, ProcessError> {
     let stream = format!("0:{stream}");
-    let mut running = ffmpeg_reading(tools, &["-nostdin", "-hide_banner", "-nostats", "-v", "info", "-threads", "1"], file)
-        .args(["-map", &stream, "-vn", "-af", filter, "-f", "null", "-"])
-        .start()?;
+    let mut running =
+        ffmpeg_reading(tools, &["-nostdin", "-hide_banner", "-nostats", "-v", "info", "-threads", "1"], file)
+            .args(["-map", &stream, "-vn", "-af", filter, "-f", "null", "-"])
+            .start()?;
     // ffmpeg prints the summary at the end.
     let (_stdout, stderr) = running.pipes();
     let mut summary = String::new();

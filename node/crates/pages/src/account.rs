@@ -58,7 +58,8 @@ pub(crate) async fn change(
             ended.map(|()| tr("account-ended").to_string()).map_err(ApiError::from)
         }
         "password" => {
-            let changed = state.logins.change_password(&user, &change.old, &change.new, &from, &headers).await;
+            let changed =
+                state.logins.change_password(&user, &change.old, &change.new, &from, &headers).await;
             changed.map(|session| {
                 cookie = Some([(header::SET_COOKIE, session)]);
                 tr("account-changed").to_string()

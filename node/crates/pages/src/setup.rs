@@ -179,7 +179,10 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> R
     }
     let private = !typed.private.is_empty();
     let error = match choice {
-        "new" => membership::create(&state.feeds, &typed.group_name, private, copies).await.err().map(ApiError::from),
+        "new" => membership::create(&state.feeds, &typed.group_name, private, copies)
+            .await
+            .err()
+            .map(ApiError::from),
         "ticket" => state.memberships.join(&typed.ticket).await.err(),
         _ => None,
     };

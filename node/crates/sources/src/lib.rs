@@ -451,7 +451,8 @@ impl Ingest {
         let mut tries = self.tries(url).await;
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
-            let access = SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.options()) };
+            let access =
+                SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.options()) };
             match download.run(&tools, &access, &known, &progress).await {
                 Err(failure) if guest.is_some() && login::may_help(&failure) => guest = None,
                 Err(failure) if tries.should_retry(&failure) => {}

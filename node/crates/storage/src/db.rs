@@ -71,9 +71,7 @@ pub enum StoreError {
     TooNew(u64),
     /// A record does not match the type of its table.
     #[error("a record of the table “{table}” is damaged; stop the node and run `horahora rebuild`")]
-    Damaged {
-        table: &'static str,
-    },
+    Damaged { table: &'static str },
     /// The disk or the database failed.
     #[error("the database failed: {0}")]
     Sled(sled::Error),

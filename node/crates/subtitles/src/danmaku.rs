@@ -161,7 +161,18 @@ impl Comment {
     /// A white comment of normal size that scrolls.
     fn plain(t_ms: u64, text: String, user: String, sent_at: Option<u64>) -> Self {
         let (colour, place, size) = (hex(WHITE), Place::Scroll, Size::Medium);
-        Self { t_ms, text, colour, place, size, user, sent_at, commands: None, owner: false, is_script: false }
+        Self {
+            t_ms,
+            text,
+            colour,
+            place,
+            size,
+            user,
+            sent_at,
+            commands: None,
+            owner: false,
+            is_script: false,
+        }
     }
 }
 

@@ -56,10 +56,7 @@ pub struct Invocation {
 pub enum ProcessError {
     /// It could not be started.
     #[error("could not start {}: {source}", .program.file_name().unwrap_or_default().display())]
-    Start {
-        program: PathBuf,
-        source: io::Error,
-    },
+    Start { program: PathBuf, source: io::Error },
     /// The sandbox could not be set up, or the program does not exist.
     #[error("could not start the program: {0}")]
     Confine(String),

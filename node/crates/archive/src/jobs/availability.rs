@@ -95,7 +95,8 @@ impl Availability {
 
     /// Whether this node, or a member that was online recently, has a complete copy of a capture's version.
     pub(super) fn has_copy_of(&self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
-        let versions = self.deps.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
+        let versions =
+            self.deps.safety.assess(video)?.map_or_else(Vec::new, |assessment| assessment.versions);
         Ok(versions.iter().any(|copies| copies.version.has(capture) && self.is_at_hand(copies)))
     }
 

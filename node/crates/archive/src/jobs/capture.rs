@@ -48,8 +48,8 @@ impl CaptureJob {
         match self.archiver.capture(video, job).await {
             // As long as the site has the video, copies of untrusted nodes are not used.
             Err(failure) if matches!(failure.code, Code::Gone | Code::Legal) => {
-                let adopted =
-                    self.deps.adopt == Adopt::Any && self.peer_copier.use_existing_copy(video, job, true).await?;
+                let adopted = self.deps.adopt == Adopt::Any
+                    && self.peer_copier.use_existing_copy(video, job, true).await?;
                 if adopted { Ok(()) } else { self.importer.import_instead(video, job, failure) }
             }
             Err(failure) => self.importer.import_instead(video, job, failure),

@@ -297,10 +297,15 @@ impl CarImport<'_> {
             title: manifest.meta.title.clone(),
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
-            group: self.placement.group_for(&self.importer.deps.audience, &manifest.video, &manifest.source_url),
+            group: self.placement.group_for(
+                &self.importer.deps.audience,
+                &manifest.video,
+                &manifest.source_url,
+            ),
         };
         let waits = has_other_car_copy(&self.importer.deps.store, &manifest.video, cid)?
-            || !note_local(&self.importer.deps,
+            || !note_local(
+                &self.importer.deps,
                 &self.importer.availability,
                 &manifest.video,
                 local,

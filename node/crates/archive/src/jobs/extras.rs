@@ -74,7 +74,8 @@ impl ExtrasJob {
             manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
         }
         report(0.9, Step::ReadSubtitles);
-        convert_subtitles(&self.deps.blobs, &manifest.subtitles, &manifest, &mut made.texts, &journal).await?;
+        convert_subtitles(&self.deps.blobs, &manifest.subtitles, &manifest, &mut made.texts, &journal)
+            .await?;
         report(0.95, Step::Publish);
         self.publisher.publish_changed(&capture, &journal, job, |manifest| made.add_to(manifest)).await
     }

@@ -122,7 +122,8 @@ impl FolderListing {
         let mut shared = Vec::new();
         let placement = self.deps.audience.placement_of(&row)?;
         for Identified { id, found, is_archived } in found {
-            let group = &placement.group_for(&self.deps.audience, &id, found.url.as_deref().unwrap_or_default());
+            let group =
+                &placement.group_for(&self.deps.audience, &id, found.url.as_deref().unwrap_or_default());
             let is_new = self.copies.add(&id, found, is_archived, (group, Some(&mut row)), &mut tx)?;
             shared.extend(is_new.then_some(id));
         }

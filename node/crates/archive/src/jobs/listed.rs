@@ -17,7 +17,8 @@ use horahora_sources::Item;
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{
-        Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
+        Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VIDEOS_BY_AGE,
+        VideoRow, aged_key,
     },
 };
 use horahora_system::clock;

@@ -7,8 +7,7 @@ use horahora_ledger::{
     events::{Event, Step},
 };
 use horahora_protocol::{
-    Cid,
-    VideoId,
+    Cid, VideoId,
     approval::{self, Approve},
     group::GroupId,
     limits,

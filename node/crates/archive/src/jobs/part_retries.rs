@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use horahora_ledger::missing_parts;
 use horahora_protocol::{
-    Cid,
-    Timestamp,
-    VideoId,
+    Cid, Timestamp, VideoId,
     entry::Body,
     group::GroupId,
     missing::{MAX_PARTS, MissingPart, MissingParts},
@@ -73,7 +71,12 @@ impl PartRetries {
     /// Repeats the latest entry about a capture in groups that get the capture now.
     pub(super) async fn share(&self, capture: &Cid, groups: &[GroupId]) -> Result<(), Failure> {
         let Some(entry) = self.entry(capture)? else { return Ok(()) };
-        self.deps.feeds.publish(groups, Body::MissingParts(entry), |_, _| ()).await.map(|_| ()).map_err(local_io)
+        self.deps
+            .feeds
+            .publish(groups, Body::MissingParts(entry), |_, _| ())
+            .await
+            .map(|_| ())
+            .map_err(local_io)
     }
 
     /// Creates the job for the next attempt, if one is due. `current` is the job that made the last one.

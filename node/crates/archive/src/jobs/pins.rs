@@ -90,7 +90,8 @@ impl Pins {
     /// Returns the job that keeps a video, or `None` if the video is not kept.
     pub(super) fn job_of(&self, video: &VideoId) -> Result<Option<JobRow>, StoreError> {
         let key = video.as_str().as_bytes();
-        let kept = self.deps.store.get(&KEPT, key)?.is_some() || self.deps.store.get(&MIRRORED, key)?.is_some();
+        let kept =
+            self.deps.store.get(&KEPT, key)?.is_some() || self.deps.store.get(&MIRRORED, key)?.is_some();
         // A video of this node that is being restored has a job without a pin.
         Ok(self.queue.get(&JobKey::Keep { video: video.clone() })?.filter(|job| kept || !job.state.ended()))
     }

@@ -10,10 +10,7 @@ use horahora_ledger::{
 };
 use horahora_media::ladder::Plan;
 use horahora_protocol::{
-    Cid,
-    Codec,
-    VideoId,
-    codec,
+    Cid, Codec, VideoId, codec,
     entry::{Body, Capture},
     group::GroupId,
     limits,
@@ -24,7 +21,8 @@ use horahora_storage::{
     blobs::journal::Journal,
     db::{Batch, StoreError},
     tables::{
-        CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary, RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
+        CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
+        RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
     },
 };
 use horahora_system::clock;
@@ -266,7 +264,8 @@ impl Publisher {
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
     async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
-        row.groups = self.deps.audience.groups_for(&video_row(&self.deps.store, &row.video)?, &row.groups, is_new)?;
+        row.groups =
+            self.deps.audience.groups_for(&video_row(&self.deps.store, &row.video)?, &row.groups, is_new)?;
         if row.groups.contains(&self.deps.audience.local()) {
             membership::local_group(&self.deps.feeds).await.map_err(local_io)?;
         }

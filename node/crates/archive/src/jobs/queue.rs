@@ -6,9 +6,7 @@ use horahora_ledger::{apply, catalogue::Transaction, events::Event};
 use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_storage::{
     db::{StoreError, Table, if_readable},
-    tables::{
-        CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow,
-    },
+    tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
 };
 use horahora_system::{clock, secrets, tasks::Tasks};
 
@@ -308,7 +306,11 @@ impl Queue {
             tx.put_video(&video);
             self.deps.catalogue.notify_pages(&video);
         }
-        self.deps.events.emit(Event::JobState { id: job.key.text(), state: job.state, video: job.video.clone() });
+        self.deps.events.emit(Event::JobState {
+            id: job.key.text(),
+            state: job.state,
+            video: job.video.clone(),
+        });
         Ok(())
     }
 

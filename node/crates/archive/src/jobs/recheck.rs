@@ -6,9 +6,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{catalogue::Transaction, events::Step};
 use horahora_protocol::{
-    Cid,
-    VideoId,
-    limits,
+    Cid, VideoId, limits,
     manifest::{File, Manifest, Recheck},
 };
 use horahora_sources::{DownloadOutcome, Downloaded};
@@ -100,7 +98,8 @@ impl RecheckJob {
         was_retry: bool,
         job: &JobRow,
     ) -> Result<(), Failure> {
-        let fetched = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?.fetched_at;
+        let fetched =
+            last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?.fetched_at;
         let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
         if !was_retry {
@@ -218,9 +217,15 @@ impl RecheckJob {
         job: &JobRow,
     ) -> Result<(), Failure> {
         let Changes { meta, chapters, info, thumbnail, text_tracks } = changes;
-        let mut files =
-            store_later_files(&self.deps.blobs, &self.deps.tools, last, thumbnail.as_deref(), &text_tracks, journal)
-                .await?;
+        let mut files = store_later_files(
+            &self.deps.blobs,
+            &self.deps.tools,
+            last,
+            thumbnail.as_deref(),
+            &text_tracks,
+            journal,
+        )
+        .await?;
         if files.is_empty() && info.is_none() {
             return Ok(());
         }

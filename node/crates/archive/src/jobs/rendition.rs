@@ -7,9 +7,7 @@ use horahora_ledger::{apply::renditions::note_rendered, catalogue::Transaction, 
 use horahora_media::recipe::is_framed;
 use horahora_net::fetch::Source;
 use horahora_protocol::{
-    Cid,
-    Codec,
-    codec,
+    Cid, Codec, codec,
     entry::{Body, Rendered},
     manifest::{Manifest, Rendition},
 };

@@ -5,7 +5,9 @@ use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, codec, entry::CaptureSt
 use horahora_sources::Quality;
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, OPEN_JOBS, VIDEOS, VideoRow, open_job_key},
+    tables::{
+        CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, OPEN_JOBS, VIDEOS, VideoRow, open_job_key,
+    },
 };
 use horahora_system::clock;
 

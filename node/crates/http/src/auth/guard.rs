@@ -182,7 +182,10 @@ fn changes_nothing(path: &str) -> bool {
     let Some(path) = path.strip_prefix("/jellyfin/") else { return false };
     matches!(
         path.split('/').collect::<Vec<_>>().as_slice(),
-        ["items", _, "playbackinfo"] | ["sessions", "capabilities"] | ["sessions", "capabilities", "full"] | ["livestreams", "open"]
+        ["items", _, "playbackinfo"]
+            | ["sessions", "capabilities"]
+            | ["sessions", "capabilities", "full"]
+            | ["livestreams", "open"]
     )
 }
 

@@ -243,7 +243,8 @@ impl Health {
         });
         let spent: Vec<_> = spent.collect();
         let message = tr("health-cookies-said").with("sites", spent.join("; "));
-        (!spent.is_empty()).then(|| finding(Warning, "health-cookies", message, Some(tr("health-cookies-do"))))
+        (!spent.is_empty())
+            .then(|| finding(Warning, "health-cookies", message, Some(tr("health-cookies-do"))))
     }
 
     /// Checks for requests that need attention.

@@ -156,7 +156,8 @@ impl Notifier {
         let ended = |name: &String| tr("notice-ended").with("title", title_of(name)).to_string();
         paragraphs.extend(news.ended.iter().map(ended));
         if !paragraphs.is_empty() {
-            let title = if after.values().any(ProblemState::is_told) { "notice-needs" } else { "notice-well" };
+            let title =
+                if after.values().any(ProblemState::is_told) { "notice-needs" } else { "notice-well" };
             let title = tr(title).with("name", &self.name).to_string();
             let tools = self.tools.ready().await;
             if let Err(error) = self.notify.send(&tools, to, &title, &paragraphs).await {

@@ -42,7 +42,9 @@ impl File {
         };
         let known = kinds::by_extension(&extension);
         let kind = match known {
-            Some(_) if kinds::AMBIGUOUS.contains(&extension.as_str()) && kinds::is_text(&head(&path)?) => Kind::Other,
+            Some(_) if kinds::AMBIGUOUS.contains(&extension.as_str()) && kinds::is_text(&head(&path)?) => {
+                Kind::Other
+            }
             Some(_) if extension == "txt" && kinds::is_timed(&head(&path)?) => Kind::Subtitles,
             Some(kind) => kind,
             None if found.len() > 0 && kinds::is_media(&head(&path)?) => Kind::Video,

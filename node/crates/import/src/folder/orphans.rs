@@ -139,7 +139,10 @@ impl Library {
         Self {
             main_videos,
             folders: folders.collect(),
-            places: videos.iter().map(|video| video.folder().map(Path::to_owned).unwrap_or_default()).collect(),
+            places: videos
+                .iter()
+                .map(|video| video.folder().map(Path::to_owned).unwrap_or_default())
+                .collect(),
             stems: Stems::of(videos.iter().map(|video| video.stem.as_str())),
             tokens,
         }

@@ -15,9 +15,7 @@ pub enum FileError {
     #[error("the file is too large: the limit is {} MB", MAX_FILE_BYTES >> 20)]
     TooLarge,
     #[error("the content of the file is too large when unpacked: the limit is {limit_mb} MB")]
-    UnpacksTooLarge {
-        limit_mb: u64,
-    },
+    UnpacksTooLarge { limit_mb: u64 },
     #[error("the file has too many {what}: the limit is {limit}")]
     TooMany {
         /// The kind of entries.

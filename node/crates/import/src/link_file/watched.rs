@@ -15,8 +15,7 @@ use horahora_system::{clock, read_text::TextStream};
 use serde_json::Value;
 
 use super::{
-    FileError, SAMPLE_BYTES,
-    is_json,
+    FileError, SAMPLE_BYTES, is_json,
     json::{Damage, Documents},
     json_parts::Part,
     packed::{Unpacker, each_text},

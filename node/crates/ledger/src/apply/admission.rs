@@ -9,8 +9,8 @@ use horahora_protocol::{
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, REQUEST_VIDEOS, RequestRow, State, VIDEOS,
-        VideoRow,
+        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, REQUEST_VIDEOS, RequestRow,
+        State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;

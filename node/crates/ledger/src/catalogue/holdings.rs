@@ -96,7 +96,8 @@ impl Holdings {
                 replaced.remove(&HOLDINGS, &key);
                 continue;
             }
-            let groups = made.as_ref().map_or(Ok(Vec::new()), |made| self.captures.groups_of(&made.capture))?;
+            let groups =
+                made.as_ref().map_or(Ok(Vec::new()), |made| self.captures.groups_of(&made.capture))?;
             change(&mut totals, &groups, None, Some(row));
             if let Some(made) = made.filter(|_| row.is_whole())
                 && !self.measures.is_taken_down(&made.video)?

@@ -105,10 +105,11 @@ fn unit(head: &[u8], length: usize, is_wanted: impl Fn(&[u8]) -> bool) -> Option
 
 /// Times and sizes of all key frames.
 async fn sizes(tools: &Toolset, file: &Path, stream: u32) -> anyhow::Result<Vec<(f64, Size)>> {
-    let mut running = ffmpeg_reading(tools, &["-nostdin", "-nostats", "-hide_banner", "-skip_frame", "nokey"], file)
-        .args(["-map", &format!("0:{stream}"), "-vf", "showinfo=checksum=0"])
-        .args(["-fps_mode", "passthrough", "-f", "null", "-"])
-        .start()?;
+    let mut running =
+        ffmpeg_reading(tools, &["-nostdin", "-nostats", "-hide_banner", "-skip_frame", "nokey"], file)
+            .args(["-map", &format!("0:{stream}"), "-vf", "showinfo=checksum=0"])
+            .args(["-fps_mode", "passthrough", "-f", "null", "-"])
+            .start()?;
     let (_output, errors) = running.pipes();
     let mut found = Vec::new();
     let reading = tail(errors, |line| {

@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_storage::tables::{Holding, VideoRow};
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, peer_backups, heads::answer_heads, holdings::answer_holdings};
+use super::{FeedSync, heads::answer_heads, holdings::answer_holdings, peer_backups};
 use crate::{Offence, news::News};
 
 pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> Response {

@@ -13,7 +13,11 @@ use horahora_protocol::{
 use serde_bytes::ByteBuf;
 use tokio::{sync::watch, time::timeout};
 
-use super::{ANTI_ENTROPY, FeedSync, heads::compare_with, publish::{connected_members, send_gossip}};
+use super::{
+    ANTI_ENTROPY, FeedSync,
+    heads::compare_with,
+    publish::{connected_members, send_gossip},
+};
 use crate::{Offence, misbehaviour::of_message, swarm::Command};
 
 /// Time limit for connecting to a witness.

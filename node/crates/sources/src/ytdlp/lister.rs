@@ -228,7 +228,9 @@ impl<'a> Lister<'a> {
                     self.failure = Some(reported.explain(&self.access.options, self.url));
                     self.child = None;
                 }
-                Some(Event::Inspected { .. } | Event::Names { .. } | Event::Progress(_) | Event::Done { .. }) => {}
+                Some(
+                    Event::Inspected { .. } | Event::Names { .. } | Event::Progress(_) | Event::Done { .. },
+                ) => {}
                 None => {
                     if let Some(child) = self.child.take() {
                         child.finish().await?;

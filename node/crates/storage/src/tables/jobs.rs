@@ -65,17 +65,11 @@ pub enum JobKey {
         n: u32,
     },
     /// Download a video and make it playable.
-    Capture {
-        video: VideoId,
-    },
+    Capture { video: VideoId },
     /// Fetch the missing parts of a video from other nodes.
-    Keep {
-        video: VideoId,
-    },
+    Keep { video: VideoId },
     /// Check an archived video for changes on the original site.
-    Look {
-        video: VideoId,
-    },
+    Look { video: VideoId },
     /// Encode one more rendition of a capture.
     Rendition {
         capture: Cid,

@@ -57,7 +57,11 @@ impl Downloader {
         let quality = wanted_quality(&self.deps.store, video)?;
         let report = |at: Downloaded| {
             if let Some(part) = at.part {
-                self.deps.events.progress(&text, DOWNLOAD, Step::DownloadPart { part, requests: at.requests });
+                self.deps.events.progress(
+                    &text,
+                    DOWNLOAD,
+                    Step::DownloadPart { part, requests: at.requests },
+                );
                 return check_space(&self.deps.disk, 0);
             }
             self.deps.events.progress(
@@ -73,7 +77,9 @@ impl Downloader {
             }
             // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
             // the free space; it might never end.
-            if at.endless && check_space(&self.deps.disk, 0).is_ok() && check_space(&self.deps.disk, at.bytes).is_err()
+            if at.endless
+                && check_space(&self.deps.disk, 0).is_ok()
+                && check_space(&self.deps.disk, at.bytes).is_err()
             {
                 let reason = "Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.";
                 return Err(Failure::new(Code::TooLarge, reason));

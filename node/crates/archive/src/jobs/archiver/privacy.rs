@@ -88,7 +88,9 @@ impl Privacy {
             Some(availability) if RESTRICTED.contains(&availability) => true,
             Some("public") => false,
             _ if is_local(&job.url) || !self.deps.ingest.has_login(&job.url) => false,
-            _ => !may_ask || !self.deps.ingest.works_without_login(&job.url, &dir.join("without-login")).await,
+            _ => {
+                !may_ask || !self.deps.ingest.works_without_login(&job.url, &dir.join("without-login")).await
+            }
         }
     }
 }

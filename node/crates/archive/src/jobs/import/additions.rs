@@ -102,9 +102,7 @@ impl Supplements {
         let files = self.local_files.prepare(&video.id, &dir).await?;
         let link = Some(video.url.as_str()).filter(|link| !link.starts_with("file:"));
         let json = files.info.as_ref().and_then(|info| std::fs::read(info).ok()).unwrap_or_default();
-        let additions =
-            find_additions(&self.deps, capture, &files, link, &read_info(&json).0.title)
-                .await?;
+        let additions = find_additions(&self.deps, capture, &files, link, &read_info(&json).0.title).await?;
         if additions.is_empty() {
             return Ok(false);
         }
@@ -118,9 +116,15 @@ impl Supplements {
             details = Some((store_file(&self.deps.blobs, path, &journal).await?, meta, chapters));
         }
         let last = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, capture)?).await?;
-        let later =
-            store_later_files(&self.deps.blobs, &self.deps.tools, &last, thumbnail.as_deref(), &text_tracks, &journal)
-                .await?;
+        let later = store_later_files(
+            &self.deps.blobs,
+            &self.deps.tools,
+            &last,
+            thumbnail.as_deref(),
+            &text_tracks,
+            &journal,
+        )
+        .await?;
         let change = |manifest: &mut Manifest| {
             if let Some((file, meta, chapters)) = details {
                 replace_info(manifest, file);
@@ -154,7 +158,8 @@ pub(super) async fn find_additions(
         return Ok(Additions::default());
     }
     let manifest = last_manifest(&deps.blobs, &row).await?;
-    let info = if files.info.is_some() { read_json(&deps.blobs, manifest.last_info()).await } else { Value::Null };
+    let info =
+        if files.info.is_some() { read_json(&deps.blobs, manifest.last_info()).await } else { Value::Null };
     let (files, link, title) = (files.clone(), link.map(str::to_owned), title.to_owned());
     let compared =
         tokio::task::spawn_blocking(move || Additions::of(&manifest, info, &files, link.as_deref(), &title));

@@ -50,7 +50,9 @@ impl Combiner {
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Manifest)> = Vec::new();
-        for (capture, row) in self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)? {
+        for (capture, row) in
+            self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)?
+        {
             if row.by.is_none() {
                 all.push((capture, last_manifest(&self.deps.blobs, &row).await?));
             }

@@ -131,11 +131,9 @@ impl Identifier {
         };
         let Some(row) = self.deps.catalogue.video(&id)? else { return Ok((id, false)) };
         let is_archived = match self.known_files.original_of(&row, media, &[*group]).await? {
-            Some(capture) => {
-                find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
-                    .await?
-                    .is_empty()
-            }
+            Some(capture) => find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
+                .await?
+                .is_empty(),
             None => false,
         };
         Ok((id, is_archived))

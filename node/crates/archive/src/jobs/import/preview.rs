@@ -125,8 +125,7 @@ impl Previewer {
             for mut found in chunk {
                 let mut result = self.preview_one(&found, group, &mut originals).await;
                 if let Ok((Some(id), _, Standing::Worse | Standing::Better)) = &result
-                    && separate_from(&self.deps, id, &mut found).await?
-                        == Relation::Other
+                    && separate_from(&self.deps, id, &mut found).await? == Relation::Other
                 {
                     result = self.preview_one(&found, group, &mut originals).await;
                 }
@@ -175,8 +174,8 @@ impl Previewer {
         let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
         let Some(row) = row else { return Ok((id, None, Standing::New)) };
         let standing = if let Some(capture) = self.known_files.original_of(&row, media, &[*group]).await? {
-            let additions = find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
-            .await?;
+            let additions =
+                find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title).await?;
             if additions.is_empty() { Standing::Same } else { Standing::Incomplete }
         } else if self.known_files.captures_at_hand(&row, &[*group])?.is_empty() {
             Standing::New

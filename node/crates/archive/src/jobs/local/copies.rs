@@ -35,8 +35,7 @@ use super::{
     same::note_name,
 };
 use crate::jobs::{
-    Deps,
-    local_io,
+    Deps, local_io,
     rows::{end_before, video_row},
 };
 
@@ -122,8 +121,7 @@ impl WaitingCopies {
         let first = found.files.media.first().cloned().unwrap_or_default();
         let url = found.url.clone().unwrap_or_else(|| format!("file:{}", name(&first)));
         let requested = request.as_ref().map(|row| row.id);
-        let (mut video, is_new_here) =
-            enlist(&self.deps, id, (&found.title, url), group, request, tx)?;
+        let (mut video, is_new_here) = enlist(&self.deps, id, (&found.title, url), group, request, tx)?;
         note_name(id, found.id.as_ref(), tx);
         if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
             link.clone_into(&mut video.url);
@@ -260,7 +258,8 @@ impl WaitingCopies {
             let Some(dir) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else {
                 continue;
             };
-            let mut left = self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
+            let mut left =
+                self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
             left.set(&relative(file, &dir), why);
             batch.put(&LEFT_OUT, &request.to_bytes(), &left);
         }
@@ -303,7 +302,10 @@ impl WaitingCopies {
     /// Keeps the record of a failed copy, so that it can be retried.
     pub(in crate::jobs) fn mark_failed(&self, video: &VideoId, media: &[PathBuf]) -> Result<(), Failure> {
         let Some(copy) = self.copy_of(video, media)? else { return Ok(()) };
-        self.deps.store.put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy }).map_err(local_io)
+        self.deps
+            .store
+            .put(&COPIES, &place(video, media), &WaitingCopy { failed: true, ..copy })
+            .map_err(local_io)
     }
 
     /// Adds to the batch that no further copies of a video are imported, and that requests no longer list its failed

@@ -97,7 +97,11 @@ impl RenditionChecker {
                 self.deps.fetch.refuse(&row.by, Offence::WrongRendition).await;
             }
         }
-        self.deps.store.put(&RENDERED, &rung_prefix(capture, &rung.id), &RenderedRow { refused: true, ..row })?;
+        self.deps.store.put(
+            &RENDERED,
+            &rung_prefix(capture, &rung.id),
+            &RenderedRow { refused: true, ..row },
+        )?;
         Ok(None)
     }
 

@@ -12,7 +12,10 @@ use horahora_storage::{
     tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
 };
 
-use crate::{catalogue::Transaction, feeds::{Feeds, verified_entry}};
+use crate::{
+    catalogue::Transaction,
+    feeds::{Feeds, verified_entry},
+};
 
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
 /// member yet, because only members share the work.
