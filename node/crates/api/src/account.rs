@@ -112,7 +112,7 @@ impl From<&UserRow> for Person {
         Self {
             id: row.id.to_string(),
             name: row.name.clone(),
-            rank: row.rank.into(),
+            rank: row.rank,
             since: row.since.0,
             locked: row.banned.clone(),
         }

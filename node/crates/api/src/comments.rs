@@ -73,7 +73,7 @@ pub(crate) async fn vote(
     let video = state.videos.get(&id)?;
     state.comments.post(&headers, &video, What::Vote(new.vote)).await?;
     let tally = state.community.tally(&video.id)?;
-    Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote.into() }))
+    Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote }))
 }
 
 /// Danmaku comments by users, in the form that players read.

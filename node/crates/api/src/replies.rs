@@ -11,9 +11,8 @@ use horahora_http::{
         replies::{read_replies, reply_files},
     },
 };
-use horahora_subtitles::replies::Reply;
 
-use crate::types::measures::{self, Replies};
+use crate::types::measures::Replies;
 
 pub(crate) async fn list(State(state): Shared, Path(id): Path<String>) -> Result<Json<Replies>, ApiError> {
     let video = state.videos.get(&id)?;
@@ -32,18 +31,6 @@ pub(crate) async fn list(State(state): Shared, Path(id): Path<String>) -> Result
             _ => error,
         })?);
     }
-    let items = read_replies(&state, cid, infos).await?.iter().map(answer).collect();
+    let items = read_replies(&state, cid, infos).await?.to_vec();
     Ok(Json(Replies { items, site }))
-}
-
-fn answer(reply: &Reply) -> measures::Reply {
-    measures::Reply {
-        id: reply.id.clone(),
-        parent: reply.parent.clone(),
-        author: reply.author.clone(),
-        text: reply.text.clone(),
-        at: reply.at.map(|at| at.0),
-        likes: reply.likes,
-        by_creator: reply.by_creator,
-    }
 }

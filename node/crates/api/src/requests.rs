@@ -85,7 +85,7 @@ pub(crate) async fn videos(
         .map(|row| RequestedVideo {
             id: row.id.to_string(),
             title: row.title,
-            state: row.state.into(),
+            state: row.state,
             code: row.code,
             reason: row.reason.map(|reason| without_folders(&reason)),
             manifest: row.manifest.map(|cid| cid.to_string()),
@@ -139,32 +139,22 @@ fn shown_to(viewer: Viewer, view: RequestView) -> types::requests::Request {
 
 impl From<RequestView> for types::requests::Request {
     fn from(view: RequestView) -> Self {
-        let counts = view.counts;
         Self {
             id: view.id,
             url: view.url,
             title: view.title,
             at: view.at.0,
-            state: view.state.into(),
+            state: view.state,
             code: view.code,
             reason: view.reason,
             progress: view.progress,
             videos: view.videos,
             count: view.count,
-            counts: types::requests::Counts {
-                done: counts.done,
-                running: counts.running,
-                failed: counts.failed,
-                waiting: counts.waiting,
-            },
+            counts: view.counts,
             subscribers: view.subscribers,
             subscribed: view.subscribed,
             group: view.group,
-            stand: match view.stand {
-                Stand::Active => types::requests::Stand::Active,
-                Stand::Paused => types::requests::Stand::Paused,
-                Stand::Removed => types::requests::Stand::Removed,
-            },
+            stand: view.stand,
             options: view.options.into(),
             checked_at: view.checked_at.map(|at| at.0),
             next_check_at: view.next_check_at.map(|at| at.0),
@@ -189,17 +179,7 @@ impl From<Options> for types::requests::Options {
             max_bytes: options.max_bytes,
             comments: options.comments,
             media: (!options.media).then_some(false),
-            priority: (options.priority != Priority::Usual).then(|| options.priority.into()),
-        }
-    }
-}
-
-impl From<Priority> for types::requests::Priority {
-    fn from(priority: Priority) -> Self {
-        match priority {
-            Priority::Low => Self::Low,
-            Priority::Usual => Self::Usual,
-            Priority::High => Self::High,
+            priority: (options.priority != Priority::Usual).then_some(options.priority),
         }
     }
 }

@@ -61,7 +61,8 @@ pub(crate) struct Waiting {
 pub(crate) struct Standing {
     #[schema(value_type = Object)]
     pub(crate) subject: Subject,
-    pub(crate) ruling: Ruling,
+    #[schema(value_type = Ruling)]
+    pub(crate) ruling: approval::Ruling,
     pub(crate) reason: String,
     pub(crate) at: u64,
     pub(crate) by: String,

@@ -56,11 +56,13 @@ pub(crate) struct Word {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Log {
-    pub(crate) items: Vec<LogLine>,
+    #[schema(value_type = Vec<LogLine>)]
+    pub(crate) items: Vec<horahora_system::logs::Line>,
     pub(crate) next: Option<u64>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct LogLine {
     pub(crate) number: u64,
     pub(crate) at: u64,
@@ -71,11 +73,13 @@ pub(crate) struct LogLine {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Replies {
-    pub(crate) items: Vec<Reply>,
+    #[schema(value_type = Vec<Reply>)]
+    pub(crate) items: Vec<horahora_subtitles::replies::Reply>,
     pub(crate) site: String,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct Reply {
     pub(crate) id: String,
     pub(crate) parent: Option<String>,

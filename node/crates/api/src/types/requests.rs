@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use horahora_protocol::request;
 use horahora_sources::Kind;
 use horahora_storage::tables::{self, Code};
 use serde::Serialize;
 use utoipa::{
     PartialSchema, ToSchema,
-    openapi::{ObjectBuilder, RefOr, Schema},
+    openapi::{RefOr, Schema},
 };
 
-#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+use crate::types::flattened;
+
+#[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
+#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum State {
     /// Not started.
     Queued,
@@ -31,23 +35,9 @@ pub(crate) enum State {
     Refused,
 }
 
-impl From<tables::State> for State {
-    fn from(state: tables::State) -> Self {
-        match state {
-            tables::State::Queued => Self::Queued,
-            tables::State::Running => Self::Running,
-            tables::State::Waiting => Self::Waiting,
-            tables::State::NeedsOperator => Self::NeedsOperator,
-            tables::State::Done => Self::Done,
-            tables::State::Failed => Self::Failed,
-            tables::State::Gone => Self::Gone,
-            tables::State::Refused => Self::Refused,
-        }
-    }
-}
-
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
+#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Stand {
     /// Its videos are downloaded.
     Active,
@@ -59,6 +49,7 @@ pub(crate) enum Stand {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
+#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Priority {
     /// A quarter of the usual chance.
     Low,
@@ -82,7 +73,7 @@ pub(crate) struct Options {
     pub(crate) media: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Priority)]
-    pub(crate) priority: Option<Priority>,
+    pub(crate) priority: Option<request::Priority>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -91,18 +82,21 @@ pub(crate) struct Request {
     pub(crate) url: String,
     pub(crate) title: Option<String>,
     pub(crate) at: u64,
-    pub(crate) state: State,
+    #[schema(value_type = State)]
+    pub(crate) state: tables::State,
     #[schema(value_type = Option<String>)]
     pub(crate) code: Option<Code>,
     pub(crate) reason: Option<String>,
     pub(crate) progress: f64,
     pub(crate) videos: Vec<String>,
     pub(crate) count: u64,
-    pub(crate) counts: Counts,
+    #[schema(value_type = Counts)]
+    pub(crate) counts: horahora_archive::requests::Counts,
     pub(crate) subscribers: u32,
     pub(crate) subscribed: bool,
     pub(crate) group: String,
-    pub(crate) stand: Stand,
+    #[schema(value_type = Stand)]
+    pub(crate) stand: request::Stand,
     pub(crate) options: Options,
     pub(crate) checked_at: Option<u64>,
     pub(crate) next_check_at: Option<u64>,
@@ -125,7 +119,8 @@ pub(crate) struct LeftOutPart {
     pub(crate) reason: String,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct Counts {
     pub(crate) done: u64,
     pub(crate) running: u64,
@@ -137,7 +132,8 @@ pub(crate) struct Counts {
 pub(crate) struct RequestedVideo {
     pub(crate) id: String,
     pub(crate) title: String,
-    pub(crate) state: State,
+    #[schema(value_type = State)]
+    pub(crate) state: tables::State,
     #[schema(value_type = Option<String>)]
     pub(crate) code: Option<Code>,
     pub(crate) reason: Option<String>,
@@ -188,7 +184,8 @@ pub(crate) struct Site {
     pub(crate) cookies: Option<String>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct SiteTest {
     pub(crate) site: String,
     pub(crate) url: String,
@@ -199,7 +196,8 @@ pub(crate) struct SiteTest {
     pub(crate) versions: BTreeMap<String, String>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it only describes the fields")]
 pub(crate) struct SiteTestStep {
     pub(crate) step: String,
     pub(crate) state: String,
@@ -234,7 +232,7 @@ pub(crate) struct JobStanding {
     pub(crate) kind: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = State)]
-    pub(crate) state: Option<State>,
+    pub(crate) state: Option<tables::State>,
     pub(crate) reason: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = f64)]
@@ -265,15 +263,8 @@ pub(crate) struct SharedJob {
 }
 
 impl PartialSchema for Job {
-    /// One object with the properties of all three parts, as serde writes it.
     fn schema() -> RefOr<Schema> {
-        let mut job = ObjectBuilder::new();
-        for part in [JobStanding::schema(), OwnJob::schema(), SharedJob::schema()] {
-            if let RefOr::T(Schema::Object(part)) = part {
-                job = part.properties.into_iter().fold(job, |job, (name, schema)| job.property(name, schema));
-            }
-        }
-        Schema::Object(job.build()).into()
+        flattened([JobStanding::schema(), OwnJob::schema(), SharedJob::schema()])
     }
 }
 
