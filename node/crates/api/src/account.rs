@@ -1,4 +1,4 @@
-//! The user's own account: login, sessions, password, export and deletion.
+//! The user's own account: login, sessions, password, access tokens, export and deletion.
 
 use std::net::SocketAddr;
 
@@ -8,10 +8,11 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use horahora_accounts::{SessionView, UserRow};
+use horahora_accounts::{SessionView, TokenRow, UserRow};
 use horahora_http::{
     auth::{client, session::session_cookie, sign_up},
     error::ApiError,
+    services::logins::NewToken,
     state::Shared,
 };
 
@@ -19,8 +20,9 @@ use crate::{
     library::shelves,
     lists::lists_of,
     types::{
+        Items,
         bodies::{Credentials, NewPerson, Password, Passwords},
-        people::{Account, Export, LoginLink, Person, Session},
+        people::{Account, Export, LoginLink, MadeToken, Person, Session, Token},
     },
 };
 
@@ -121,4 +123,36 @@ impl From<&UserRow> for Person {
 
 pub(crate) async fn login_link(State(state): Shared) -> Json<LoginLink> {
     Json(LoginLink { path: format!("/login?key={}", state.auth.login_key()) })
+}
+
+pub(crate) async fn tokens(State(state): Shared, headers: HeaderMap) -> Result<Json<Items<Token>>, ApiError> {
+    let all = state.accounts.tokens.list(&state.auth.in_person(&headers)?.id)?;
+    let item = |(id, row): (String, TokenRow)| Token {
+        id,
+        name: row.name,
+        may: row.scope.into(),
+        made: row.made.0,
+        until: row.until.0,
+        seen: row.seen.map(|seen| seen.0),
+    };
+    Ok(Json(Items { items: all.into_iter().map(item).collect() }))
+}
+
+/// A token cannot create more tokens.
+pub(crate) async fn make_token(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(wanted): Json<NewToken>,
+) -> Result<(StatusCode, Json<MadeToken>), ApiError> {
+    let token = state.logins.make_token(&headers, &wanted).await?;
+    Ok((StatusCode::CREATED, Json(MadeToken { token })))
+}
+
+pub(crate) async fn revoke_token(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<StatusCode, ApiError> {
+    state.accounts.tokens.revoke(&state.auth.in_person(&headers)?.id, &id).await?;
+    Ok(StatusCode::NO_CONTENT)
 }

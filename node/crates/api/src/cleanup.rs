@@ -1,18 +1,22 @@
-//! The clean-up rules.
+//! The clean-up rules, and deletion of this node's copy of a video.
 
 use axum::{
     Json,
-    extract::State,
+    extract::{Path, State},
+    http::HeaderMap,
     response::{IntoResponse, Response},
 };
 use horahora_app::cleanup::{Protected, Rules};
 use horahora_http::{
     error::ApiError,
-    services::cleaner::cleanup_reason,
+    services::cleaner::{Deletion, cleanup_reason},
     state::{AppState, Shared},
 };
 
-use crate::types::cleanup::{CleanupProtected, CleanupRules, CleanupVideo, NewCleanup};
+use crate::types::{
+    cleanup::{CleanupProtected, CleanupRules, CleanupVideo, NewCleanup},
+    measures::Freed,
+};
 
 pub(crate) async fn show(State(state): Shared) -> Result<Json<CleanupRules>, ApiError> {
     Ok(Json(cleanup_rules(&state, state.cleaner.cleanup.rules()?).await?))
@@ -56,4 +60,14 @@ async fn cleanup_rules(state: &AppState, rules: Rules) -> Result<CleanupRules, A
             })
             .collect(),
     })
+}
+
+pub(crate) async fn delete_video(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(asked): Json<Deletion>,
+) -> Result<Response, ApiError> {
+    let (freed, done) = state.cleaner.delete_video(&state.videos.get(&id)?, &headers, &asked).await?;
+    Ok((axum::Extension(done), Json(Freed { freed })).into_response())
 }

@@ -11,7 +11,11 @@ use axum::{
 use horahora_http::{
     error::ApiError,
     services::comments::post_id,
-    state::{AppState, Shared, viewer::CurrentViewer},
+    state::{
+        AppState, Shared,
+        replies::{read_replies, reply_files},
+        viewer::CurrentViewer,
+    },
 };
 use horahora_protocol::community::{Place, What};
 use horahora_storage::tables::PostRow;
@@ -19,6 +23,7 @@ use horahora_storage::tables::PostRow;
 use crate::types::{
     Id,
     bodies::{NewComment, NewDanmaku, NewVote, Reason},
+    measures::Replies,
     talk::{AllDanmaku, Comment, Comments, Views, Voted, Votes},
 };
 
@@ -128,4 +133,26 @@ fn comment_for(state: &AppState, row: &PostRow) -> Comment {
         reply_to,
         gone,
     }
+}
+
+/// Archived comments from the original site.
+pub(crate) async fn replies(State(state): Shared, Path(id): Path<String>) -> Result<Json<Replies>, ApiError> {
+    let video = state.videos.get(&id)?;
+    let site = video.id.site().to_owned();
+    let Some(cid) = video.manifest else {
+        return Ok(Json(Replies { items: Vec::new(), site }));
+    };
+    let (manifest, source) =
+        (state.media.manifest(&cid.to_string()).await?, state.media.source(&cid.to_string())?);
+    let mut infos = Vec::new();
+    for file in reply_files(&manifest) {
+        let info = state.media.read(file, source).await;
+        infos.push(info.map_err(|error| match error.code {
+            // If no node has the comments any more, report them as missing.
+            "no-holder" => ApiError::not_found("unknown-blob", error.message),
+            _ => error,
+        })?);
+    }
+    let items = read_replies(&state, cid, infos).await?.to_vec();
+    Ok(Json(Replies { items, site }))
 }

@@ -15,15 +15,19 @@ use horahora_http::{
 };
 use horahora_ledger::{events::Event, feeds::membership, groups::View};
 use horahora_net::find_holders;
-use horahora_protocol::{NodeId, message::Copies};
+use horahora_protocol::{NodeId, group::Role, message::Copies};
 use serde::Deserialize;
 
 use crate::{
     body::Body,
+    node::video_id,
     types::{
         Nothing,
         bodies::{NewGroup, NewRole, NewTicket, Ticket},
-        groups::{Brought, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Policy, Waits},
+        groups::{
+            Brought, Fetches, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Outlook, Policy,
+            Spare, Waits,
+        },
     },
 };
 
@@ -161,10 +165,7 @@ pub(crate) async fn set_policy(
 }
 
 pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Result<Json<Vec<Has>>, ApiError> {
-    let id = video
-        .parse()
-        .map_err(|error: horahora_protocol::id::IdError| ApiError::bad("bad-video-id", error.to_string()))?;
-    let holders = find_holders(&state.sync, &id).await;
+    let holders = find_holders(&state.sync, &video_id(&video)?).await;
     let one = |(node, copies): &(NodeId, Copies)| Has {
         node: node.to_string(),
         name: state.names.node(node),
@@ -204,4 +205,36 @@ fn member_for(member: &MemberStatus, viewer: Viewer) -> Member {
         free: member.free,
         forked: member.forked,
     }
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct OutlookQuery {
+    copies: u32,
+}
+
+/// Previews another number of copies in a group.
+pub(crate) async fn outlook(
+    State(state): Shared,
+    Path(group): Path<String>,
+    Query(asked): Query<OutlookQuery>,
+) -> Result<Json<Outlook>, ApiError> {
+    let view = state.memberships.group(&group)?;
+    if state.groups.role(&view.id) < Some(Role::Member) {
+        let message = "This node is not a member of the group, so it has no list of the copies.";
+        return Err(ApiError::new(StatusCode::FORBIDDEN, "not-a-member", message));
+    }
+    let outlook = state.memberships.outlook(&view, asked.copies).await?;
+    let fetched = outlook.fetched.iter().map(|part| Fetches {
+        node: part.node.to_string(),
+        name: state.names.node(&part.node),
+        videos: part.videos as u64,
+        bytes: part.bytes,
+    });
+    Ok(Json(Outlook {
+        copies: asked.copies.into(),
+        videos: outlook.videos,
+        fetched: fetched.collect(),
+        lacking: outlook.lacking,
+        spare: Spare { copies: outlook.spare, bytes: outlook.spare_bytes },
+    }))
 }

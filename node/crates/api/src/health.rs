@@ -1,9 +1,9 @@
-//! Health checks, backups and scrubs. For admins and `horahora doctor`.
+//! Health checks, logs, backups and scrubs. For admins and `horahora doctor`.
 
 use axum::{
     Json,
     body::Body,
-    extract::State,
+    extract::{Query, State},
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
@@ -11,6 +11,7 @@ use horahora_http::{
     auth::audit::ActionText,
     error::ApiError,
     format::date,
+    queries::logs::{LINES_PER_PAGE, LogQuery},
     state::{AppState, Shared},
 };
 use horahora_replication::{backup, scrub::Round, statistics::Sample};
@@ -19,7 +20,7 @@ use horahora_system::clock;
 use horahora_web::{Finding, tr};
 use tokio_util::io::ReaderStream;
 
-use crate::types::measures::{self, Health, LeftWith, LostParts, Scrubbed};
+use crate::types::measures::{self, Health, LeftWith, Log, LostParts, Scrubbed};
 
 pub(crate) async fn api(State(state): Shared) -> Result<Json<Health>, ApiError> {
     state.tools.test().await;
@@ -120,4 +121,10 @@ fn scrubbed(state: &AppState, round: &Round) -> Scrubbed {
         swept: round.swept,
         lost: lost.collect(),
     }
+}
+
+pub(crate) async fn logs(State(state): Shared, Query(asked): Query<LogQuery>) -> Result<Json<Log>, ApiError> {
+    let lines = state.logs.last(&asked.wanted()?, LINES_PER_PAGE);
+    let next = (lines.len() == LINES_PER_PAGE).then(|| lines.last().map(|line| line.number)).flatten();
+    Ok(Json(Log { items: lines, next }))
 }

@@ -1,4 +1,4 @@
-//! Favourites, videos to watch later, and watch history.
+//! Favourites, videos to watch later, watch history, and followed searches.
 
 use axum::{
     Json,
@@ -10,15 +10,20 @@ use horahora_http::{
     error::ApiError,
     queries::library::ShelfQuery,
     services::videos::next_page,
-    state::{AppState, Shared},
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::tables::VideoRow;
 
-use crate::types::{
-    bodies::Rest,
-    people::{self, Kept, OnShelf, Shelves},
-    progress::Played,
+use crate::{
+    types::{
+        Items,
+        bodies::{Rest, Search},
+        people::{self, Followed, Kept, OnShelf, Shelves},
+        progress::Played,
+        videos::Video,
+    },
+    videos::videos_for,
 };
 
 pub(crate) async fn favourites(
@@ -152,4 +157,40 @@ pub(super) fn shelves(state: &AppState, person: &UserRow) -> Result<Shelves, Api
         progress: state.accounts.positions.all(&person.id)?.into_iter().map(played).collect(),
         searches: searches.into_iter().map(|(search, _)| search).collect(),
     })
+}
+
+pub(crate) async fn followed(
+    State(state): Shared,
+    headers: HeaderMap,
+) -> Result<Json<Items<Followed>>, ApiError> {
+    let searches = state.accounts.lists.followed(&state.auth.me(&headers)?.id)?;
+    let items = searches.into_iter().map(|(search, since)| Followed { search, since: since.0 });
+    Ok(Json(Items { items: items.collect() }))
+}
+
+pub(crate) async fn followed_videos(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    headers: HeaderMap,
+) -> Result<Json<Items<Video>>, ApiError> {
+    let rows = state.following.new_videos(&state.auth.me(&headers)?.id, viewer).await?;
+    Ok(Json(Items { items: videos_for(&state, viewer, &rows)? }))
+}
+
+pub(crate) async fn follow(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(named): Json<Search>,
+) -> Result<StatusCode, ApiError> {
+    state.following.set_followed(&headers, &named.search, true)?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub(crate) async fn unfollow(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(named): Json<Search>,
+) -> Result<StatusCode, ApiError> {
+    state.following.set_followed(&headers, &named.search, false)?;
+    Ok(StatusCode::NO_CONTENT)
 }

@@ -1,23 +1,26 @@
-//! Moderation measures: those in force, the blocklists of other nodes, and their weights.
+//! Moderation measures: those in force, the blocklists of other nodes, and their weights. Also tag corrections and the
+//! moderation log.
 
 use axum::{
     Json,
-    extract::{Path, State},
+    extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
 use horahora_http::{
     error::ApiError,
+    params::{Paging, cursor_text},
     services::decisions::{NewMeasure, node_of, spelled},
     state::Shared,
 };
 use horahora_ledger::measures::EffectiveMeasure;
-use horahora_storage::tables::MeasureRow;
+use horahora_storage::tables::{ActionRow, MeasureRow};
 
 use crate::types::{
-    Items,
-    bodies::Hide,
+    Items, Page,
+    bodies::{Corrected, Hide},
     measures::{MeasureStanding, Measures, ModerationList, Threshold, Weight, Word},
+    people::Action,
 };
 
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Measures>, ApiError> {
@@ -90,8 +93,7 @@ pub(crate) async fn hide(
         reason: form.reason,
         ..NewMeasure::default()
     };
-    let done = state.decisions.decide(&headers, &new).await?;
-    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+    decide(State(state), headers, Json(new)).await
 }
 
 pub(crate) async fn show(
@@ -100,8 +102,7 @@ pub(crate) async fn show(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let new = NewMeasure { kind: "video".to_owned(), id, action: "lift".to_owned(), ..NewMeasure::default() };
-    let done = state.decisions.decide(&headers, &new).await?;
-    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+    decide(State(state), headers, Json(new)).await
 }
 
 impl From<EffectiveMeasure> for MeasureStanding {
@@ -117,4 +118,27 @@ impl From<EffectiveMeasure> for MeasureStanding {
             told: measure.told,
         }
     }
+}
+
+pub(crate) async fn correct_tags(
+    State(state): Shared,
+    Json(said): Json<Corrected>,
+) -> Result<Response, ApiError> {
+    let done = state.decisions.retag(&said.videos, said.add, said.remove).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+pub(crate) async fn log(
+    State(state): Shared,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<Action>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let rows = state.moderation.log(after.as_deref(), limit)?;
+    let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| cursor_text(key))).flatten();
+    let item = |(_, row): &(Vec<u8>, ActionRow)| Action {
+        at: row.at.0,
+        who: row.who.clone(),
+        what: row.what.clone(),
+    };
+    Ok(Json(Page { items: rows.iter().map(item).collect(), next }))
 }

@@ -75,7 +75,7 @@ pub(crate) async fn verify(State(state): Shared, body: Body<Verified>) -> Result
     Ok(Json(Report { entries, manifests, blobs, bytes, strays, problems }))
 }
 
-fn video_id(text: &str) -> Result<VideoId, ApiError> {
+pub(super) fn video_id(text: &str) -> Result<VideoId, ApiError> {
     text.parse()
         .map_err(|error: horahora_protocol::id::IdError| ApiError::bad("bad-video-id", error.to_string()))
 }

@@ -17,14 +17,13 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    about_pages, account, approvals, audit, car, cleanup, comments, creators, deletion, events, following,
-    groups, handover, health, imports, inspect, jobs, library, lists, logs, measures, metrics, node, nodes,
+    account, approvals, car, cleanup, comments, events, groups, handover, health, imports, inspect, jobs,
+    library, lists, measures, metrics, node, nodes,
     openapi::{
         self,
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
     },
-    outlook, people, progress, proofs, quiet_hours, replies, reports, requests, safety, search, settings,
-    sharing, sites, tags, tokens,
+    people, progress, proofs, reports, requests, safety, search, settings, sharing, sites,
     types::{
         Id, Items, Nothing, Page,
         approvals::{Judged, Queue},
@@ -252,7 +251,7 @@ fn videos() -> Vec<Op> {
             .gives::<Found>(200)
             .fails(400, "bad-search"),
         get("/api/v1/videos/{video}", Watching, videos::video).gives::<VideoInFull>(200),
-        delete("/api/v1/videos/{video}", Admin, deletion::api)
+        delete("/api/v1/videos/{video}", Admin, cleanup::delete_video)
             .takes::<Deletion>()
             .gives::<Freed>(200)
             .fails(400, "reason-needed")
@@ -278,7 +277,7 @@ fn copies() -> Vec<Op> {
         get("/api/v1/videos/{video}/who", Trusted, groups::who)
             .gives_list::<Has>()
             .fails(400, "bad-video-id"),
-        get("/api/v1/creators/{site}/{id}", Watching, creators::one)
+        get("/api/v1/creators/{site}/{id}", Watching, search::creator)
             .paged()
             .gives::<Creator>(200)
             .fails(404, "unknown-creator"),
@@ -345,7 +344,7 @@ fn talk() -> Vec<Op> {
             .takes::<bodies::Answered>()
             .gives::<UserReport>(200)
             .fails(400, "bad-report"),
-        get("/api/v1/audit", Moderator, audit::list).paged().gives::<Page<Action>>(200),
+        get("/api/v1/audit", Moderator, measures::log).paged().gives::<Page<Action>>(200),
     ]
 }
 
@@ -360,7 +359,7 @@ fn measures() -> Vec<Op> {
             .fails(403, "not-a-member")
             .fails(404, "unknown-video")
             .fails(409, "myself"),
-        post("/api/v1/tags", Moderator, tags::correct)
+        post("/api/v1/tags", Moderator, measures::correct_tags)
             .takes::<bodies::Corrected>()
             .done()
             .fails(400, "bad-choice, reason-needed")
@@ -378,14 +377,14 @@ fn measures() -> Vec<Op> {
             .takes::<Threshold>()
             .done()
             .fails(400, "bad-weight"),
-        get("/api/v1/videos/{video}/replies", Watching, replies::list)
+        get("/api/v1/videos/{video}/replies", Watching, comments::replies)
             .gives::<Replies>(200)
             .fails(404, "unknown-blob"),
         get("/api/v1/health", Admin, health::api).gives::<Health>(200),
         get("/api/v1/backup", Admin, health::download)
             .gives_a(200, "application/gzip", bytes())
             .fails(403, "session-needed"),
-        get("/api/v1/logs", Admin, logs::list)
+        get("/api/v1/logs", Admin, health::logs)
             .query("level", one_of(&["error", "warn", "info", "debug", "trace"]))
             .query("q", text())
             .query("before", number(0, None))
@@ -428,16 +427,18 @@ fn account() -> Vec<Op> {
         delete("/api/v1/account/sessions/{session}", Viewer, account::end_session)
             .done()
             .fails(404, "unknown-person"),
-        get("/api/v1/account/tokens", Viewer, tokens::list)
+        get("/api/v1/account/tokens", Viewer, account::tokens)
             .gives::<Items<Token>>(200)
             .fails(403, "session-needed"),
-        post("/api/v1/account/tokens", Viewer, tokens::make)
+        post("/api/v1/account/tokens", Viewer, account::make_token)
             .takes::<NewToken>()
             .gives::<MadeToken>(201)
             .fails(400, "bad-token")
             .fails(403, "session-needed")
             .fails(409, "shelf-full"),
-        delete("/api/v1/account/tokens/{token}", Viewer, tokens::end).done().fails(403, "session-needed"),
+        delete("/api/v1/account/tokens/{token}", Viewer, account::revoke_token)
+            .done()
+            .fails(403, "session-needed"),
         get("/api/v1/account/reports", Viewer, reports::mine).gives::<Items<UserReport>>(200),
     ]
 }
@@ -461,17 +462,17 @@ fn shelves() -> Vec<Op> {
         post("/api/v1/account/history", Viewer, library::rest).takes::<bodies::Rest>().done(),
         delete("/api/v1/account/history", Viewer, library::clear_history).done(),
         delete("/api/v1/account/history/{video}", Viewer, library::forget).done(),
-        get("/api/v1/account/following", Viewer, following::list).gives::<Items<Followed>>(200),
-        post("/api/v1/account/following", Viewer, following::follow)
+        get("/api/v1/account/following", Viewer, library::followed).gives::<Items<Followed>>(200),
+        post("/api/v1/account/following", Viewer, library::follow)
             .takes::<bodies::Search>()
             .done()
             .fails(400, "bad-search")
             .fails(409, "shelf-full"),
-        delete("/api/v1/account/following", Viewer, following::unfollow)
+        delete("/api/v1/account/following", Viewer, library::unfollow)
             .takes::<bodies::Search>()
             .done()
             .fails(400, "bad-search"),
-        get("/api/v1/account/following/videos", Viewer, following::videos).gives::<Items<Video>>(200),
+        get("/api/v1/account/following/videos", Viewer, library::followed_videos).gives::<Items<Video>>(200),
         get("/api/v1/account/lists", Viewer, lists::mine).gives::<Items<List>>(200),
         post("/api/v1/account/lists", Viewer, lists::api_make)
             .takes::<bodies::NewList>()
@@ -597,10 +598,10 @@ fn house() -> Vec<Op> {
         get("/api/v1/house", Admin, people::house).gives::<House>(200),
         post("/api/v1/house", Admin, people::set_house).takes::<bodies::NewHouse>().gives::<House>(200),
         post("/api/v1/login-links", Admin, account::login_link).gives::<LoginLink>(200),
-        get("/api/v1/pages/{page}", Anyone, about_pages::one)
+        get("/api/v1/pages/{page}", Anyone, settings::page)
             .gives::<HousePage>(200)
             .fails(404, "unknown-path"),
-        put("/api/v1/pages/{page}", Admin, about_pages::set)
+        put("/api/v1/pages/{page}", Admin, settings::set_page)
             .takes::<PageText>()
             .done()
             .fails(400, "bad-text")
@@ -632,12 +633,12 @@ fn node() -> Vec<Op> {
         ),
         get("/api/v1/jobs", Watching, jobs::jobs).gives::<Items<Job>>(200),
         post("/api/v1/backup", Admin, health::leave).gives::<LeftWith>(200).fails(409, "no-keeper"),
-        get("/api/v1/rest", Admin, quiet_hours::show).gives::<Rests>(200),
-        post("/api/v1/rest", Admin, quiet_hours::begin)
+        get("/api/v1/rest", Admin, settings::quiet_hours).gives::<Rests>(200),
+        post("/api/v1/rest", Admin, settings::pause)
             .takes::<bodies::Pause>()
             .gives::<Rests>(200)
             .fails(400, "bad-change"),
-        delete("/api/v1/rest", Admin, quiet_hours::end).without_body().gives::<Rests>(200),
+        delete("/api/v1/rest", Admin, settings::resume).without_body().gives::<Rests>(200),
         get("/api/v1/scrub", Admin, health::scrub).gives::<Scrubbed>(200),
         post("/api/v1/scrub", Admin, health::scrub_now).gives::<Scrubbed>(202),
         post("/api/v1/verify", Admin, node::verify)
@@ -754,7 +755,7 @@ fn one_group() -> Vec<Op> {
             .gives::<Policy>(200)
             .fails(400, "bad-policy")
             .fails(403, "not-allowed"),
-        get("/api/v1/groups/{group}/outlook", Watching, outlook::api)
+        get("/api/v1/groups/{group}/outlook", Watching, groups::outlook)
             .asks("copies", number(0, None))
             .gives::<Outlook>(200)
             .fails(403, "not-a-member"),

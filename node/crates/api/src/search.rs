@@ -1,32 +1,57 @@
-//! Search results.
+//! Search results, and the archived videos of a creator.
 
 use axum::{
     Json,
-    extract::{RawQuery, State},
+    extract::{Path, Query, RawQuery, State},
 };
 use horahora_http::{
     error::ApiError,
+    params::{Paging, cursor_text},
     queries::search::SearchQuery,
+    services::creators::CreatorVideos,
     state::{Shared, viewer::CurrentViewer},
 };
 use horahora_search::Length;
 
-use crate::{types::videos, videos::videos_for};
+use crate::{
+    types::videos::{Creator, Found, Name},
+    videos::videos_for,
+};
 
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
-) -> Result<Json<videos::Found>, ApiError> {
+) -> Result<Json<Found>, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
     asked.check_group(&state.visibility, viewer)?;
     let found = state.search.find(asked.query(viewer), asked.window()).await?;
     let rows = state.videos.found_rows(viewer, &found)?;
     let lengths = Length::ALL.iter().zip(found.lengths).map(|((name, _), count)| ((*name).to_owned(), count));
-    Ok(Json(videos::Found {
+    Ok(Json(Found {
         items: videos_for(&state, viewer, &rows)?,
         total: found.total,
         sites: found.sites,
         lengths: lengths.collect(),
+    }))
+}
+
+pub(crate) async fn creator(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path((site, id)): Path<(String, String)>,
+    Query(query): Query<Paging>,
+) -> Result<Json<Creator>, ApiError> {
+    let (after, limit) = query.read()?;
+    let CreatorVideos { names, videos, next } =
+        state.creators.get(viewer, &site, &id, after.as_deref(), limit)?;
+    Ok(Json(Creator {
+        site,
+        id,
+        name: names.first().map(|row| row.name.clone()),
+        url: names.first().and_then(|row| row.url.clone()),
+        names: names.into_iter().map(|row| Name { name: row.name, since: row.since.0 }).collect(),
+        items: videos_for(&state, viewer, &videos)?,
+        next: next.as_deref().map(cursor_text),
     }))
 }

@@ -1,8 +1,8 @@
-//! Settings in `config.toml`, and the restart that some changes need.
+//! Settings in `config.toml`, the restart that some changes need, the information pages, and pauses of the node.
 
 use axum::{
     Json,
-    extract::State,
+    extract::{Path, State},
     http::StatusCode,
     response::{IntoResponse, Response},
 };
@@ -10,14 +10,17 @@ use horahora_app::config::settings::{self, Kind, Setting};
 use horahora_http::{
     auth::audit::{ActionText, RestartAfterwards},
     error::ApiError,
-    state::Shared,
+    services::settings::{PageText, known_page},
+    state::{AppState, Shared},
 };
+use horahora_net::bandwidth::Why;
 use horahora_web::tr;
 
 use crate::types::{
     Items, Nothing,
-    bodies::NewSettings,
-    people::{self, Changed},
+    bodies::{NewSettings, Pause},
+    people::{self, Changed, HousePage},
+    requests::{Metered, Rests},
 };
 
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<people::Setting>>, ApiError> {
@@ -57,4 +60,56 @@ pub(crate) async fn set(
 pub(crate) async fn restart() -> Response {
     let done = axum::Extension(ActionText::new(|| tr("did-again")));
     (StatusCode::ACCEPTED, done, axum::Extension(RestartAfterwards), Json(Nothing {})).into_response()
+}
+
+pub(crate) async fn page(
+    State(state): Shared,
+    Path(name): Path<String>,
+) -> Result<Json<HousePage>, ApiError> {
+    let (name, _) = known_page(&name)?;
+    let own = state.accounts.about_pages.get(name)?;
+    Ok(Json(HousePage {
+        page: name.to_owned(),
+        usual: own.is_none(),
+        text: own.unwrap_or_else(|| state.settings.default_page(name)),
+    }))
+}
+
+pub(crate) async fn set_page(
+    State(state): Shared,
+    Path(name): Path<String>,
+    Json(text): Json<PageText>,
+) -> Result<Response, ApiError> {
+    let done = state.settings.set_page(known_page(&name)?.0, &text.text).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+pub(crate) async fn quiet_hours(State(state): Shared) -> Json<Rests> {
+    Json(rests(&state))
+}
+
+pub(crate) async fn pause(State(state): Shared, Json(begin): Json<Pause>) -> Result<Response, ApiError> {
+    let done = state.settings.pause(begin.hours)?;
+    Ok((axum::Extension(done), Json(rests(&state))).into_response())
+}
+
+pub(crate) async fn resume(State(state): Shared) -> Result<Response, ApiError> {
+    let done = state.settings.resume()?;
+    Ok((axum::Extension(done), Json(rests(&state))).into_response())
+}
+
+fn rests(state: &AppState) -> Rests {
+    let now = state.quiet_hours.now();
+    let why = now.map(|rest| match rest.why {
+        Why::Said => "said",
+        Why::Hours => "hours",
+        Why::Month => "month",
+    });
+    Rests {
+        rests: now.is_some(),
+        until: now.and_then(|rest| rest.until).map(|until| until.0),
+        said: now.is_some_and(|rest| rest.why == Why::Said),
+        why: why.map(str::to_owned),
+        month: state.quiet_hours.month().map(|(bytes, most)| Metered { bytes, most }),
+    }
 }
