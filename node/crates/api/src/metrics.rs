@@ -40,12 +40,12 @@ pub(crate) async fn metrics(State(state): Shared) -> Result<Response, ApiError> 
 struct Measured(Registry);
 
 impl Measured {
-    fn put(&mut self, name: &str, help: &str, unit: Option<Unit>, value: f64) {
-        let gauge = ConstGauge::new(value);
-        match unit {
-            Some(unit) => self.0.register_with_unit(name, help, unit, gauge),
-            None => self.0.register(name, help, gauge),
-        }
+    fn put(&mut self, name: &str, help: &str, value: f64) {
+        self.0.register(name, help, ConstGauge::new(value));
+    }
+
+    fn put_bytes(&mut self, name: &str, help: &str, value: f64) {
+        self.0.register_with_unit(name, help, Unit::Bytes, ConstGauge::new(value));
     }
 
     /// Adds a metric with one value per label.
@@ -63,32 +63,21 @@ fn measure(state: &AppState) -> Result<String, ApiError> {
     let version = env!("CARGO_PKG_VERSION").to_owned();
     all.0.register("build", "Version of the program", Info::new(vec![("version".to_owned(), version)]));
     let now = state.health.figures()?;
-    all.put("videos", "Videos that can be watched, here or on other nodes", None, now.videos as f64);
+    all.put("videos", "Videos that can be watched, here or on other nodes", now.videos as f64);
     all.put(
         "videos_single_copy",
         "Videos of the node's groups with only one complete copy",
-        None,
         now.single as f64,
     );
-    all.put(
-        "videos_without_copy",
-        "Videos of the node's groups without a complete copy",
-        None,
-        now.lost as f64,
-    );
-    all.put("held", "Data stored on this node", Some(Unit::Bytes), now.held as f64);
+    all.put("videos_without_copy", "Videos of the node's groups without a complete copy", now.lost as f64);
+    all.put_bytes("held", "Data stored on this node", now.held as f64);
     if let Some(room) = state.blobs.room() {
-        all.put("disk_free", "Free disk space", Some(Unit::Bytes), room.free as f64);
-        all.put(
-            "disk_kept_free",
-            "Disk space that the node leaves free",
-            Some(Unit::Bytes),
-            room.keep_free as f64,
-        );
-        all.put("disk_size", "Size of the disk", Some(Unit::Bytes), room.total as f64);
+        all.put_bytes("disk_free", "Free disk space", room.free as f64);
+        all.put_bytes("disk_kept_free", "Disk space that the node leaves free", room.keep_free as f64);
+        all.put_bytes("disk_size", "Size of the disk", room.total as f64);
     }
     let connected = state.net.peers().values().filter(|peer| peer.is_compatible).count();
-    all.put("peers", "Connected nodes", None, connected as f64);
+    all.put("peers", "Connected nodes", connected as f64);
     let flows = state.net.traffic().flows();
     for (name, help, of) in [
         ("received", "Video data received from other nodes", (|flow| flow.bytes_in) as fn(&Flow) -> u64),
@@ -118,8 +107,8 @@ fn measure(state: &AppState) -> Result<String, ApiError> {
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
     measure_work(state, &mut all)?;
     let (memory, files) = own_process();
-    all.put("resident_memory", "Memory used by the process", Some(Unit::Bytes), memory);
-    all.put("open_files", "Open files and connections", None, files);
+    all.put_bytes("resident_memory", "Memory used by the process", memory);
+    all.put("open_files", "Open files and connections", files);
     let mut text = String::new();
     encode(&mut text, &all.0).map_err(ApiError::ours)?;
     Ok(text)
@@ -133,25 +122,18 @@ fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
         *jobs.entry(job.state.name().to_owned()).or_default() += 1;
     }
     all.put_each("jobs", "Open jobs", "state", jobs);
-    all.put(
-        "resting",
-        "1 while the node is paused",
-        None,
-        f64::from(u8::from(state.quiet_hours.now().is_some())),
-    );
+    all.put("resting", "1 while the node is paused", f64::from(u8::from(state.quiet_hours.now().is_some())));
     let (month, _) = state.quiet_hours.meter().used(clock::now());
-    all.put("line_month", "Data sent and received this month", Some(Unit::Bytes), month as f64);
+    all.put_bytes("line_month", "Data sent and received this month", month as f64);
     if let Some(round) = state.scrub.round()? {
         all.put(
             "scrub_lost_videos",
             "Videos with damaged parts that no connected node has",
-            None,
             round.lost.len() as f64,
         );
         all.put(
             "scrub_healed_blobs",
             "Damaged or missing blobs repaired by the last scrub",
-            None,
             round.healed as f64,
         );
     }
@@ -159,15 +141,9 @@ fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
         all.put(
             "bucket_waiting_blobs",
             "Blobs waiting for the upload to the S3 bucket",
-            None,
             bucket.waiting as f64,
         );
-        all.put(
-            "bucket_up",
-            "Whether the S3 bucket answers",
-            None,
-            f64::from(u8::from(bucket.trouble.is_none())),
-        );
+        all.put("bucket_up", "Whether the S3 bucket answers", f64::from(u8::from(bucket.trouble.is_none())));
     }
     Ok(())
 }

@@ -7,12 +7,8 @@ use axum::{
     extract::{Path, State},
     http::StatusCode,
 };
-use horahora_http::{
-    error::ApiError,
-    state::{AppState, Shared},
-};
+use horahora_http::{error::ApiError, state::Shared};
 use horahora_protocol::NodeId;
-use horahora_storage::tables::VideoRow;
 
 use crate::types::groups::{Audit, HolderState};
 
@@ -33,16 +29,13 @@ pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Res
     }))
 }
 
+/// Connected nodes with a copy, and offline members that had reported one.
 pub(crate) async fn holders(
     State(state): Shared,
     Path(id): Path<String>,
 ) -> Result<Json<Vec<HolderState>>, ApiError> {
-    Ok(Json(all_holders(&state, &state.videos.get(&id)?).await?))
-}
-
-/// Connected nodes with a copy, and offline members that had reported one.
-async fn all_holders(state: &AppState, row: &VideoRow) -> Result<Vec<HolderState>, ApiError> {
-    let keepers = state.catalogue.holders(row)?;
+    let row = state.videos.get(&id)?;
+    let keepers = state.catalogue.holders(&row)?;
     let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
     if let Some(manifest) = row.manifest {
         let of = state.catalogue.holdings.get(&manifest)?;
@@ -65,5 +58,5 @@ async fn all_holders(state: &AppState, row: &VideoRow) -> Result<Vec<HolderState
             failing_since: said.failing.map(|since| since.0),
         }
     };
-    Ok(whole.into_iter().map(one).collect())
+    Ok(Json(whole.into_iter().map(one).collect()))
 }

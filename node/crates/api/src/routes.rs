@@ -127,9 +127,9 @@ pub fn pages() -> Routes {
 const LINK_ERRORS: &str =
     "not-a-url, several-links, url-too-long, unsupported-scheme, credentials-in-url, private-address";
 
-/// Requests to archive videos.
+/// Requests to archive videos, imports, exports and information about URLs.
 fn requests() -> Vec<Op> {
-    let mut all = vec![
+    vec![
         get("/api/v1/requests", Watching, requests::list).paged().gives::<Page<Request>>(200),
         post("/api/v1/requests", Trusted, requests::submit)
             .checks::<bodies::NewRequest>()
@@ -151,14 +151,6 @@ fn requests() -> Vec<Op> {
             .paged()
             .gives::<Page<RequestedVideo>>(200),
         post("/api/v1/requests/{request}/retry", Moderator, requests::retry).gives::<Request>(202),
-    ];
-    all.extend(imports());
-    all
-}
-
-/// Imports, exports and information about URLs.
-fn imports() -> Vec<Op> {
-    vec![
         get("/api/v1/imports", Admin, imports::preview)
             .asks("dir", text())
             .query("group", text())
@@ -225,9 +217,9 @@ fn approvals() -> Vec<Op> {
     ]
 }
 
-/// Videos and search.
+/// Videos with their copies and creators, search, and embedding.
 fn videos() -> Vec<Op> {
-    let mut all = vec![
+    vec![
         get("/api/v1/videos", Watching, videos::videos)
             .paged()
             .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
@@ -256,14 +248,6 @@ fn videos() -> Vec<Op> {
             .gives::<Freed>(200)
             .fails(400, "reason-needed")
             .fails(409, "last-copy, video-wanted, busy"),
-    ];
-    all.extend(copies());
-    all
-}
-
-/// Copies and renewal of a video, its creator, and embedding.
-fn copies() -> Vec<Op> {
-    vec![
         post("/api/v1/videos/{video}/keep", Admin, videos::keep).gives::<Id>(202),
         delete("/api/v1/videos/{video}/keep", Admin, videos::let_go).gives::<Id>(200),
         post("/api/v1/videos/{video}/look", Moderator, videos::look)
@@ -445,20 +429,13 @@ fn account() -> Vec<Op> {
 
 /// Favourites, watch history, followed searches and lists.
 fn shelves() -> Vec<Op> {
-    let from = || number(0, None);
     vec![
-        get("/api/v1/account/favourites", Viewer, library::favourites)
-            .query("from", from())
-            .gives::<Shelf>(200)
-            .fails(400, "bad-request"),
+        get("/api/v1/account/favourites", Viewer, library::favourites).paged_by_offset().gives::<Shelf>(200),
         put("/api/v1/account/favourites/{video}", Viewer, library::keep_favourite)
             .done()
             .fails(409, "shelf-full"),
         delete("/api/v1/account/favourites/{video}", Viewer, library::drop_favourite).done(),
-        get("/api/v1/account/history", Viewer, library::history)
-            .query("from", from())
-            .gives::<Shelf>(200)
-            .fails(400, "bad-request"),
+        get("/api/v1/account/history", Viewer, library::history).paged_by_offset().gives::<Shelf>(200),
         post("/api/v1/account/history", Viewer, library::rest).takes::<bodies::Rest>().done(),
         delete("/api/v1/account/history", Viewer, library::clear_history).done(),
         delete("/api/v1/account/history/{video}", Viewer, library::forget).done(),
@@ -490,7 +467,7 @@ fn shelves() -> Vec<Op> {
     ]
 }
 
-/// File uploads with the protocol tus 1.0.0.
+/// File uploads with the protocol tus 1.0.0, and their details, content, thumbnail and approval.
 fn uploads() -> Vec<Op> {
     let piece = "application/offset+octet-stream";
     let version = || one_of(&["1.0.0"]);
@@ -498,7 +475,7 @@ fn uploads() -> Vec<Op> {
     let offset = ("Upload-Offset", number(0, None));
     let length = ("Upload-Length", number(0, None));
     let end = ("Upload-Expires", text());
-    let mut all = vec![
+    vec![
         get("/api/v1/uploads", Viewer, uploads::list)
             .query("of", one_of(&["waiting"]))
             .gives::<Items<Upload>>(200)
@@ -544,14 +521,6 @@ fn uploads() -> Vec<Op> {
             .fails(409, "upload-settled")
             .fails(412, "other-version")
             .fails(423, "upload-busy"),
-    ];
-    all.extend(uploaded_files());
-    all
-}
-
-/// Details, content, thumbnail and approval of an upload.
-fn uploaded_files() -> Vec<Op> {
-    vec![
         get("/api/v1/uploads/{upload}", Viewer, uploads::one).gives::<Upload>(200),
         post("/api/v1/uploads/{upload}", Viewer, uploads::post)
             .takes::<bodies::UploadWords>()
@@ -652,18 +621,11 @@ fn node() -> Vec<Op> {
 
 /// Playback positions, watched marks, and videos to watch later.
 fn progress() -> Vec<Op> {
-    let from = || number(0, None);
     vec![
-        get("/api/v1/account/later", Viewer, library::later)
-            .query("from", from())
-            .gives::<Shelf>(200)
-            .fails(400, "bad-request"),
+        get("/api/v1/account/later", Viewer, library::later).paged_by_offset().gives::<Shelf>(200),
         put("/api/v1/account/later/{video}", Viewer, library::keep_for_later).done().fails(409, "shelf-full"),
         delete("/api/v1/account/later/{video}", Viewer, library::drop_later).done(),
-        get("/api/v1/account/progress", Viewer, progress::list)
-            .query("from", from())
-            .gives::<Positions>(200)
-            .fails(400, "bad-request"),
+        get("/api/v1/account/progress", Viewer, progress::list).paged_by_offset().gives::<Positions>(200),
         put("/api/v1/account/progress", Viewer, progress::take_over)
             .takes::<KeptPositions>()
             .done()

@@ -300,10 +300,9 @@ pub(crate) async fn file(
         (header::CONTENT_SECURITY_POLICY, "default-src 'none'; sandbox".to_owned()),
     ];
     let mut response = (status, told, body).into_response();
-    if status == StatusCode::PARTIAL_CONTENT
-        && let Ok(told) = HeaderValue::from_str(&format!("bytes {}-{}/{total}", range.start, range.end - 1))
-    {
-        response.headers_mut().insert(header::CONTENT_RANGE, told);
+    if status == StatusCode::PARTIAL_CONTENT {
+        let range = format!("bytes {}-{}/{total}", range.start, range.end - 1);
+        set_header(&mut response, &header::CONTENT_RANGE, &range);
     }
     Ok(response)
 }

@@ -14,7 +14,7 @@ use utoipa::{
     openapi::{
         Content, HttpMethod, Ref, RefOr, Required, Response, ResponseBuilder, Schema,
         header::HeaderBuilder,
-        path::{Operation, OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
+        path::{Operation, OperationBuilder, ParameterBuilder, ParameterIn},
         request_body::RequestBodyBuilder,
         security::SecurityRequirement,
     },
@@ -118,7 +118,7 @@ impl Op {
             op = op.fails(403, "hidden").fails(451, "taken-down");
         }
         for name in path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
-            op = op.parameter(name, ParameterIn::Path, &text()).fails(400, "bad-request");
+            op = op.parameter(name, ParameterIn::Path, Required::True, text()).fails(400, "bad-request");
             if ITEMS.contains(&name) {
                 op = op.fails(404, &format!("unknown-{name}"));
             }
@@ -173,30 +173,33 @@ impl Op {
 
     /// Adds an optional query parameter.
     pub(crate) fn query(self, name: &str, schema: RefOr<Schema>) -> Self {
-        self.parameter(name, ParameterIn::Query, &schema)
+        self.parameter(name, ParameterIn::Query, Required::False, schema)
     }
 
     /// Adds a required query parameter.
     pub(crate) fn asks(self, name: &str, schema: RefOr<Schema>) -> Self {
-        let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Query);
-        self.with(parameter.required(Required::True).schema(Some(schema)).build())
+        self.parameter(name, ParameterIn::Query, Required::True, schema)
     }
 
     /// Adds an optional header.
     pub(crate) fn reads(self, name: &str, schema: RefOr<Schema>) -> Self {
-        self.parameter(name, ParameterIn::Header, &schema)
+        self.parameter(name, ParameterIn::Header, Required::False, schema)
     }
 
     /// Adds a required header.
     pub(crate) fn needs(self, name: &str, schema: RefOr<Schema>) -> Self {
-        let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Header);
-        self.with(parameter.required(Required::True).schema(Some(schema)).build())
+        self.parameter(name, ParameterIn::Header, Required::True, schema)
     }
 
     /// Adds the parameters for paging.
     pub(crate) fn paged(self) -> Self {
         let size = number(1, Some(200));
         self.query("after", text()).query("limit", size).fails(400, "bad-cursor, bad-request")
+    }
+
+    /// Adds the parameter for paging by position.
+    pub(crate) fn paged_by_offset(self) -> Self {
+        self.query("from", number(0, None)).fails(400, "bad-request")
     }
 
     /// Adds a JSON answer.
@@ -257,14 +260,9 @@ impl Op {
         self
     }
 
-    fn parameter(self, name: &str, place: ParameterIn, schema: &RefOr<Schema>) -> Self {
-        let needed = if place == ParameterIn::Path { Required::True } else { Required::False };
+    fn parameter(mut self, name: &str, place: ParameterIn, needed: Required, schema: RefOr<Schema>) -> Self {
         let parameter = ParameterBuilder::new().name(name).parameter_in(place).required(needed);
-        self.with(parameter.schema(Some(schema.clone())).build())
-    }
-
-    fn with(mut self, parameter: Parameter) -> Self {
-        self.operation = self.operation.parameter(parameter);
+        self.operation = self.operation.parameter(parameter.schema(Some(schema)).build());
         self
     }
 
