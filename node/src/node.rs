@@ -22,16 +22,14 @@ use horahora_archive::{
 };
 use horahora_http::{AppState, Auth, NodeParts};
 use horahora_ledger::{
-    announce::DhtAnnouncer,
     catalogue::Catalogue,
     events::{Event, Events},
     feeds::Feeds,
-    groups::Groups,
     in_progress::CapturesInProgress,
 };
 use horahora_media::recipe::sample_args;
 use horahora_net::{
-    BlobProvider, FeedSync, Limits, Net, NetOptions, Peers, SyncDeps,
+    BlobProvider, FeedSync, Limits, Net, NetEvents, NetOptions, Peers, SyncDeps,
     bandwidth::QuietHours,
     claims::{Claims, Command},
     fetch::Fetch,
@@ -95,14 +93,11 @@ pub async fn run(
     let (store, blobs) = open_storage(&config).await?;
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let key = Arc::new(own_key(dir, &store)?);
-    let (tasks, announcer) = (Tasks::default(), DhtAnnouncer::default());
+    let tasks = Tasks::default();
     blobs.start(&tasks);
-    let (events, told, me) = (Events::default(), announcer.clone(), key.node_id());
-    let groups = Groups::open(store.clone(), &key)?;
-    let (own, all, name) = (Arc::clone(&key), groups.clone(), &config.name);
-    let catalogue =
-        Catalogue::open(store.clone(), blobs.clone(), events.clone(), told, all.clone(), me).await?;
-    let feeds = Feeds::open(own, store.clone(), blobs.clone(), catalogue.clone(), all, name).await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
+    let feeds = Feeds::open(Arc::clone(&key), catalogue.clone(), &config.name).await?;
+    let (groups, events) = (catalogue.groups().clone(), catalogue.events.clone());
     let in_progress = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
     let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), in_progress.clone());
@@ -129,32 +124,31 @@ pub async fn run(
         quiet_hours: quiet_hours.clone(),
         tasks: tasks.clone(),
     };
-    let (jobs, ingest) = open_jobs(&config, &sync_deps, &store, &blobs, &fetch, &quiet_hours, &tools)?;
+    let (jobs, ingest) = open_jobs(&config, &sync_deps, &fetch, &tools)?;
     let requests = Requests::open(store.clone(), feeds.clone(), ingest, jobs.clone(), events.clone())?;
     let search = Search::open(store.clone(), catalogue.clone(), events.clone(), &dir.join("search"))?;
-    let community =
-        Community::new(store.clone(), feeds.clone(), groups.clone(), catalogue.clone(), events.clone());
-    let measures = Measures::new(store.clone(), feeds.clone(), catalogue.clone(), events.clone());
+    let community = Community::new(feeds.clone(), catalogue.clone());
+    let measures = Measures::new(feeds.clone(), catalogue.clone());
     let accounts = Accounts::new(store.clone());
-    let uploads = open_uploads(&config, &store, &jobs, &accounts, &events, &tasks)?;
+    let uploads = open_uploads(&config, &sync_deps, &jobs, &accounts)?;
     let auth =
         Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
     start_work(&jobs, &requests, config.rechecks, &tasks);
     search.start(&tasks);
     community.start(&tasks);
     measures.start(&tasks);
-    let (mirror, storage_checks, history, peer_backups) =
-        start_replication(&sync_deps, &store, &jobs, &fetch);
-    let sharing = start_sharing(&sync_deps, &store, &jobs, &requests, is_new)?;
-    let recovery = recovery(&sync_deps, &jobs, &config);
-    let (sync, handovers) = start_sync(sync_deps, &store, &jobs, |deps| FeedSync::start(deps, incoming))?;
+    let (mirror, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &fetch);
+    let sharing = start_sharing(&sync_deps, &jobs, &requests, is_new)?;
+    let (sync, handovers) = start_sync(sync_deps, &jobs, incoming)?;
+    let disk = config.space.clone();
+    let recovery = Recovery { catalogue: catalogue.clone(), feeds: feeds.clone(), jobs: jobs.clone(), disk };
     // The state is too large to be a part of every future that passes it on.
     let state = Arc::new(AppState::new(NodeParts {
         key,
         sharing,
         handovers,
         lost: recovery.start(&tasks),
-        scrub: Scrub::new(&store, &blobs, &catalogue, &fetch, &jobs),
+        scrub: Scrub::new(catalogue.clone(), fetch.clone(), jobs.clone()),
         moderation: Moderation::new(store.clone()),
         measures,
         mirror,
@@ -168,7 +162,6 @@ pub async fn run(
         community,
         in_progress,
         fetch,
-        announcer,
         sync,
         jobs,
         requests,
@@ -192,28 +185,12 @@ pub async fn run(
     run_until_exit(listener, state, shutdown, &tasks, announce).await
 }
 
-fn recovery(deps: &SyncDeps, jobs: &Jobs, config: &Config) -> Recovery {
-    Recovery {
-        catalogue: deps.catalogue.clone(),
-        feeds: deps.feeds.clone(),
-        jobs: jobs.clone(),
-        disk: config.space.clone(),
-        events: deps.events.clone(),
-    }
-}
-
 /// Starts the exchange of feeds, and the handovers that depend on it.
-fn start_sync(
-    deps: SyncDeps,
-    store: &Store,
-    jobs: &Jobs,
-    start: impl FnOnce(SyncDeps) -> FeedSync,
-) -> Result<(FeedSync, Handovers)> {
+fn start_sync(deps: SyncDeps, jobs: &Jobs, incoming: NetEvents) -> Result<(FeedSync, Handovers)> {
     let (catalogue, feeds, net) = (deps.catalogue.clone(), deps.feeds.clone(), deps.net.clone());
-    let (store, safety, events, tasks) =
-        (store.clone(), jobs.safety().clone(), deps.events.clone(), deps.tasks.clone());
-    let sync = start(deps);
-    let deps = handover::Deps { store, catalogue, feeds, safety, net, sync: sync.clone(), events, tasks };
+    let (safety, tasks) = (jobs.safety().clone(), deps.tasks.clone());
+    let sync = FeedSync::start(deps, incoming);
+    let deps = handover::Deps { catalogue, feeds, safety, net, sync: sync.clone(), tasks };
     Ok((sync, Handovers::start(deps)?))
 }
 
@@ -234,20 +211,14 @@ async fn open_storage(config: &Config) -> Result<(Store, Blobs)> {
 }
 
 /// Starts the tasks for the rules and previews of groups, and returns the handle that changes who has a video.
-fn start_sharing(
-    deps: &SyncDeps,
-    store: &Store,
-    jobs: &Jobs,
-    requests: &Requests,
-    is_new: bool,
-) -> Result<Sharing> {
-    rules::start(store.clone(), deps.feeds.clone(), deps.groups.clone(), &deps.tasks);
+fn start_sharing(deps: &SyncDeps, jobs: &Jobs, requests: &Requests, is_new: bool) -> Result<Sharing> {
+    rules::start(deps.catalogue.store.clone(), deps.feeds.clone(), deps.groups.clone(), &deps.tasks);
     let (groups, safety) = (deps.groups.clone(), jobs.safety().clone());
     deps.net
         .previews()
         .serve(move |node, invite| preview::of_invitation(&groups, &safety, node, invite), &deps.tasks)?;
     let sharing = Sharing {
-        store: store.clone(),
+        store: deps.catalogue.store.clone(),
         feeds: deps.feeds.clone(),
         catalogue: deps.catalogue.clone(),
         jobs: jobs.clone(),
@@ -274,75 +245,52 @@ fn own_key(dir: &Path, store: &Store) -> Result<NodeKey> {
     identity::load_or_create(&file)
 }
 
-fn open_jobs(
-    config: &Config,
-    sync_deps: &SyncDeps,
-    store: &Store,
-    blobs: &Blobs,
-    fetch: &Fetch,
-    quiet_hours: &QuietHours,
-    tools: &Tools,
-) -> Result<(Jobs, Ingest)> {
-    let (settings, meter) = (config.settings.clone(), quiet_hours.meter().clone());
-    let ingest = Ingest::open(tools.clone(), settings, meter, store.clone(), &config.data_dir)?;
-    let (catalogue, feeds) = (sync_deps.catalogue.clone(), sync_deps.feeds.clone());
-    let safety = Safety::new(store.clone(), catalogue.clone(), sync_deps.net.clone(), config.share.clone());
+fn open_jobs(config: &Config, deps: &SyncDeps, fetch: &Fetch, tools: &Tools) -> Result<(Jobs, Ingest)> {
+    let SyncDeps { catalogue, feeds, in_progress, quiet_hours, .. } = deps;
+    let (store, settings, meter) = (&catalogue.store, &config.settings, quiet_hours.meter().clone());
+    let ingest = Ingest::open(tools.clone(), settings.clone(), meter, store.clone(), &config.data_dir)?;
+    let safety = Safety::new(catalogue.clone(), deps.net.clone(), config.share.clone());
     let gate = Gate {
-        store: store.clone(),
-        blobs: blobs.clone(),
         catalogue: catalogue.clone(),
         safety: safety.clone(),
         fetch: fetch.clone(),
         ingest: ingest.clone(),
         users: interest::of_users(store.clone(), Accounts::new(store.clone())),
     };
-    let state = jobs::Deps {
-        audience: Audience::new(
-            store.clone(),
-            feeds,
-            catalogue,
-            sync_deps.in_progress.clone(),
-            config.settings.clone(),
-        ),
+    let jobs = Jobs::open(jobs::Deps {
+        audience: Audience::new(feeds.clone(), catalogue.clone(), in_progress.clone(), settings.clone()),
         safety,
         gate,
-        key: Arc::clone(&sync_deps.key),
+        key: Arc::clone(&deps.key),
         store: store.clone(),
-        blobs: blobs.clone(),
-        feeds: sync_deps.feeds.clone(),
+        blobs: catalogue.blobs().clone(),
+        feeds: feeds.clone(),
         ingest: ingest.clone(),
         tools: tools.clone(),
-        events: sync_deps.events.clone(),
-        catalogue: sync_deps.catalogue.clone(),
-        in_progress: sync_deps.in_progress.clone(),
+        events: deps.events.clone(),
+        catalogue: catalogue.clone(),
+        in_progress: in_progress.clone(),
         fetch: fetch.clone(),
-        claims: sync_deps.claims.clone(),
+        claims: deps.claims.clone(),
         quiet_hours: quiet_hours.clone(),
         adopt: config.adopt,
         av1: config.av1,
         encoders: config.encoders,
         disk: config.space.clone(),
-        tasks: sync_deps.tasks.clone(),
+        tasks: deps.tasks.clone(),
         dir: config.data_dir.join("jobs"),
-    };
-    Ok((Jobs::open(state)?, ingest))
+    })?;
+    Ok((jobs, ingest))
 }
 
-fn open_uploads(
-    config: &Config,
-    store: &Store,
-    jobs: &Jobs,
-    accounts: &Accounts,
-    events: &Events,
-    tasks: &Tasks,
-) -> Result<Uploads> {
+fn open_uploads(config: &Config, deps: &SyncDeps, jobs: &Jobs, accounts: &Accounts) -> Result<Uploads> {
     Ok(Uploads::open(uploads::Deps {
-        store: store.clone(),
+        store: deps.catalogue.store.clone(),
         jobs: jobs.clone(),
         accounts: accounts.clone(),
         space: config.space.clone(),
-        events: events.clone(),
-        tasks: tasks.clone(),
+        events: deps.events.clone(),
+        tasks: deps.tasks.clone(),
         dir: config.data_dir.join("uploads"),
     })?)
 }
@@ -412,14 +360,11 @@ async fn serve_until(
 fn start_claims(state: &AppState, commands: mpsc::Receiver<Command>, tasks: &Tasks) {
     let deps = claims::Deps {
         key: Arc::clone(&state.key),
-        store: state.store.clone(),
         feeds: state.feeds.clone(),
-        groups: state.groups.clone(),
         catalogue: state.catalogue.clone(),
         fetch: state.fetch.clone(),
         jobs: state.jobs.clone(),
         sync: state.sync.clone(),
-        events: state.events.clone(),
         tasks: tasks.clone(),
     };
     claims::start(deps, state.claims.clone(), commands);
@@ -427,48 +372,39 @@ fn start_claims(state: &AppState, commands: mpsc::Receiver<Command>, tasks: &Tas
 
 /// Starts the tasks that keep copies for groups, check the copies of other nodes, and record statistics.
 fn start_replication(
-    sync_deps: &SyncDeps,
-    store: &Store,
+    deps: &SyncDeps,
     jobs: &Jobs,
     fetch: &Fetch,
 ) -> (Mirror, StorageChecks, History, PeerBackups) {
+    let SyncDeps { catalogue, net, share, tasks, .. } = deps;
     let mirror = Mirror::new(mirror::Deps {
-        store: store.clone(),
-        catalogue: sync_deps.catalogue.clone(),
-        groups: sync_deps.groups.clone(),
-        feeds: sync_deps.feeds.clone(),
+        store: catalogue.store.clone(),
+        groups: deps.groups.clone(),
+        me: catalogue.me(),
+        catalogue: catalogue.clone(),
+        feeds: deps.feeds.clone(),
         jobs: jobs.clone(),
-        net: sync_deps.net.clone(),
-        share: sync_deps.share.clone(),
-        me: sync_deps.key.node_id(),
+        net: net.clone(),
+        share: share.clone(),
     });
-    mirror.start(&sync_deps.tasks);
+    mirror.start(tasks);
     let storage_checks = StorageChecks::new(storage_check::Deps {
-        store: store.clone(),
-        catalogue: sync_deps.catalogue.clone(),
-        groups: sync_deps.groups.clone(),
+        catalogue: catalogue.clone(),
         fetch: fetch.clone(),
-        net: sync_deps.net.clone(),
-        share: sync_deps.share.clone(),
+        net: net.clone(),
+        share: share.clone(),
     });
-    storage_checks.start(&sync_deps.tasks);
-    let space = sync_deps.share.space.clone();
-    let history = History::new(
-        store.clone(),
-        sync_deps.catalogue.clone(),
-        jobs.safety().clone(),
-        sync_deps.net.clone(),
-        space,
-    );
-    history.start(&sync_deps.tasks);
+    storage_checks.start(tasks);
+    let history = History::new(catalogue.clone(), jobs.safety().clone(), net.clone(), share.space.clone());
+    history.start(tasks);
     let peer_backups = PeerBackups::new(peer_backup::Deps {
-        dir: sync_deps.dir.clone(),
-        key: Arc::clone(&sync_deps.key),
-        store: store.clone(),
-        groups: sync_deps.groups.clone(),
-        net: sync_deps.net.clone(),
+        dir: deps.dir.clone(),
+        key: Arc::clone(&deps.key),
+        store: catalogue.store.clone(),
+        groups: deps.groups.clone(),
+        net: net.clone(),
     });
-    peer_backups.start(&sync_deps.tasks);
+    peer_backups.start(tasks);
     (mirror, storage_checks, history, peer_backups)
 }
 
@@ -513,7 +449,7 @@ fn report_tools(tools: &Tools, events: &Events, tasks: &Tasks) {
 
 /// Announces this node's videos to the network, and retries jobs when a node connects that may have the missing data.
 fn watch_network(state: &AppState, tasks: &Tasks) {
-    horahora_net::announce(state.announcer.clone(), state.net.clone(), tasks);
+    horahora_net::announce(state.catalogue.announcer.dht.clone(), state.net.clone(), tasks);
     let catalogue = state.catalogue.clone();
     tasks.spawn("provide-all", async move {
         if let Err(error) = catalogue.announcer.announce_all().await {

@@ -9,9 +9,7 @@ use std::{
 use anyhow::Result;
 use horahora_app::config::{Config, RunOptions};
 use horahora_http::format::step_name;
-use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups,
-};
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_replication::verify as check;
 use horahora_storage::{blobs::Blobs, db::Store};
@@ -265,11 +263,8 @@ async fn verify_directly(global: &Global, video: Option<&str>, options: RunOptio
     let bucket = Config::load(&dir, options)?.bucket;
     horahora_replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
     let blobs = Blobs::open(&dir.join("blobs"))?.beside(bucket).await?;
-    let (events, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), &key)?;
-    let catalogue =
-        Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups.clone(), me).await?;
-    let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue, groups, "").await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
+    let feeds = Feeds::open(key, catalogue, "").await?;
     Ok(check::verify(&store, &blobs, &feeds, video.as_ref()).await?)
 }
 

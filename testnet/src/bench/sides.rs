@@ -11,10 +11,7 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use futures::{StreamExt as _, stream};
-use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, groups::Groups,
-    in_progress::CapturesInProgress,
-};
+use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_net::{
     BlobProvider, Limits, Net, NetEvents, NetOptions,
     fetch::{Fetch, Source},
@@ -232,10 +229,7 @@ async fn rooms(
     let key = NodeKey::from_secret(&secret);
     let store = Store::open(&scratch.join("db"))?;
     let blobs = Blobs::open(dir)?;
-    let (provide, me) = (DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), &key)?;
-    let catalogue =
-        Catalogue::open(store.clone(), blobs.clone(), Events::default(), provide, groups, me).await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
     let growing = CapturesInProgress::new(Arc::new(NodeKey::from_secret(&secret)));
     growing.begin(&everything(&blobs), &[]);
     let shelf = BlobProvider::new(blobs.clone(), catalogue.clone(), growing);

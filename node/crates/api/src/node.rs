@@ -38,7 +38,7 @@ pub(crate) async fn healthz() -> Response {
 pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentViewer) -> Json<NodeInfo> {
     let found = state.tools.now();
     let version = |name: &&str| found.as_ref().and_then(|tools| tools.versions.get(*name).cloned());
-    let (told, keys) = state.announcer.told();
+    let (told, keys) = state.catalogue.announcer.dht.told();
     let disk = state.blobs.room();
     let encoder = found.as_ref().and_then(|tools| tools.hardware).map_or("x264", Hardware::key);
     let status = |tool: &tools::ToolStatus| ToolStatus {

@@ -10,7 +10,7 @@ use horahora_archive::{deletion::LastCopies, jobs::Jobs};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
 use horahora_storage::{
-    db::{Store, StoreError, Table},
+    db::{StoreError, Table},
     tables::{MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock::DAY_MS;
@@ -101,7 +101,6 @@ impl Plan {
 /// The parts of the node that the rules need.
 #[derive(Debug, Clone)]
 pub struct Cleanup {
-    pub store: Store,
     pub catalogue: Catalogue,
     /// The jobs that use videos.
     pub jobs: Jobs,
@@ -122,13 +121,13 @@ struct Facts {
 
 impl Cleanup {
     pub fn rules(&self) -> Result<Rules, StoreError> {
-        Ok(self.store.get(&RULES, RULES_KEY)?.unwrap_or_default())
+        Ok(self.catalogue.store.get(&RULES, RULES_KEY)?.unwrap_or_default())
     }
 
     /// Stores the rules. They are on the disk when this returns.
     pub async fn set_rules(&self, rules: Rules) -> Result<(), StoreError> {
-        self.store.put(&RULES, RULES_KEY, &rules)?;
-        self.store.durable().await
+        self.catalogue.store.put(&RULES, RULES_KEY, &rules)?;
+        self.catalogue.store.durable().await
     }
 
     /// Finds the videos that these rules delete now.
@@ -138,7 +137,7 @@ impl Cleanup {
             return Ok(plan);
         }
         let facts = self.facts(rules, now)?;
-        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+        for page in self.catalogue.store.pages(&VIDEOS, b"", PAGE) {
             for (_, video) in page? {
                 self.consider(video, &facts, &mut plan)?;
             }
@@ -161,8 +160,8 @@ impl Cleanup {
     /// Videos that are not among the newest of any followed source that lists them. Videos that were also requested on their own
     /// are not included.
     fn older(&self, newest: u32) -> Result<BTreeMap<VideoId, String>, StoreError> {
-        let requests = self.store.scan(&REQUESTS, b"", None, usize::MAX)?;
-        let videos = self.store.scan(&VIDEOS, b"", None, usize::MAX)?;
+        let requests = self.catalogue.store.scan(&REQUESTS, b"", None, usize::MAX)?;
+        let videos = self.catalogue.store.scan(&VIDEOS, b"", None, usize::MAX)?;
         Ok(not_newest(
             newest,
             requests.into_iter().map(|(_, row)| row),
@@ -193,7 +192,7 @@ impl Cleanup {
             || only_here.iter().any(|copies| !copies.on_site);
         if gate.interest(&video.id)?.is_some() {
             protected.wanted += 1;
-        } else if self.store.get(&MIRRORED, key)?.is_some() {
+        } else if self.catalogue.store.get(&MIRRORED, key)?.is_some() {
             protected.group += 1;
         } else if !facts.rules.gone && is_off_site {
             protected.gone += 1;

@@ -7,9 +7,8 @@ use horahora_accounts::{Throttle, UserRow};
 use horahora_ledger::{
     apply::comments::{Source, apply_post},
     catalogue::Catalogue,
-    events::{Event, Events},
+    events::Event,
     feeds::{Feeds, FeedsError},
-    groups::Groups,
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
@@ -19,7 +18,7 @@ use horahora_protocol::{
     limits,
 };
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{
         Block, POST_KEYS, POSTS, PostRow, TALLIES, Tally, VOTES, VideoRow, VoteRow, post_prefix, vote_key,
     },
@@ -77,19 +76,16 @@ pub enum CommunityError {
 /// Handle to comments, votes and views. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Community {
-    store: Store,
     feeds: Feeds,
-    groups: Groups,
     catalogue: Catalogue,
-    events: Events,
     tries: Arc<Throttle>,
     unsent_views: Arc<Mutex<BTreeSet<VideoId>>>,
 }
 
 impl Community {
     #[must_use]
-    pub fn new(store: Store, feeds: Feeds, groups: Groups, catalogue: Catalogue, events: Events) -> Self {
-        Self { store, feeds, groups, catalogue, events, tries: Arc::default(), unsent_views: Arc::default() }
+    pub fn new(feeds: Feeds, catalogue: Catalogue) -> Self {
+        Self { feeds, catalogue, tries: Arc::default(), unsent_views: Arc::default() }
     }
 
     /// Starts sending view counts to other nodes.
@@ -167,8 +163,9 @@ impl Community {
         let row = self.said(target)?.ok_or(CommunityError::Unknown)?;
         let writable = self.feeds.writable().await;
         // Other nodes accept the removal only if this node is the post's home or an admin of the group.
-        let counts =
-            |group: &GroupId| row.home == self.feeds.me() || self.groups.role(group) == Some(Role::Admin);
+        let counts = |group: &GroupId| {
+            row.home == self.feeds.me() || self.catalogue.groups().role(group) == Some(Role::Admin)
+        };
         let groups = row.groups.iter().copied().filter(|group| writable.contains(group) && counts(group));
         let groups: Vec<_> = groups.collect();
         if groups.is_empty() {
@@ -184,47 +181,47 @@ impl Community {
         if !self.tries.allow(&format!("view {from} {video}"), 1, SAME_VIEW_MS) {
             return Ok(());
         }
-        let _changing = self.store.changing();
+        let _changing = self.catalogue.store.changing();
         let (me, mut tally) = (self.feeds.me(), self.tally(video)?);
         let now = tally.viewed_on(&me) + 1;
         tally.count(me, now);
-        self.store.put(&TALLIES, video.as_str().as_bytes(), &tally)?;
+        self.catalogue.store.put(&TALLIES, video.as_str().as_bytes(), &tally)?;
         self.unsent_views.lock().insert(video.clone());
         Ok(())
     }
 
     /// The comments below a video, newest first.
     pub fn comments(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
-        let rows = self.store.scan(&POSTS, &post_prefix(video, 0), None, limit)?;
+        let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, 0), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     /// The danmaku comments of a video, in the order of their video time.
     pub fn danmaku(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
-        let rows = self.store.scan(&POSTS, &post_prefix(video, 1), None, limit)?;
+        let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, 1), None, limit)?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
     /// The numbers of votes and views of a video.
     pub fn tally(&self, video: &VideoId) -> Result<Tally, StoreError> {
-        Ok(self.store.get(&TALLIES, video.as_str().as_bytes())?.unwrap_or_default())
+        Ok(self.catalogue.store.get(&TALLIES, video.as_str().as_bytes())?.unwrap_or_default())
     }
 
     /// The vote of a user on a video.
     pub fn vote(&self, video: &VideoId, user: &NodeId) -> Result<Vote, StoreError> {
-        let row: Option<VoteRow> = self.store.get(&VOTES, &vote_key(video, user))?;
+        let row: Option<VoteRow> = self.catalogue.store.get(&VOTES, &vote_key(video, user))?;
         Ok(row.map_or(Vote::None, |row| row.vote))
     }
 
     /// A single post.
     pub fn said(&self, act: &Cid) -> Result<Option<PostRow>, StoreError> {
-        let key: Option<Block> = self.store.get(&POST_KEYS, &act.to_bytes())?;
-        key.map(|Block(key)| self.store.get(&POSTS, &key)).transpose().map(Option::flatten)
+        let key: Option<Block> = self.catalogue.store.get(&POST_KEYS, &act.to_bytes())?;
+        key.map(|Block(key)| self.catalogue.store.get(&POSTS, &key)).transpose().map(Option::flatten)
     }
 
     /// Whether the groups of a video allow this type of post.
     pub fn lets(&self, video: &VideoRow, feature: Feature) -> Result<bool, StoreError> {
-        Ok(self.groups.let_talk(&self.catalogue.groups_of_video(video)?, feature))
+        Ok(self.catalogue.groups().let_talk(&self.catalogue.groups_of_video(video)?, feature))
     }
 
     /// The groups to which posts on a video are published: the video's groups that this node has joined, or else the node's own
@@ -236,10 +233,10 @@ impl Community {
     ) -> Result<Vec<GroupId>, CommunityError> {
         let (mut groups, public) = (self.catalogue.groups_of_video(video)?, self.catalogue.is_public(video)?);
         if let Some(feature) = feature {
-            if !self.groups.let_talk(&groups, feature) {
+            if !self.catalogue.groups().let_talk(&groups, feature) {
                 return Err(CommunityError::Off(feature));
             }
-            groups.retain(|group| self.groups.lets_talk(group, feature));
+            groups.retain(|group| self.catalogue.groups().lets_talk(group, feature));
         }
         let groups = self.feeds.places(groups, public).await;
         if groups.is_empty() { Err(CommunityError::NotAMember) } else { Ok(groups) }
@@ -249,16 +246,16 @@ impl Community {
         let (mut learned, node) = (Ok(Vec::new()), self.feeds.me());
         let publish = self.feeds.publish(groups, body.clone(), |_, batch| {
             for group in groups {
-                let admin = self.groups.role(group) == Some(Role::Admin);
+                let admin = self.catalogue.groups().role(group) == Some(Role::Admin);
                 let source = Source { group: *group, node, admin };
                 if learned.is_ok() {
-                    learned = apply_post(&self.store, source, &body, batch);
+                    learned = apply_post(&self.catalogue.store, source, &body, batch);
                 }
             }
         });
         publish.await?;
         for video in learned? {
-            self.events.emit(Event::Posts(Some(video)));
+            self.catalogue.events.emit(Event::Posts(Some(video)));
         }
         Ok(())
     }

@@ -13,11 +13,8 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use horahora_ledger::{
-    announce::DhtAnnouncer,
     catalogue::{Catalogue, Transaction},
-    events::Events,
     feeds::Feeds,
-    groups::Groups,
 };
 use horahora_protocol::{
     Cid, Codec, NodeId, Signed, Verified, codec,
@@ -125,10 +122,8 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         copy_local_data(old, &store)?;
     }
     let groups = write_groups(&store, &found, me)?;
-    let (events, announcer, all) =
-        (Events::default(), DhtAnnouncer::default(), Groups::open(store.clone(), &key)?);
-    let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, all.clone(), me).await?;
-    let feeds = Feeds::open(key, store.clone(), blobs.clone(), catalogue.clone(), all, "").await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
+    let feeds = Feeds::open(key, catalogue.clone(), "").await?;
     let mut unknown: Vec<_> = own.iter().map(|feed| feed.group).collect();
     unknown.retain(|group| !found.geneses.contains_key(group));
     unknown.dedup();

@@ -19,7 +19,7 @@ use horahora_protocol::{
     withdrawal::{MAX_WITHDRAWN, Withdrawal},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{CAPTURES, RequestRow, VideoRow},
 };
 use horahora_system::{
@@ -59,7 +59,6 @@ pub fn has_public_original(video: &VideoId, url: &str) -> bool {
 /// Handle to the rules. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Audience {
-    store: Store,
     feeds: Feeds,
     catalogue: Catalogue,
     in_progress: CapturesInProgress,
@@ -72,13 +71,12 @@ impl Audience {
     /// Creates the handle with these parts of the node.
     #[must_use]
     pub fn new(
-        store: Store,
         feeds: Feeds,
         catalogue: Catalogue,
         in_progress: CapturesInProgress,
         settings: LiveSettings,
     ) -> Self {
-        Self { store, feeds, catalogue, in_progress, settings, publishing: Arc::default() }
+        Self { feeds, catalogue, in_progress, settings, publishing: Arc::default() }
     }
 
     /// The setting for the node's own public group.
@@ -123,12 +121,13 @@ impl Audience {
     /// The placement of an existing request.
     pub fn placement_of(&self, request: &RequestRow) -> Result<Placement, StoreError> {
         let group = request.group.unwrap_or_else(|| self.feeds.home());
-        Ok(Placement { group, chosen: self.store.get(&CHOSEN, &request.id.to_bytes())? })
+        Ok(Placement { group, chosen: self.catalogue.store.get(&CHOSEN, &request.id.to_bytes())? })
     }
 
     /// The groups that users chose for a video through its requests.
     pub fn chosen_groups(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
-        let chosen = video.requests.iter().map(|request| self.store.get(&CHOSEN, &request.to_bytes()));
+        let chosen =
+            video.requests.iter().map(|request| self.catalogue.store.get(&CHOSEN, &request.to_bytes()));
         chosen.filter_map(Result::transpose).collect()
     }
 
@@ -136,7 +135,7 @@ impl Audience {
     pub fn secret_links(&self, video: &VideoRow) -> Result<Vec<String>, StoreError> {
         let (mut links, mut is_from_site) = (Vec::new(), false);
         for request in &video.requests {
-            let Some((_, row)) = requests::find(&self.store, request)? else { continue };
+            let Some((_, row)) = requests::find(&self.catalogue.store, request)? else { continue };
             is_from_site |= !requests::is_local(&row.url);
             links.push(row.url);
         }
@@ -210,7 +209,7 @@ impl Audience {
         let _publishing = self.publishing.write().await;
         let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
         for page in videos.chunks(MAX_WITHDRAWN) {
-            let mut tx = Transaction::begin(&self.store);
+            let mut tx = Transaction::begin(&self.catalogue.store);
             for id in page {
                 let Some(mut video) = self.catalogue.video(id)? else { continue };
                 captures.extend(self.captures_in(group, &video)?);
@@ -240,7 +239,7 @@ impl Audience {
             publish.await?;
             applied?;
         }
-        self.store.durable().await?;
+        self.catalogue.store.durable().await?;
         if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.holdings.recount()?) }
     }
 
@@ -248,7 +247,7 @@ impl Audience {
     fn captures_in(&self, group: &GroupId, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let mut found = Vec::new();
         for capture in video.all_captures() {
-            let Some(row) = self.store.get(&CAPTURES, &capture.to_bytes())? else { continue };
+            let Some(row) = self.catalogue.store.get(&CAPTURES, &capture.to_bytes())? else { continue };
             let is_in = row.groups.contains(group) || (row.groups.is_empty() && *group == self.feeds.home());
             found.extend((row.by.is_none() && is_in).then_some(capture));
         }
@@ -259,7 +258,7 @@ impl Audience {
     fn single_requests(&self, group: &GroupId, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let mut found = Vec::new();
         for request in &video.requests {
-            let Some((_, row)) = requests::find(&self.store, request)? else { continue };
+            let Some((_, row)) = requests::find(&self.catalogue.store, request)? else { continue };
             let is_own = row.by.is_none_or(|by| by == self.feeds.me());
             if is_own && !row.is_list() && self.placement_of(&row)?.group == *group {
                 found.push(row.id);
@@ -269,6 +268,6 @@ impl Audience {
     }
 
     fn withdrawn(&self, group: &GroupId) -> Withdrawn<'_> {
-        Withdrawn::of(&self.store, group, &self.feeds.me())
+        Withdrawn::of(&self.catalogue.store, group, &self.feeds.me())
     }
 }

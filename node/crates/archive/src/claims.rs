@@ -13,14 +13,13 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups};
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_net::{
     FeedSync,
     claims::{Claims, Command},
     fetch::Fetch,
 };
 use horahora_protocol::{NodeKey, Timestamp};
-use horahora_storage::db::Store;
 use horahora_system::{clock, tasks::Tasks};
 use tokio::sync::mpsc;
 
@@ -39,12 +38,8 @@ mod witness;
 pub struct Deps {
     /// The node's key.
     pub key: Arc<NodeKey>,
-    /// The database.
-    pub store: Store,
     /// The feeds, whose entries report the results of jobs.
     pub feeds: Feeds,
-    /// The members of each group.
-    pub groups: Groups,
     /// The videos that each group has.
     pub catalogue: Catalogue,
     /// Fetches blobs of other nodes, to check their results.
@@ -53,7 +48,6 @@ pub struct Deps {
     pub jobs: Jobs,
     /// Exchanges claims with other members.
     pub sync: FeedSync,
-    pub events: Events,
     /// Background tasks.
     pub tasks: Tasks,
 }

@@ -13,8 +13,7 @@ use horahora_net::{PendingRemoval, fetch::Fetch};
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
 use horahora_sources::{Ingest, Kind};
 use horahora_storage::{
-    blobs::Blobs,
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{KEPT, MIRRORED, VideoRow},
 };
 use thiserror::Error;
@@ -126,10 +125,6 @@ pub struct Clearance {
 /// The gate. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Gate {
-    /// Database.
-    pub store: Store,
-    /// Stored data.
-    pub blobs: Blobs,
     /// Videos and captures.
     pub catalogue: Catalogue,
     /// Copies of videos.
@@ -152,7 +147,7 @@ impl Gate {
         let captures: Vec<_> = video.all_captures().collect();
         // Marked first, so that nodes that delete the same video at this moment do not rely on this copy.
         let _pending = captures.iter().map(|capture| self.fetch.mark_pending_removal(*capture)).collect();
-        let pinned = self.store.get(&KEPT, video.id.as_str().as_bytes())?;
+        let pinned = self.catalogue.store.get(&KEPT, video.id.as_str().as_bytes())?;
         let clearance = Clearance { video, cause, captures, pinned, _pending };
         self.confirm(&clearance)?;
         let needed = if let Cause::Space(members) = clearance.cause { members } else { 1 };
@@ -183,7 +178,8 @@ impl Gate {
     pub fn confirm(&self, clearance: &Clearance) -> Result<(), DeleteError> {
         let Clearance { video, cause, captures, pinned, .. } = clearance;
         let (key, now) = (video.id.as_str().as_bytes(), self.catalogue.video(&video.id)?);
-        let is_for_group = matches!(cause, Cause::Rule(_)) && self.store.get(&MIRRORED, key)?.is_some();
+        let is_for_group =
+            matches!(cause, Cause::Rule(_)) && self.catalogue.store.get(&MIRRORED, key)?.is_some();
         if is_for_group
             || now.is_none_or(|now| now.all_captures().any(|capture| !captures.contains(&capture)))
         {
@@ -191,7 +187,9 @@ impl Gate {
         }
         let interest = match cause {
             // Only admins pin videos, so their deletion also ends an earlier pin.
-            Cause::Admin { .. } if self.store.get(&KEPT, key)?.is_some_and(|now| Some(now) != *pinned) => {
+            Cause::Admin { .. }
+                if self.catalogue.store.get(&KEPT, key)?.is_some_and(|now| Some(now) != *pinned) =>
+            {
                 Some(Interest::Pinned)
             }
             Cause::Admin { wanted: true, .. } => None,
@@ -203,7 +201,7 @@ impl Gate {
 
     /// The reason why a video is never deleted automatically, if there is one.
     pub fn interest(&self, video: &VideoId) -> Result<Option<Interest>, StoreError> {
-        match self.store.get(&KEPT, video.as_str().as_bytes())? {
+        match self.catalogue.store.get(&KEPT, video.as_str().as_bytes())? {
             Some(_) => Ok(Some(Interest::Pinned)),
             None => self.user_interest(video),
         }
@@ -229,7 +227,7 @@ impl Gate {
 
     /// The other connected members that report a copy of a version and are not about to leave.
     pub fn staying_holders(&self, copies: &VersionCopies) -> Result<Vec<NodeId>, StoreError> {
-        let leaving = handovers::leaving(&self.store, self.catalogue.groups())?;
+        let leaving = handovers::leaving(&self.catalogue.store, self.catalogue.groups())?;
         let stays = |node: &&NodeId| {
             self.fetch.is_connected(node)
                 && self.catalogue.reputation(node).failing.is_none()

@@ -6,7 +6,7 @@ use horahora_ledger::catalogue::{Catalogue, Version, is_same_length};
 use horahora_net::Net;
 use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId};
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{DROPPED, GROUPS, VideoRow},
 };
 use horahora_system::{
@@ -138,7 +138,6 @@ impl Assessment {
 /// Handle to the safety of the archive. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Safety {
-    store: Store,
     catalogue: Catalogue,
     net: Net,
     quota: StorageQuota,
@@ -149,8 +148,8 @@ pub struct Safety {
 impl Safety {
     /// Creates the handle with these parts of the node.
     #[must_use]
-    pub fn new(store: Store, catalogue: Catalogue, net: Net, quota: StorageQuota) -> Self {
-        Self { store, catalogue, net, quota, started: clock::steady(), latest: Arc::default() }
+    pub fn new(catalogue: Catalogue, net: Net, quota: StorageQuota) -> Self {
+        Self { catalogue, net, quota, started: clock::steady(), latest: Arc::default() }
     }
 
     /// Starts to count copies. Use one census for many videos, but do not keep it.
@@ -187,7 +186,7 @@ impl Safety {
         {
             batch.put(&GIVEN_UP, &given_up_key(&copies.version), &true);
         }
-        self.store.write(batch)
+        self.catalogue.store.write(batch)
     }
 
     /// Time since the start of the node in milliseconds.
@@ -209,7 +208,7 @@ pub struct Census<'a> {
 impl Census<'_> {
     /// Assesses a video. `None` if nothing of it was archived.
     pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
-        let Safety { catalogue, store, .. } = self.safety;
+        let catalogue = &self.safety.catalogue;
         let all = catalogue.captures.versions(video)?;
         let newest_ms =
             all.iter().max_by_key(|version| version.fetched_at()).map(|version| version.duration_ms);
@@ -234,9 +233,9 @@ impl Census<'_> {
             versions.iter().filter(|one| one.holders.is_empty())
         {
             let captures: Vec<_> = version.captures.iter().map(|capture| capture.id).collect();
-            let was_deleted = store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
+            let was_deleted = catalogue.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
                 || catalogue.copies().is_deleted_somewhere(&version.groups, &captures);
-            let is_given_up = store.get(&GIVEN_UP, &given_up_key(version))?.is_some();
+            let is_given_up = catalogue.store.get(&GIVEN_UP, &given_up_key(version))?.is_some();
             unwanted.push(is_given_up || (was_deleted && former_holders.is_empty()));
         }
         let is_deleted = !unwanted.is_empty() && !unwanted.contains(&false);
@@ -301,7 +300,7 @@ impl Census<'_> {
     }
 
     fn offline_ms(&self, group: &GroupId, node: &NodeId) -> u64 {
-        let Safety { net, store, .. } = self.safety;
+        let (net, store) = (&self.safety.net, &self.safety.catalogue.store);
         if self.safety.uptime_ms() < CONNECT_MS || net.peers_changed().borrow().contains_key(node) {
             return 0;
         }

@@ -12,8 +12,7 @@ use horahora_app::{
 };
 use horahora_archive::{jobs::Jobs, requests::Requests, sharing::Sharing};
 use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups,
-    in_progress::CapturesInProgress,
+    catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups, in_progress::CapturesInProgress,
 };
 use horahora_net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::NodeKey;
@@ -91,20 +90,14 @@ impl AppState {
     pub fn new(parts: NodeParts) -> Self {
         let conversions = Arc::new(Conversions::open(parts.config.data_dir.join(conversions::FOLDER)));
         let passes = Passes::new(&parts.key);
-        let NodeParts { catalogue, community, feeds, groups, jobs, name, net, store, sync, .. } = &parts;
-        let visibility = VisibilityRules {
-            catalogue: catalogue.clone(),
-            feeds: feeds.clone(),
-            groups: groups.clone(),
-            jobs: jobs.clone(),
-            store: store.clone(),
-        };
+        let NodeParts { catalogue, community, feeds, jobs, name, net, sync, .. } = &parts;
+        let visibility =
+            VisibilityRules { catalogue: catalogue.clone(), feeds: feeds.clone(), jobs: jobs.clone() };
         let names =
             Names { catalogue: catalogue.clone(), name: name.clone(), net: net.clone(), sync: sync.clone() };
         let visible_comments = VisibleComments {
             catalogue: catalogue.clone(),
             community: community.clone(),
-            groups: groups.clone(),
             visibility: visibility.clone(),
         };
         let videos = Videos::new(&parts, &names, &visibility);
@@ -129,7 +122,6 @@ impl AppState {
             peers: Peers {
                 catalogue: catalogue.clone(),
                 feeds: feeds.clone(),
-                groups: groups.clone(),
                 net: net.clone(),
                 sync: sync.clone(),
                 names: names.clone(),
@@ -182,8 +174,6 @@ pub struct NodeParts {
     pub in_progress: CapturesInProgress,
     /// Downloads of blobs from other nodes.
     pub fetch: Fetch,
-    /// Announcements in the distributed hash table.
-    pub announcer: DhtAnnouncer,
     /// Synchronisation of feeds with other nodes.
     pub sync: FeedSync,
     /// Assignment of jobs in groups.

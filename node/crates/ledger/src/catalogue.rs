@@ -3,7 +3,8 @@
 //! Its tables can be rebuilt from the feed entries and the blobs.
 
 use horahora_protocol::{
-    Cid, NodeId, VideoId, approval::Rules, audit::Reputation, codec, group::GroupId, manifest::Manifest,
+    Cid, NodeId, NodeKey, VideoId, approval::Rules, audit::Reputation, codec, group::GroupId,
+    manifest::Manifest,
 };
 use horahora_storage::{
     blobs::Blobs,
@@ -58,8 +59,8 @@ pub struct Catalogue {
     pub holdings: Holdings,
     pub creators: CreatorIndex,
     pub announcer: Announcer,
-    pub(super) store: Store,
-    pub(super) events: Events,
+    pub store: Store,
+    pub events: Events,
     pub(super) groups: Groups,
     pub(super) approvals: Approvals,
     measures: EffectiveMeasures,
@@ -70,14 +71,9 @@ pub struct Catalogue {
 
 impl Catalogue {
     /// Opens the catalogue and computes data that an earlier version did not store.
-    pub async fn open(
-        store: Store,
-        blobs: Blobs,
-        events: Events,
-        dht: DhtAnnouncer,
-        groups: Groups,
-        me: NodeId,
-    ) -> Result<Self, StoreError> {
+    pub async fn open(store: Store, blobs: Blobs, key: &NodeKey) -> Result<Self, StoreError> {
+        let (groups, me) = (Groups::open(store.clone(), key)?, key.node_id());
+        let (events, dht) = (Events::default(), DhtAnnouncer::default());
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
         let approvals = Approvals::new(store.clone(), groups.clone());
         let measures = EffectiveMeasures::open(store.clone(), me)?;
@@ -169,6 +165,11 @@ impl Catalogue {
     #[must_use]
     pub fn groups(&self) -> &Groups {
         &self.groups
+    }
+
+    #[must_use]
+    pub fn blobs(&self) -> &Blobs {
+        &self.announcer.blobs
     }
 
     /// BLAKE3 hash of a group's members, rules and captures. Nodes with the same entries get the same hash.

@@ -106,14 +106,9 @@ pub enum FeedsError {
 
 impl Feeds {
     /// Opens the node's feeds. The first start creates the node's own group and publishes its profile.
-    pub async fn open(
-        key: Arc<NodeKey>,
-        store: Store,
-        blobs: Blobs,
-        catalogue: Catalogue,
-        groups: Groups,
-        node_name: &str,
-    ) -> Result<Self, FeedsError> {
+    pub async fn open(key: Arc<NodeKey>, catalogue: Catalogue, node_name: &str) -> Result<Self, FeedsError> {
+        let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
+        let groups = catalogue.groups().clone();
         let known: Option<OwnFeed> = store.get(&OWN_FEED, OWN_FEED_KEY)?;
         let first = known.is_none();
         if let Some(own) = &known

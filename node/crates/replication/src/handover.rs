@@ -8,14 +8,14 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use horahora_archive::safety::Safety;
 use horahora_ledger::{
     catalogue::Catalogue,
-    events::{Event, Events},
+    events::Event,
     feeds::{Feeds, FeedsError, MembershipError, membership},
     handovers::{self, MAX_HANDOVER_MS},
 };
 use horahora_net::{FeedSync, Net};
 use horahora_protocol::{NodeId, VideoId, entry::Body, group::GroupId, handover::Handover};
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{VIDEOS, VideoRow},
 };
 use horahora_system::{clock, tasks::Tasks};
@@ -72,7 +72,6 @@ impl Progress {
 
 #[derive(Debug)]
 pub struct Deps {
-    pub store: Store,
     pub catalogue: Catalogue,
     /// Entries of this node.
     pub feeds: Feeds,
@@ -81,7 +80,6 @@ pub struct Deps {
     pub net: Net,
     /// Reports of other members.
     pub sync: FeedSync,
-    pub events: Events,
     pub tasks: Tasks,
 }
 
@@ -98,7 +96,7 @@ impl Handovers {
     /// Creates the handle, and continues the handovers that a restart interrupted.
     pub fn start(deps: Deps) -> Result<Self, StoreError> {
         let all = Self { deps: Arc::new(deps), known: Arc::default() };
-        let leaving = handovers::leaving(&all.deps.store, all.deps.catalogue.groups())?;
+        let leaving = handovers::leaving(&all.deps.catalogue.store, all.deps.catalogue.groups())?;
         for one in leaving.into_iter().filter(|one| one.by == all.deps.feeds.me()) {
             let member = (one.group, one.node);
             all.spawn(member, all.deps.sole_copies(member)?);
@@ -185,7 +183,7 @@ impl Handovers {
                 Stage::Cancelled
             });
             sender.send_modify(|progress| progress.stage = stage);
-            all.deps.events.emit(Event::Nodes);
+            all.deps.catalogue.events.emit(Event::Nodes);
         });
         progress
     }
@@ -212,7 +210,7 @@ impl Handovers {
             });
             if std::mem::replace(&mut before, activity) != activity {
                 moved = now;
-                deps.events.emit(Event::Nodes);
+                deps.catalogue.events.emit(Event::Nodes);
             }
             if deps.is_connected(member) {
                 connected = now;
@@ -261,7 +259,7 @@ impl Deps {
 
     fn sole_copies(&self, member: Membership) -> Result<Vec<(VideoId, u64)>, StoreError> {
         let mut found = Vec::new();
-        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+        for page in self.catalogue.store.pages(&VIDEOS, b"", PAGE) {
             found.extend(self.filter_sole(member, page?.into_iter().map(|(_, video)| video))?);
         }
         Ok(found)
@@ -273,7 +271,7 @@ impl Deps {
         videos: impl Iterator<Item = VideoRow>,
     ) -> Result<Vec<(VideoId, u64)>, StoreError> {
         let (census, me, mut found) = (self.safety.census(), self.feeds.me(), Vec::new());
-        let leaving = handovers::leaving(&self.store, self.catalogue.groups())?;
+        let leaving = handovers::leaving(&self.catalogue.store, self.catalogue.groups())?;
         let stays = |other: &NodeId| {
             *other != node
                 && (*other == me || census.counts(&group, other))

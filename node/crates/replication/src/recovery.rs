@@ -3,11 +3,7 @@
 use std::time::Duration;
 
 use horahora_archive::{jobs::Jobs, safety::SafetyState};
-use horahora_ledger::{
-    catalogue::Catalogue,
-    events::{Event, Events},
-    feeds::Feeds,
-};
+use horahora_ledger::{catalogue::Catalogue, events::Event, feeds::Feeds};
 use horahora_protocol::VideoId;
 use horahora_storage::db::StoreError;
 use horahora_system::{disk::Disk, tasks::Tasks};
@@ -28,7 +24,6 @@ pub struct Recovery {
     pub feeds: Feeds,
     pub jobs: Jobs,
     pub disk: Disk,
-    pub events: Events,
 }
 
 impl Recovery {
@@ -47,7 +42,7 @@ impl Recovery {
                         pause_ms = pause_ms.max(reuse_ms);
                         sender.send_if_modified(|lost| std::mem::replace(lost, counts[0]) < counts[0]);
                         if std::mem::replace(&mut before, counts) != counts {
-                            self.events.emit(Event::Copies(None));
+                            self.catalogue.events.emit(Event::Copies(None));
                         }
                     }
                     Ok(Err(error)) => tracing::error!("could not check the safety of the archive: {error}"),

@@ -101,15 +101,9 @@ struct Inner {
 
 impl Scrub {
     #[must_use]
-    pub fn new(store: &Store, blobs: &Blobs, catalogue: &Catalogue, fetch: &Fetch, jobs: &Jobs) -> Self {
-        Self(Opaque::new(Inner {
-            store: store.clone(),
-            blobs: blobs.clone(),
-            catalogue: catalogue.clone(),
-            fetch: fetch.clone(),
-            jobs: jobs.clone(),
-            asked: Notify::new(),
-        }))
+    pub fn new(catalogue: Catalogue, fetch: Fetch, jobs: Jobs) -> Self {
+        let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
+        Self(Opaque::new(Inner { store, blobs, catalogue, fetch, jobs, asked: Notify::new() }))
     }
 
     /// Starts the background tasks. An unfinished round continues.

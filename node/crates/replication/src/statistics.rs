@@ -59,7 +59,8 @@ pub struct History {
 
 impl History {
     #[must_use]
-    pub fn new(store: Store, catalogue: Catalogue, safety: Safety, net: Net, space: Disk) -> Self {
+    pub fn new(catalogue: Catalogue, safety: Safety, net: Net, space: Disk) -> Self {
+        let store = catalogue.store.clone();
         Self { store, catalogue, safety, net, space, transferred: Arc::default(), latest: Arc::default() }
     }
 

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::{catalogue::Catalogue, groups::Groups};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_net::{
     Net,
     fetch::{Fetch, Piece, Proofs},
@@ -21,10 +21,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     limits,
 };
-use horahora_storage::{
-    db::{Store, StoreError},
-    tables::CAPTURES,
-};
+use horahora_storage::{db::StoreError, tables::CAPTURES};
 use horahora_system::{clock, disk::StorageQuota, tasks::Tasks};
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -46,9 +43,7 @@ pub struct StorageChecks {
 
 #[derive(Debug)]
 pub struct Deps {
-    pub store: Store,
     pub catalogue: Catalogue,
-    pub groups: Groups,
     /// Access to the blobs of other nodes.
     pub fetch: Fetch,
     pub net: Net,
@@ -138,10 +133,11 @@ impl StorageChecks {
         let mut shared = Vec::new();
         // Members answer only other members.
         let counts = |group: &GroupId, node: &NodeId| {
-            deps.groups.counts(group, node) && deps.groups.role(group) >= Some(Role::Member)
+            deps.catalogue.groups().counts(group, node)
+                && deps.catalogue.groups().role(group) >= Some(Role::Member)
         };
         let excused = Timestamp(clock::now().0.saturating_sub(deps.share.repair_after_ms));
-        for page in deps.store.pages(&CAPTURES, b"", PAGE) {
+        for page in deps.catalogue.store.pages(&CAPTURES, b"", PAGE) {
             for (key, row) in page? {
                 let (Ok(capture), Some(last)) = (Cid::from_bytes(&key), row.revisions.last()) else {
                     continue;

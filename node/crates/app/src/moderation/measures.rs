@@ -2,7 +2,7 @@
 
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
-    events::{Event, Events},
+    events::Event,
     feeds::{Feeds, FeedsError},
 };
 use horahora_protocol::{
@@ -13,7 +13,7 @@ use horahora_protocol::{
     moderation::{Action, Measure, Target},
 };
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{MEASURES, MeasureRow, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow, VIDEOS, measure_key},
 };
 use horahora_system::{clock, tasks::Tasks};
@@ -72,16 +72,14 @@ pub struct List {
 /// Handle to blocks and takedowns. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Measures {
-    store: Store,
     feeds: Feeds,
     catalogue: Catalogue,
-    events: Events,
 }
 
 impl Measures {
     #[must_use]
-    pub fn new(store: Store, feeds: Feeds, catalogue: Catalogue, events: Events) -> Self {
-        Self { store, feeds, catalogue, events }
+    pub fn new(feeds: Feeds, catalogue: Catalogue) -> Self {
+        Self { feeds, catalogue }
     }
 
     /// Starts applying the measures that other nodes send.
@@ -118,7 +116,7 @@ impl Measures {
             return Err(MeasureError::Myself);
         }
         let key = measure_key(&decision.target, &me);
-        let known: Option<MeasureRow> = self.store.get(&MEASURES, &key)?;
+        let known: Option<MeasureRow> = self.catalogue.store.get(&MEASURES, &key)?;
         // Nodes that received a measure must also receive its end.
         let tell = decision.tell || known.is_some_and(|known| known.told && known.action > Action::Lift);
         let (at, Decision { target, action, by, .. }) = (clock::now(), decision);
@@ -148,7 +146,7 @@ impl Measures {
     /// The known blocklists, most trusted first.
     pub fn lists(&self) -> Result<Vec<List>, StoreError> {
         let mut words = std::collections::BTreeMap::<NodeId, usize>::new();
-        for (_, row) in self.store.scan(&MEASURES, b"", None, usize::MAX)? {
+        for (_, row) in self.catalogue.store.scan(&MEASURES, b"", None, usize::MAX)? {
             if row.told {
                 *words.entry(row.node).or_default() += usize::from(row.action > Action::Lift);
             }
@@ -157,7 +155,7 @@ impl Measures {
         for (node, words) in words {
             lists.push(List { node, weight: self.weight(&node)?, words });
         }
-        for (_, row) in self.store.scan(&TRUST, b"", None, usize::MAX)? {
+        for (_, row) in self.catalogue.store.scan(&TRUST, b"", None, usize::MAX)? {
             if !lists.iter().any(|list| list.node == row.node) {
                 lists.push(List { node: row.node, weight: row.weight, words: 0 });
             }
@@ -168,7 +166,8 @@ impl Measures {
 
     /// The entries of a node's blocklist, newest first.
     pub fn words(&self, node: &NodeId, limit: usize) -> Result<Vec<MeasureRow>, StoreError> {
-        let rows = self.store.scan(&MEASURES, b"", None, usize::MAX)?.into_iter().map(|(_, row)| row);
+        let rows =
+            self.catalogue.store.scan(&MEASURES, b"", None, usize::MAX)?.into_iter().map(|(_, row)| row);
         let mut words: Vec<_> =
             rows.filter(|row| row.node == *node && row.told && row.action > Action::Lift).collect();
         words.sort_by_key(|row| std::cmp::Reverse(row.at));
@@ -177,7 +176,7 @@ impl Measures {
     }
 
     fn weight(&self, node: &NodeId) -> Result<u32, StoreError> {
-        let row: Option<TrustRow> = self.store.get(&TRUST, node.public_key())?;
+        let row: Option<TrustRow> = self.catalogue.store.get(&TRUST, node.public_key())?;
         Ok(row.map_or(0, |row| row.weight))
     }
 
@@ -193,10 +192,10 @@ impl Measures {
             return Err(MeasureError::Number);
         }
         match weight {
-            0 => self.store.remove(&TRUST, node.public_key())?,
-            weight => self.store.put(&TRUST, node.public_key(), &TrustRow { node, weight })?,
+            0 => self.catalogue.store.remove(&TRUST, node.public_key())?,
+            weight => self.catalogue.store.put(&TRUST, node.public_key(), &TrustRow { node, weight })?,
         }
-        self.store.durable().await?;
+        self.catalogue.store.durable().await?;
         Ok(self.apply().await?)
     }
 
@@ -208,8 +207,8 @@ impl Measures {
         if !(1..=MAX_TRUST).contains(&threshold) {
             return Err(MeasureError::Number);
         }
-        self.store.put(&THRESHOLD, THRESHOLD_KEY, &threshold)?;
-        self.store.durable().await?;
+        self.catalogue.store.put(&THRESHOLD, THRESHOLD_KEY, &threshold)?;
+        self.catalogue.store.durable().await?;
         Ok(self.apply().await?)
     }
 
@@ -228,8 +227,8 @@ impl Measures {
             Ok::<_, StoreError>(changed.len())
         });
         if applied.await.unwrap_or_else(|died| std::panic::resume_unwind(died.into_panic()))? > 0 {
-            self.events.emit(Event::Videos);
-            self.events.emit(Event::Posts(None));
+            self.catalogue.events.emit(Event::Videos);
+            self.catalogue.events.emit(Event::Posts(None));
         }
         Ok(())
     }
@@ -248,7 +247,7 @@ impl Measures {
                 }
             }
             Target::Node(node) => {
-                for page in self.store.pages(&VIDEOS, b"", BATCH) {
+                for page in self.catalogue.store.pages(&VIDEOS, b"", BATCH) {
                     let mut theirs = Vec::new();
                     for (_, row) in page? {
                         let maker =
@@ -264,7 +263,7 @@ impl Measures {
     }
 
     fn rewrite_videos(&self, ids: impl Iterator<Item = VideoId>) -> Result<(), StoreError> {
-        let mut tx = Transaction::begin(&self.store);
+        let mut tx = Transaction::begin(&self.catalogue.store);
         for id in ids {
             if let Some(row) = self.catalogue.video(&id)? {
                 tx.put_video(&row);

@@ -3,7 +3,7 @@
 use horahora_ledger::{
     catalogue::{Catalogue, Totals},
     feeds::Feeds,
-    groups::{Groups, View},
+    groups::View,
 };
 use horahora_net::{FeedSync, Flow, Net, Peer};
 use horahora_protocol::{
@@ -63,7 +63,6 @@ pub struct KnownNode {
 pub struct Peers {
     pub catalogue: Catalogue,
     pub feeds: Feeds,
-    pub groups: Groups,
     pub net: Net,
     pub sync: FeedSync,
     pub names: Names,
@@ -143,7 +142,7 @@ impl Peers {
 
     /// The amount of data that a node reports, for the groups that the viewer may see.
     pub fn stored_by(&self, node: &NodeId, viewer: Viewer) -> Option<Totals> {
-        let shown = |group: &GroupId| viewer.is_insider() || self.groups.is_public(group);
-        self.sync.holds(node, |group| self.groups.get(group).is_none() || shown(group))
+        let shown = |group: &GroupId| viewer.is_insider() || self.catalogue.groups().is_public(group);
+        self.sync.holds(node, |group| self.catalogue.groups().get(group).is_none() || shown(group))
     }
 }

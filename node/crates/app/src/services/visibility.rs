@@ -9,12 +9,12 @@ use horahora_ledger::{
     apply,
     catalogue::Catalogue,
     feeds::Feeds,
-    groups::{Groups, View, Visibility},
+    groups::{View, Visibility},
     measures::EffectiveMeasure,
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{ApprovalHold, CaptureRow, Code, JobKey, JobRow, RequestRow, VideoRow},
 };
 use horahora_system::settings::Publish;
@@ -58,9 +58,7 @@ pub enum HiddenReason {
 pub struct VisibilityRules {
     pub catalogue: Catalogue,
     pub feeds: Feeds,
-    pub groups: Groups,
     pub jobs: Jobs,
-    pub store: Store,
 }
 
 impl VisibilityRules {
@@ -85,18 +83,18 @@ impl VisibilityRules {
 
     /// Whether this node knows a group, and a viewer may see its content.
     pub fn shows_known_group(&self, viewer: Viewer, group: &GroupId) -> bool {
-        self.groups.get(group).is_some() && self.shows_group(viewer, group)
+        self.catalogue.groups().get(group).is_some() && self.shows_group(viewer, group)
     }
 
     /// Whether a viewer may see content that is in these groups.
     pub fn shows_groups(&self, viewer: Viewer, groups: &[GroupId]) -> bool {
-        self.groups.visibility(groups) <= viewer.sees()
+        self.catalogue.groups().visibility(groups) <= viewer.sees()
     }
 
     /// The groups that a viewer may see, the node's own group first. The local group is no group to users.
     pub fn groups_for(&self, viewer: Viewer) -> Vec<Arc<View>> {
-        let mut all = self.groups.all();
-        all.retain(|view| view.id != self.groups.local() && self.shows_group(viewer, &view.id));
+        let mut all = self.catalogue.groups().all();
+        all.retain(|view| view.id != self.catalogue.groups().local() && self.shows_group(viewer, &view.id));
         all.sort_by_key(|view| (view.id != self.feeds.home(), view.name.clone(), view.id));
         all
     }
@@ -114,13 +112,13 @@ impl VisibilityRules {
     }
 
     pub fn is_public_request(&self, request: &Cid) -> Result<bool, StoreError> {
-        let row = apply::requests::find(&self.store, request)?;
+        let row = apply::requests::find(&self.catalogue.store, request)?;
         // The name of a folder can reveal what its personal files show.
         let is_public = |row: &RequestRow| {
             !apply::requests::is_local(&row.url) || self.jobs.audience().publishes() == Publish::Everything
         };
         Ok(row.is_some_and(|(_, row)| {
-            is_public(&row) && row.group.is_none_or(|group| self.groups.is_public(&group))
+            is_public(&row) && row.group.is_none_or(|group| self.catalogue.groups().is_public(&group))
         }))
     }
 

@@ -1,6 +1,6 @@
 //! Comments, danmaku and votes, filtered for a viewer.
 
-use horahora_ledger::{catalogue::Catalogue, groups::Groups};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::community::Feature;
 use horahora_storage::{
     db::StoreError,
@@ -24,7 +24,6 @@ const DRAWN: usize = 20_000;
 pub struct VisibleComments {
     pub catalogue: Catalogue,
     pub community: Community,
-    pub groups: Groups,
     pub visibility: VisibilityRules,
 }
 
@@ -91,7 +90,8 @@ impl VisibleComments {
 
     /// Whether the viewer sees a group with this entry, and the group has not switched off entries of this type.
     fn may_see(&self, viewer: Viewer, row: &PostRow) -> bool {
-        let lets = |group| row.what.talk().is_none_or(|feature| self.groups.lets_talk(group, feature));
+        let lets =
+            |group| row.what.talk().is_none_or(|feature| self.catalogue.groups().lets_talk(group, feature));
         row.groups.iter().any(|group| self.visibility.shows_group(viewer, group) && lets(group))
     }
 }

@@ -146,7 +146,7 @@ impl Coordinator {
         let groups = self.deps.feeds.writable().await;
         self.machines.groups.retain(|group, _| groups.contains(group));
         for group in groups {
-            let Some(view) = self.deps.groups.get(&group) else { continue };
+            let Some(view) = self.deps.catalogue.groups().get(&group) else { continue };
             if !self.machines.groups.contains_key(&group) {
                 reapply(&self.deps.feeds, &group).await?;
                 let claims = self.machines.saved.open_group(group)?;
@@ -246,7 +246,7 @@ impl Coordinator {
         let now = clock::steady();
         for claims in self.machines.groups.values_mut() {
             for job in claims.machine.claimed().collect::<Vec<_>>() {
-                if let Some(at) = self.deps.events.of(claims.name(job)) {
+                if let Some(at) = self.deps.catalogue.events.of(claims.name(job)) {
                     let progress = (at.fraction * 1000.0) as u16;
                     claims.machine.handle(now, Input::Progress { job, progress });
                 }

@@ -206,6 +206,6 @@ impl Machines {
     /// Makes open pages show which member does a job now.
     pub(super) fn update_pages(&self, group: &GroupId, job: JobNo) {
         let name = self.groups.get(group).map(|claims| claims.name(job).to_owned());
-        self.deps.events.emit(Event::JobClaimed(name));
+        self.deps.catalogue.events.emit(Event::JobClaimed(name));
     }
 }

@@ -29,7 +29,8 @@ pub(super) struct SavedClaims {
 
 impl SavedClaims {
     pub(super) fn new(deps: &Deps) -> Self {
-        let (store, catalogue, jobs) = (deps.store.clone(), deps.catalogue.clone(), deps.jobs.clone());
+        let (store, catalogue, jobs) =
+            (deps.catalogue.store.clone(), deps.catalogue.clone(), deps.jobs.clone());
         Self { store, catalogue, jobs, me: deps.key.node_id() }
     }
 

@@ -52,9 +52,10 @@ async fn stored_originals(gate: &Gate, version: &Version) -> Result<BTreeSet<Cid
     let mut stored = BTreeSet::new();
     for capture in &version.captures {
         for revision in gate.catalogue.captures.revisions(&capture.id)?.into_iter().rev() {
-            let Ok(block) = gate.blobs.read_verified(revision).await else { continue };
+            let Ok(block) = gate.catalogue.blobs().read_verified(revision).await else { continue };
             let Ok(manifest) = Manifest::decode(&block) else { continue };
-            stored.extend(original_blobs(&manifest).into_iter().filter(|cid| gate.blobs.has(cid)));
+            stored
+                .extend(original_blobs(&manifest).into_iter().filter(|cid| gate.catalogue.blobs().has(cid)));
             break;
         }
     }
@@ -70,7 +71,7 @@ fn sample(gate: &Gate, of: Cid, manifest: &Manifest) -> Vec<Piece> {
     let originals = manifest.original.iter().flat_map(|file| file.chunks.iter().copied()).collect();
     let mut pieces = Vec::new();
     for mut blobs in [originals, manifest.blobs()] {
-        blobs.retain(|blob| gate.blobs.has(&blob.cid));
+        blobs.retain(|blob| gate.catalogue.blobs().has(&blob.cid));
         for _ in 0..PROVEN_BLOBS.min(blobs.len()) {
             let blob = blobs.swap_remove(u32::from_le_bytes(clock::random()) as usize % blobs.len());
             pieces.push(Piece { of, cid: blob.cid, bytes: blob.bytes });

@@ -161,7 +161,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
         return Ok(known);
     }
     let (census, mut summary) = (safety.census(), Summary::default());
-    for page in safety.store.pages(&VIDEOS, b"", PAGE) {
+    for page in safety.catalogue.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
             if let Some(assessment) = census.assess(&video)? {
                 summary.add(&video, &assessment);

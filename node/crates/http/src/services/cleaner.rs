@@ -81,7 +81,6 @@ impl Cleaner {
     ) -> Self {
         Self {
             cleanup: Cleanup {
-                store: parts.store.clone(),
                 catalogue: parts.catalogue.clone(),
                 jobs: parts.jobs.clone(),
                 accounts: parts.accounts.clone(),

@@ -21,7 +21,7 @@ pub struct Announcer {
     pub(super) store: Store,
     pub(super) blobs: Blobs,
     pub(super) captures: Captures,
-    pub(super) dht: DhtAnnouncer,
+    pub dht: DhtAnnouncer,
 }
 
 impl Announcer {

@@ -260,18 +260,14 @@ mod tests {
     use horahora_system::identity;
 
     use super::*;
-    use crate::{announce::DhtAnnouncer, catalogue::Catalogue, events::Events, feeds::membership};
+    use crate::{catalogue::Catalogue, feeds::membership};
 
     async fn feeds(dir: &std::path::Path) -> Feeds {
         let store = Store::open(&dir.join("db")).unwrap();
         let blobs = Blobs::open(&dir.join("blobs")).unwrap();
         let key = Arc::new(identity::load_or_create(&dir.join("identity.key")).unwrap());
-        let me = key.node_id();
-        let groups = Groups::open(store.clone(), &key).unwrap();
-        let (events, announcer) = (Events::default(), DhtAnnouncer::default());
-        let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups.clone(), me);
-        let catalogue = catalogue.await.unwrap();
-        Feeds::open(key, store, blobs, catalogue, groups, "n").await.unwrap()
+        let catalogue = Catalogue::open(store, blobs, &key).await.unwrap();
+        Feeds::open(key, catalogue, "n").await.unwrap()
     }
 
     #[tokio::test]

@@ -7,10 +7,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_ledger::{
-    announce::DhtAnnouncer, catalogue::Catalogue, events::Events, groups::Groups,
-    in_progress::CapturesInProgress,
-};
+use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_net::{BlobProvider, Limits, Multiaddr, Net, NetOptions};
 use horahora_protocol::{
     NodeId, NodeKey, Timestamp, limits,
@@ -47,9 +44,7 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
     let scratch = tempfile::TempDir::with_prefix_in(SCRATCH, dir)?;
     let store = Store::open(&scratch.path().join("db"))?;
     let blobs = Blobs::open(&scratch.path().join("blobs"))?;
-    let (events, announcer, me) = (Events::default(), DhtAnnouncer::default(), key.node_id());
-    let groups = Groups::open(store.clone(), &key)?;
-    let catalogue = Catalogue::open(store.clone(), blobs.clone(), events, announcer, groups, me).await?;
+    let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
     let blob_provider = BlobProvider::new(blobs, catalogue, CapturesInProgress::new(Arc::clone(&key)));
     let options = NetOptions {
         listen: vec!["/ip4/0.0.0.0/tcp/0".parse()?, "/ip4/0.0.0.0/udp/0/quic-v1".parse()?],
