@@ -12,7 +12,7 @@ use horahora_archive::{
 };
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
-    groups::{Groups, View},
+    groups::View,
 };
 use horahora_net::fetch::Fetch;
 use horahora_protocol::{NodeId, manifest::Manifest};
@@ -52,7 +52,6 @@ impl Holder {
 pub struct Copies {
     catalogue: Catalogue,
     fetch: Fetch,
-    groups: Groups,
     jobs: Jobs,
     mirror: Mirror,
     memberships: Memberships,
@@ -72,7 +71,6 @@ impl Copies {
         Self {
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
-            groups: parts.groups.clone(),
             jobs: parts.jobs.clone(),
             mirror: parts.mirror.clone(),
             memberships: memberships.clone(),
@@ -110,7 +108,7 @@ impl Copies {
     /// The highest number of additional copies that the video's groups want.
     pub fn wanted(&self, row: &VideoRow) -> Result<u32, ApiError> {
         let groups = self.catalogue.groups_of_video(row)?;
-        let views = groups.iter().filter_map(|group| self.groups.get(group));
+        let views = groups.iter().filter_map(|group| self.catalogue.groups().get(group));
         let wanted = views.map(|view| self.catalogue.copies_of(&view.group.rules, row));
         Ok(wanted.collect::<Result<Vec<_>, _>>()?.into_iter().max().unwrap_or(0))
     }

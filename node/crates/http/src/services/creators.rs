@@ -6,7 +6,6 @@ use horahora_ledger::{
     apply::requests::default_options,
     catalogue::{Catalogue, NameRow},
     feeds::Feeds,
-    groups::Groups,
 };
 use horahora_protocol::request::Options;
 use horahora_storage::tables::VideoRow;
@@ -44,7 +43,6 @@ pub struct CreatorVideos {
 pub struct Creators {
     catalogue: Catalogue,
     feeds: Feeds,
-    groups: Groups,
     requests: Requests,
     memberships: Memberships,
     visibility: VisibilityRules,
@@ -55,7 +53,6 @@ impl Creators {
         Self {
             catalogue: parts.catalogue.clone(),
             feeds: parts.feeds.clone(),
-            groups: parts.groups.clone(),
             requests: parts.requests.clone(),
             memberships: memberships.clone(),
             visibility: visibility.clone(),
@@ -128,7 +125,7 @@ impl Creators {
         let names = self.catalogue.creators.names(site, id)?;
         let sources = uploads_of(site, id, names.iter().filter_map(|row| row.url.as_deref()));
         let mut groups: Vec<_> = self.visibility.groups_for(viewer).iter().map(|view| view.id).collect();
-        groups.extend(viewer.is_insider().then(|| self.groups.local()));
+        groups.extend(viewer.is_insider().then(|| self.catalogue.groups().local()));
         let request = self.requests.for_any(&sources, &groups)?;
         Ok((sources, request))
     }

@@ -3,7 +3,6 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::HeaderMap;
-use horahora_accounts::Accounts;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_protocol::NodeId;
 use horahora_search::{Page, Search, Sort};
@@ -23,7 +22,6 @@ const SHOWN: usize = 48;
 #[derive(Debug, Clone)]
 pub struct Following {
     auth: Arc<Auth>,
-    accounts: Accounts,
     search: Search,
     videos: Videos,
     visibility: VisibilityRules,
@@ -33,7 +31,6 @@ impl Following {
     pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
-            accounts: parts.accounts.clone(),
             search: parts.search.clone(),
             videos: videos.clone(),
             visibility: visibility.clone(),
@@ -54,14 +51,14 @@ impl Following {
         let Some(search) = query.followable() else {
             return Err(ApiError::bad("bad-search", "Enter keywords or choose a filter to follow a search."));
         };
-        self.accounts.lists.set_followed(&me, &search, follows)?;
+        self.auth.accounts.lists.set_followed(&me, &search, follows)?;
         Ok(query)
     }
 
     /// The latest videos from all searches that a user follows.
     pub async fn new_videos(&self, user: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
         let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
-        for (search, _) in self.accounts.lists.followed(user)? {
+        for (search, _) in self.auth.accounts.lists.followed(user)? {
             let mut query = SearchQuery::read(Some(&search))?;
             query.sort = Sort::Added;
             let found = self.search.find(query.query(viewer), Page { skip: 0, limit: SHOWN }).await?;

@@ -7,7 +7,7 @@ use horahora_accounts::Rank;
 use horahora_app::services::visibility::VisibilityRules;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
-use horahora_storage::{blobs::Blobs, db::Store, tables::VIDEOS};
+use horahora_storage::tables::VIDEOS;
 use horahora_system::clock;
 
 use crate::{
@@ -36,9 +36,7 @@ struct Found {
 #[derive(Debug, Clone)]
 pub(crate) struct HiddenBlobs {
     auth: Arc<Auth>,
-    blobs: Blobs,
     catalogue: Catalogue,
-    store: Store,
     visibility: VisibilityRules,
     cache: Arc<tokio::sync::Mutex<Found>>,
 }
@@ -47,9 +45,7 @@ impl HiddenBlobs {
     pub(crate) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self {
             auth: Arc::clone(&parts.auth),
-            blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
-            store: parts.store.clone(),
             visibility: visibility.clone(),
             cache: Arc::default(),
         }
@@ -87,7 +83,7 @@ impl HiddenBlobs {
 
     async fn find(&self) -> Result<BTreeSet<Cid>, ApiError> {
         let mut blobs = BTreeSet::new();
-        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+        for page in self.catalogue.store.pages(&VIDEOS, b"", PAGE) {
             for (_, video) in page? {
                 if self.visibility.held_back(&video)?.is_none() {
                     continue;
@@ -97,7 +93,7 @@ impl HiddenBlobs {
                 {
                     blobs.insert(revision);
                     // Manifests that are not stored here are skipped: this node cannot return their blobs anyway.
-                    let Ok(block) = self.blobs.read_verified(revision).await else { continue };
+                    let Ok(block) = self.catalogue.blobs().read_verified(revision).await else { continue };
                     let manifest = Manifest::decode(&block).ok();
                     blobs.extend(manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid));
                 }

@@ -8,11 +8,7 @@ use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_media::mpd::Presentation;
 use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::manifest::{File, Manifest, Rendition};
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{CAPTURES, CaptureRow},
-};
+use horahora_storage::tables::{CAPTURES, CaptureRow};
 use horahora_system::clock;
 
 use crate::{
@@ -29,24 +25,20 @@ use crate::{
 /// Loads manifests and files, and responds with their data.
 #[derive(Debug, Clone)]
 pub struct MediaFiles {
-    blobs: Blobs,
     catalogue: Catalogue,
     fetch: Fetch,
     in_progress: CapturesInProgress,
     jobs: Jobs,
-    store: Store,
     videos: Videos,
 }
 
 impl MediaFiles {
     pub fn new(parts: &NodeParts, videos: &Videos) -> Self {
         Self {
-            blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
             in_progress: parts.in_progress.clone(),
             jobs: parts.jobs.clone(),
-            store: parts.store.clone(),
             videos: videos.clone(),
         }
     }
@@ -72,7 +64,7 @@ impl MediaFiles {
 
     /// The draft of an unfinished capture, or else its first manifest.
     pub async fn draft(&self, capture: &str) -> Result<Manifest, ApiError> {
-        let row = self.store.get(&CAPTURES, &media::address(capture)?.to_bytes())?;
+        let row = self.catalogue.store.get(&CAPTURES, &media::address(capture)?.to_bytes())?;
         let unknown =
             || ApiError::not_found("unknown-capture", "There is no capture with this ID on this node.");
         let row = row.ok_or_else(unknown)?;
@@ -86,7 +78,7 @@ impl MediaFiles {
     /// The playable part of a capture, finished or not.
     pub(crate) async fn playable(&self, capture: &str) -> Result<PlayableCapture, ApiError> {
         let cid = media::address(capture)?;
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
+        let row: Option<CaptureRow> = self.catalogue.store.get(&CAPTURES, &cid.to_bytes())?;
         if let (None, Some(elsewhere)) = (&row, self.in_progress.elsewhere(&cid)) {
             let presentation = Presentation::Growing { began: elsewhere.began, now: clock::now() };
             let source = Source { manifest: None, capture: Some(cid), maker: Some(elsewhere.node) };
@@ -125,7 +117,7 @@ impl MediaFiles {
         let (blob, media_type) = piece_of(renditions, piece)?;
         let tag = blob.cid.to_string();
         let content = Content { parts: vec![blob], tag, media_type, save_as: None, source, found: None };
-        answer(&self.blobs, &self.fetch, content, request_headers).await
+        answer(self.catalogue.blobs(), &self.fetch, content, request_headers).await
     }
 
     /// Reads a whole file, unless it is too large.
@@ -140,7 +132,7 @@ impl MediaFiles {
         let mut bytes = Vec::new();
         for chunk in &file.chunks {
             self.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
-            bytes.extend_from_slice(&self.blobs.read_verified(chunk.cid).await?);
+            bytes.extend_from_slice(&self.catalogue.blobs().read_verified(chunk.cid).await?);
         }
         Ok(bytes)
     }
@@ -161,6 +153,6 @@ impl MediaFiles {
         let media_type = HeaderValue::try_from(format!("{}{charset}", file.media_type));
         let media_type = media_type.unwrap_or(bytes::ANY_DATA);
         let content = Content { parts: file.chunks.clone(), tag, media_type, save_as, source, found: None };
-        answer(&self.blobs, &self.fetch, content, request_headers).await
+        answer(self.catalogue.blobs(), &self.fetch, content, request_headers).await
     }
 }

@@ -7,9 +7,9 @@ use horahora_app::config::Config;
 use horahora_archive::sharing::{Added, Sharing};
 use horahora_ledger::{
     catalogue::Catalogue,
-    events::{Event, Events},
+    events::Event,
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
-    groups::{Groups, View},
+    groups::View,
 };
 use horahora_net::{FeedSync, Joining, Net, join_group, preview_group};
 use horahora_protocol::{
@@ -20,10 +20,7 @@ use horahora_replication::{
     handover::{Handovers, Membership, Progress, Stage},
     mirror::{Mirror, Outlook, outlook},
 };
-use horahora_storage::{
-    db::Store,
-    tables::{GROUPS, GroupRow},
-};
+use horahora_storage::tables::{GROUPS, GroupRow};
 use horahora_system::clock;
 use horahora_web::{Text, tr};
 use serde::Serialize;
@@ -67,13 +64,10 @@ pub struct Memberships {
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
-    groups: Groups,
     handovers: Handovers,
-    events: Events,
     mirror: Mirror,
     net: Net,
     sharing: Sharing,
-    store: Store,
     sync: FeedSync,
 }
 
@@ -83,19 +77,16 @@ impl Memberships {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
-            groups: parts.groups.clone(),
             handovers: parts.handovers.clone(),
-            events: parts.events.clone(),
             mirror: parts.mirror.clone(),
             net: parts.net.clone(),
             sharing: parts.sharing.clone(),
-            store: parts.store.clone(),
             sync: parts.sync.clone(),
         }
     }
 
     pub fn group(&self, id: &str) -> Result<Arc<View>, ApiError> {
-        let found = Cid::from_str(id).ok().and_then(|id| self.groups.get(&id));
+        let found = Cid::from_str(id).ok().and_then(|id| self.catalogue.groups().get(&id));
         found.ok_or_else(|| MembershipError::UnknownGroup.into())
     }
 
@@ -109,7 +100,7 @@ impl Memberships {
     pub fn destination(&self, named: &str) -> Result<Option<GroupId>, ApiError> {
         Ok(match named {
             "" => None,
-            "private" => Some(self.groups.local()),
+            "private" => Some(self.catalogue.groups().local()),
             "public" => Some(self.feeds.home()),
             id => Some(self.group(id)?.id),
         })
@@ -117,16 +108,16 @@ impl Memberships {
 
     /// The time at which this node joined a group.
     pub fn joined_at(&self, group: &GroupId) -> Option<Timestamp> {
-        let row: Option<GroupRow> = self.store.get(&GROUPS, &group.to_bytes()).ok().flatten();
+        let row: Option<GroupRow> = self.catalogue.store.get(&GROUPS, &group.to_bytes()).ok().flatten();
         row.map(|row| row.since)
     }
 
     /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
     /// videos, because people who join a group want to archive with it.
     pub async fn joined_groups(&self) -> Vec<Arc<View>> {
-        let own = [self.feeds.home(), self.groups.local()];
+        let own = [self.feeds.home(), self.catalogue.groups().local()];
         let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
-        let mut groups: Vec<_> = writable.filter_map(|id| self.groups.get(&id)).collect();
+        let mut groups: Vec<_> = writable.filter_map(|id| self.catalogue.groups().get(&id)).collect();
         groups.sort_by_key(|view| self.joined_at(&view.id));
         groups
     }
@@ -159,7 +150,7 @@ impl Memberships {
         }
         let expires = clock::now().plus_ms(expires_s * 1000);
         let mut addresses = for_others(self.net.addresses());
-        let view = self.groups.get(group).ok_or(MembershipError::UnknownGroup)?;
+        let view = self.catalogue.groups().get(group).ok_or(MembershipError::UnknownGroup)?;
         let peers = self.net.peers();
         let fellows = view.group.members.keys().filter(|node| peers.contains_key(node)).take(MORE_NODES);
         for node in fellows {
@@ -225,12 +216,12 @@ impl Memberships {
     /// Removes a group that this node is not in.
     pub async fn forget_group(&self, group: &str) -> Result<(), ApiError> {
         let view = self.group(group)?;
-        if self.groups.role(&view.id).is_some() {
+        if self.catalogue.groups().role(&view.id).is_some() {
             let message = "This node is a member of the group. Leave the group first.";
             return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
         }
         drop_group(&self.feeds, &view.id).await?;
-        self.events.emit(Event::Videos);
+        self.catalogue.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -240,8 +231,8 @@ impl Memberships {
         self.net.book().get(&node).ok_or_else(unknown)?;
         self.net.forget(&node).await;
         unfollow(&self.feeds, &node).await?;
-        self.events.emit(Event::Nodes);
-        self.events.emit(Event::Videos);
+        self.catalogue.events.emit(Event::Nodes);
+        self.catalogue.events.emit(Event::Videos);
         Ok(())
     }
 
@@ -267,7 +258,7 @@ impl Memberships {
         limit: Duration,
     ) -> Result<Progress, ApiError> {
         let mut progress = self.handovers.begin(member, !force).await?;
-        self.events.emit(Event::Nodes);
+        self.catalogue.events.emit(Event::Nodes);
         let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;
         Ok(progress.borrow().clone())
     }

@@ -39,7 +39,6 @@ pub struct TestResult {
 pub struct Notifier {
     config: Config,
     lost: tokio::sync::watch::Receiver<u64>,
-    name: String,
     notify: Notify,
     store: Store,
     tools: Tools,
@@ -51,7 +50,6 @@ impl Notifier {
         Self {
             config: parts.config.clone(),
             lost: parts.lost.clone(),
-            name: parts.name.clone(),
             notify: parts.notify.clone(),
             store: parts.store.clone(),
             tools: parts.tools.clone(),
@@ -90,8 +88,8 @@ impl Notifier {
     }
 
     async fn send_one_test(&self, to: &str) -> TestResult {
-        let title = tr("notice-test").with("name", &self.name).to_string();
-        let text = [tr("notice-hello").with("name", &self.name).to_string()];
+        let title = tr("notice-test").with("name", &self.config.name).to_string();
+        let text = [tr("notice-hello").with("name", &self.config.name).to_string()];
         self.notify.forget(to);
         let sending = async {
             let tools = self.tools.ready().await;
@@ -145,7 +143,7 @@ impl Notifier {
         let (after, news) = news(&known, &findings.iter().filter_map(grade).collect(), clock::now());
         let mut paragraphs = Vec::new();
         if is_new {
-            paragraphs.push(tr("notice-hello").with("name", &self.name).to_string());
+            paragraphs.push(tr("notice-hello").with("name", &self.config.name).to_string());
         }
         for finding in findings.iter().filter(|finding| news.begun.iter().any(|name| name == finding.name)) {
             let Finding { title, message: text, todo, .. } = finding;
@@ -158,7 +156,7 @@ impl Notifier {
         if !paragraphs.is_empty() {
             let title =
                 if after.values().any(ProblemState::is_told) { "notice-needs" } else { "notice-well" };
-            let title = tr(title).with("name", &self.name).to_string();
+            let title = tr(title).with("name", &self.config.name).to_string();
             let tools = self.tools.ready().await;
             if let Err(error) = self.notify.send(&tools, to, &title, &paragraphs).await {
                 tracing::warn!("notification could not be sent: {error}");

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use horahora_app::config::Config;
 use horahora_archive::sharing::Sharing;
-use horahora_ledger::{catalogue::Catalogue, feeds::MembershipError, groups::Groups};
+use horahora_ledger::{catalogue::Catalogue, feeds::MembershipError};
 use horahora_storage::tables::VideoRow;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -26,7 +26,6 @@ pub struct NewAudience {
 pub struct Publishing {
     catalogue: Catalogue,
     config: Config,
-    groups: Groups,
     sharing: Sharing,
     memberships: Memberships,
     settings: Settings,
@@ -38,7 +37,6 @@ impl Publishing {
         Self {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
-            groups: parts.groups.clone(),
             sharing: parts.sharing.clone(),
             memberships: memberships.clone(),
             settings: settings.clone(),
@@ -54,7 +52,7 @@ impl Publishing {
             return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
         }
         match self.memberships.destination(group)?.ok_or(MembershipError::UnknownGroup)? {
-            group if group == self.groups.local() => {
+            group if group == self.catalogue.groups().local() => {
                 Ok(self.sharing.withdraw(video).await.map_err(MembershipError::from)?)
             }
             group => {

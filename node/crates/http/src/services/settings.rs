@@ -35,7 +35,6 @@ pub struct Settings {
     config: Config,
     jobs: Jobs,
     events: Events,
-    name: String,
     accounts: Accounts,
     quiet_hours: QuietHours,
 }
@@ -46,7 +45,6 @@ impl Settings {
             config: parts.config.clone(),
             jobs: parts.jobs.clone(),
             events: parts.events.clone(),
-            name: parts.name.clone(),
             accounts: parts.accounts.clone(),
             quiet_hours: parts.quiet_hours.clone(),
         }
@@ -86,7 +84,9 @@ impl Settings {
     /// The default text of a page.
     pub fn default_page(&self, name: &str) -> String {
         match name {
-            "about" => format!("**{}** {}\n\n{}", self.name, tr("house-about"), tr("house-about-more")),
+            "about" => {
+                format!("**{}** {}\n\n{}", self.config.name, tr("house-about"), tr("house-about-more"))
+            }
             "terms" => format!("{}\n\n{}", tr("house-terms"), tr("house-terms-more")),
             _ => format!(
                 "{}\n\n- {}\n- {}\n- {}\n\n{}",

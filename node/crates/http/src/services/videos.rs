@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use axum::http::{HeaderMap, StatusCode};
-use horahora_accounts::{Accounts, PersonalList};
+use horahora_accounts::PersonalList;
 use horahora_app::{
     comments::Community,
     services::{
@@ -16,11 +16,7 @@ use horahora_ledger::{catalogue::Catalogue, measures::EffectiveMeasure};
 use horahora_net::fetch::Fetch;
 use horahora_protocol::{Cid, NodeId, VideoId, limits, manifest::Manifest, moderation::Action};
 use horahora_search::Found;
-use horahora_storage::{
-    blobs::Blobs,
-    db::Store,
-    tables::{CAPTURES, CaptureRow, DROPPED, DroppedRow, VIDEOS_BY_AGE, VideoRow},
-};
+use horahora_storage::tables::{CAPTURES, CaptureRow, DROPPED, DroppedRow, VIDEOS_BY_AGE, VideoRow};
 use horahora_web::tr;
 
 use crate::{
@@ -38,14 +34,11 @@ const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Finds videos and the captures to play.
 #[derive(Debug, Clone)]
 pub struct Videos {
-    accounts: Accounts,
     auth: Arc<Auth>,
-    blobs: Blobs,
     catalogue: Catalogue,
     community: Community,
     fetch: Fetch,
     jobs: Jobs,
-    store: Store,
     names: Names,
     visibility: VisibilityRules,
 }
@@ -53,14 +46,11 @@ pub struct Videos {
 impl Videos {
     pub fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
         Self {
-            accounts: parts.accounts.clone(),
             auth: Arc::clone(&parts.auth),
-            blobs: parts.blobs.clone(),
             catalogue: parts.catalogue.clone(),
             community: parts.community.clone(),
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
-            store: parts.store.clone(),
             names: names.clone(),
             visibility: visibility.clone(),
         }
@@ -87,8 +77,8 @@ impl Videos {
         listed: bool,
     ) -> Result<(), ApiError> {
         match listed {
-            true => Ok(self.accounts.lists.add(user, list, video)?),
-            false => Ok(self.accounts.lists.remove(user, list, Some(video))?),
+            true => Ok(self.auth.accounts.lists.add(user, list, video)?),
+            false => Ok(self.auth.accounts.lists.remove(user, list, Some(video))?),
         }
     }
 
@@ -104,7 +94,7 @@ impl Videos {
         let video: VideoId =
             if listed { self.visible(headers, id)?.id } else { id.parse().map_err(|_| unknown_video())? };
         self.set_listed(&me, list, &video, listed)?;
-        self.accounts.positions.notify_apps(&me, &video);
+        self.auth.accounts.positions.notify_apps(&me, &video);
         Ok(())
     }
 
@@ -112,14 +102,14 @@ impl Videos {
     pub fn count_view(&self, video: &VideoId, from: IpAddr, headers: &HeaderMap) -> Result<(), ApiError> {
         self.community.viewed(video, &client(from, headers).to_string())?;
         if let Some(user) = self.auth.who(headers).person {
-            self.accounts.lists.add(&user.id, PersonalList::History, video)?;
+            self.auth.accounts.lists.add(&user.id, PersonalList::History, video)?;
         }
         Ok(())
     }
 
     /// The record of a deletion, if this node's copy of the video was deleted.
     pub fn deleted(&self, video: &VideoId) -> Result<Option<DroppedRow>, ApiError> {
-        Ok(self.store.get(&DROPPED, video.as_str().as_bytes())?)
+        Ok(self.catalogue.store.get(&DROPPED, video.as_str().as_bytes())?)
     }
 
     /// Whether the video of a manifest was deleted or taken down.
@@ -148,7 +138,7 @@ impl Videos {
     ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), ApiError> {
         let (mut rows, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
         loop {
-            let ids = self.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
+            let ids = self.catalogue.store.scan(&VIDEOS_BY_AGE, b"", after.as_deref(), limit)?;
             let more = ids.len() == limit;
             for (key, id) in ids {
                 rows.extend(self.catalogue.video(&id)?.filter(&matches));
@@ -211,7 +201,7 @@ impl Videos {
         video: &VideoRow,
     ) -> Result<(Option<(Cid, CaptureRow)>, Option<(Cid, Arc<Manifest>)>), ApiError> {
         let Some(cid) = video.capture else { return Ok((None, None)) };
-        let row: Option<CaptureRow> = self.store.get(&CAPTURES, &cid.to_bytes())?;
+        let row: Option<CaptureRow> = self.catalogue.store.get(&CAPTURES, &cid.to_bytes())?;
         let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
         let mut found = tokio::time::timeout(MANIFEST_TIMEOUT, self.fetch.manifest(latest))
             .await
@@ -220,7 +210,7 @@ impl Videos {
         let mut shown = latest;
         // If the latest manifest is unavailable, an earlier one on this node can be played.
         for earlier in row.iter().flat_map(|row| row.revisions.iter().rev()) {
-            if found.is_none() && self.blobs.has(earlier) {
+            if found.is_none() && self.catalogue.blobs().has(earlier) {
                 (shown, found) = (*earlier, self.fetch.manifest(*earlier).await.ok());
             }
         }
