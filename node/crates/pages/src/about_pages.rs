@@ -2,17 +2,18 @@
 
 use axum::{
     Form,
-    extract::{Path, Query, State},
-    http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    extract::{Path, Query},
+    http::StatusCode,
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_http::{
-    error::ApiError,
     services::settings::{self, known_page},
-    state::{Shared, frame::page_frame},
+    state::frame::page_frame,
 };
 use horahora_web::{HousePage, Text as PageText, house_page, tr};
 use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit};
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct AboutQuery {
@@ -29,11 +30,10 @@ fn title(name: &str) -> PageText {
 
 /// `GET /pages/{page}?edit`
 pub(crate) async fn page(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(name): Path<String>,
     Query(view): Query<AboutQuery>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let (name, _) = known_page(&name)?;
     let frame = page_frame(&state, &headers);
     let page = HousePage {
@@ -49,11 +49,11 @@ pub(crate) async fn page(
 
 /// `POST /pages/{page}`
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(name): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<settings::PageText>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let (name, _) = known_page(&name)?;
     match state.settings.set_page(name, &form.text).await {
         Ok(done) => Ok((axum::Extension(done), Redirect::to(&format!("/pages/{name}"))).into_response()),

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use axum::{
     Extension, Form,
-    extract::{ConnectInfo, State},
+    extract::ConnectInfo,
     http::{HeaderMap, StatusCode, header},
     response::{Html, IntoResponse, Redirect, Response},
 };
@@ -14,15 +14,15 @@ use horahora_http::{
     auth::{client, session::session_cookie},
     error::ApiError,
     format::{self, ago, date},
-    state::{AppState, Shared, auth, frame::page_frame},
+    state::{AppState, auth, frame::page_frame},
 };
 use horahora_web::{AccountPage, SessionRow, tr};
 use serde::Deserialize;
 
-use crate::{browsers, reports::report_view, tokens::token_views};
+use crate::{PageResult, browsers, extract::Visit, reports::report_view, tokens::token_views};
 
 /// `GET /account`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     Ok(Html(horahora_web::account(&account_view(&state, &user, &headers)?)).into_response())
 }
@@ -43,12 +43,12 @@ pub(crate) struct AccountForm {
 
 /// `POST /account`
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
     Extension(quick): Extension<QuickConnect>,
-    headers: HeaderMap,
+
     Form(change): Form<AccountForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let user = state.auth.me(&headers)?;
     let from = client::client(from.ip(), &headers).to_string();
     let mut cookie = None;

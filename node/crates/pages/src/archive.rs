@@ -4,7 +4,7 @@ use std::{str::FromStr, sync::Arc};
 
 use axum::{
     Form,
-    extract::{Query, State},
+    extract::Query,
     http::HeaderMap,
     response::{Html, IntoResponse, Redirect},
 };
@@ -16,7 +16,7 @@ use horahora_http::{
     format::{ago, count, host, reason_details, reason_text, translated},
     params::ROWS,
     services::archiving::{local_path, without_path},
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_ledger::apply;
 use horahora_protocol::{Cid, request::RequestStatus};
@@ -27,6 +27,7 @@ use url::form_urlencoded;
 
 use crate::{
     PageResult,
+    extract::Visit,
     following::checks_text,
     group_mark,
     jobs::job_views,
@@ -54,9 +55,8 @@ pub(crate) struct ArchiveQuery {
 
 /// `GET /archive`. Links from the search box, bookmarks and other apps are filled in.
 pub(crate) async fn archive(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Query(view): Query<ArchiveQuery>,
-    headers: HeaderMap,
 ) -> PageResult {
     let (url, error) = view.shared.link();
     let ask = ArchiveForm { url, group: view.group, ..ArchiveForm::default() };
@@ -82,11 +82,7 @@ pub(crate) struct ArchiveForm {
 }
 
 /// `POST /archive`: the form for browsers without JavaScript.
-pub(crate) async fn request(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(ask): Form<ArchiveForm>,
-) -> PageResult {
+pub(crate) async fn request(Visit { state, headers, .. }: Visit, Form(ask): Form<ArchiveForm>) -> PageResult {
     match take(&state, &ask).await {
         Ok(()) => Ok(Redirect::to("/archive").into_response()),
         Err(error) => {

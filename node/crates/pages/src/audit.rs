@@ -1,31 +1,25 @@
 //! The moderation log.
 
 use axum::{
-    extract::{Query, State},
-    http::HeaderMap,
-    response::{Html, IntoResponse, Response},
+    extract::Query,
+    response::{Html, IntoResponse},
 };
 use horahora_http::{
     auth::audit::actor,
-    error::ApiError,
     format::ago,
     params::{cursor, cursor_text},
-    state::{Shared, frame::page_frame},
+    state::frame::page_frame,
 };
 use horahora_storage::tables::ActionRow;
 use horahora_web::{ActionView, AuditPage, Lang};
 
-use crate::{PageOptions, reports::desk};
+use crate::{PageOptions, PageResult, extract::Visit, reports::desk};
 
 /// Number of rows per page.
 const SHOWN: usize = 100;
 
 /// `GET /moderate/log`
-pub(crate) async fn page(
-    State(state): Shared,
-    Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query<PageOptions>) -> PageResult {
     let after = view.after.as_deref().map(cursor).transpose()?;
     let rows = state.moderation.log(after.as_deref(), SHOWN)?;
     let older = (rows.len() == SHOWN).then(|| rows.last().map(|(key, _)| cursor_text(key))).flatten();

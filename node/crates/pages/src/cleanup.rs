@@ -2,17 +2,18 @@
 
 use axum::{
     Form,
-    extract::State,
-    http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Response},
+    http::StatusCode,
+    response::{Html, IntoResponse},
 };
 use horahora_app::cleanup::{Plan, Protected, Rules};
-use horahora_http::{error::ApiError, services::cleaner::cleanup_reason, state::Shared};
+use horahora_http::{error::ApiError, services::cleaner::cleanup_reason};
 use horahora_system::{disk::size, settings::written};
 use horahora_web::{CleanupForm, CleanupPreview, CleanupRow, SettingsPage, settings as view, tr};
 use serde::Deserialize;
 
 use crate::{
+    PageResult,
+    extract::Visit,
     settings::{Remarks, saved_values, settings_page},
     watch_path,
 };
@@ -36,10 +37,10 @@ pub(crate) struct CleanupFields {
 
 /// `POST /settings/cleanup`
 pub(crate) async fn change(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(typed): Form<CleanupFields>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let page = |cleanup: CleanupForm| {
         let page = settings_page(&state, &headers, &saved_values(&state)?, &Remarks::default());
         Ok::<_, ApiError>(Html(view(&SettingsPage { cleanup, ..page })))

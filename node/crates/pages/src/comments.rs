@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use axum::{
     Form,
-    extract::{Path, State},
+    extract::Path,
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::{visibility::Viewer, visible_comments::MAX_COMMENTS};
@@ -14,7 +14,7 @@ use horahora_http::{
     error::ApiError,
     format::{ago, count},
     services::comments::{post_id, why_gone},
-    state::{AppState, Shared},
+    state::AppState,
 };
 use horahora_protocol::{
     Cid, NodeId,
@@ -24,7 +24,7 @@ use horahora_storage::tables::{Gone, PostRow, VideoRow};
 use horahora_web::{Comment, Talk, tr};
 use serde::Deserialize;
 
-use crate::{watch::watch_page, watch_path};
+use crate::{PageResult, extract::Visit, watch::watch_page, watch_path};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -41,11 +41,11 @@ pub(crate) struct CommentForm {
 
 /// `POST /watch/{video}/say`: the comment and vote forms.
 pub(crate) async fn form(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<CommentForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let video = state.videos.get(&id)?;
     let mut audited = None;
     let (done, place) = match form.what.as_str() {

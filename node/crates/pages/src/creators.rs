@@ -1,34 +1,31 @@
 //! The page of a creator on an original site.
 
 use axum::{
-    extract::{Path, Query, State},
-    http::HeaderMap,
-    response::{Html, IntoResponse, Response},
+    extract::{Path, Query},
+    response::{Html, IntoResponse},
 };
 use horahora_accounts::Rank;
 use horahora_http::{
-    error::ApiError,
     format::date,
     params::{cursor, cursor_text},
     queries::search::SearchQuery,
     services::creators::CreatorVideos,
-    state::{Shared, frame::page_frame, viewer::CurrentViewer},
+    state::frame::page_frame,
 };
 use horahora_web::CreatorPage;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::{PageOptions, card, following::follow_button};
+use crate::{PageOptions, PageResult, card, extract::Visit, following::follow_button};
 
 const CARDS: usize = 48;
 
 /// `GET /creators/{site}/{id}`
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Path((site, id)): Path<(String, String)>,
     Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let after = view.after.as_deref().map(cursor).transpose()?;
     let CreatorVideos { names, videos, next } =
         state.creators.get(viewer, &site, &id, after.as_deref(), CARDS)?;

@@ -2,9 +2,8 @@
 
 use axum::{
     Form,
-    extract::{Path, State},
-    http::HeaderMap,
-    response::{IntoResponse, Redirect, Response},
+    extract::Path,
+    response::{IntoResponse, Redirect},
 };
 use horahora_archive::deletion::Interest;
 use horahora_http::{
@@ -12,21 +11,21 @@ use horahora_http::{
     error::ApiError,
     format::{date, translated},
     services::{cleaner::Deletion, copies::version_name},
-    state::{AppState, Shared},
+    state::AppState,
 };
 use horahora_storage::tables::{DroppedRow, Holding, VideoRow};
 use horahora_system::disk::size;
 use horahora_web::{Deleted, tr};
 
-use crate::watch_path;
+use crate::{PageResult, extract::Visit, watch_path};
 
 /// `POST /watch/{video}/delete`
 pub(crate) async fn form(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(fields): Form<Vec<(String, String)>>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let row = state.videos.get(&id)?;
     let all =
         |name: &'static str| fields.iter().filter(move |(known, value)| known == name && !value.is_empty());

@@ -2,9 +2,8 @@
 
 use axum::{
     Form,
-    extract::State,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -14,7 +13,7 @@ use horahora_http::{
     format::{ago, reason_text, size, until},
     queries::search::SearchQuery,
     services::creators::UploadEstimate,
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_protocol::{VideoId, request::RequestStatus};
 use horahora_storage::tables::VideoRow;
@@ -22,7 +21,7 @@ use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
-use crate::{account::to_sign_up, card, creators, search::words, watch_path};
+use crate::{PageResult, account::to_sign_up, card, creators, extract::Visit, search::words, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
@@ -30,11 +29,7 @@ const BUSY_MS: u64 = 3 * 60_000;
 const NAMED: usize = 5;
 
 /// `GET /following`
-pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, viewer }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let mut searches = Vec::new();
     for (search, since) in state.accounts.lists.followed(&user.id)? {
@@ -86,11 +81,10 @@ pub(crate) struct FollowingForm {
 
 /// `POST /following`
 pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
+    Visit { state, headers, viewer }: Visit,
+
     Form(change): Form<FollowingForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let follows = match change.what.as_str() {
         "follow" => true,
         "unfollow" => false,

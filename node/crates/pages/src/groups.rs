@@ -33,7 +33,7 @@ use horahora_web::{
 };
 use serde::Deserialize;
 
-use crate::{PageResult, handover::views, join::preview, nodes::nodes_page};
+use crate::{PageResult, extract::Visit, handover::views, join::preview, nodes::nodes_page};
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
 pub(crate) async fn to_page() -> Redirect {
@@ -52,8 +52,8 @@ pub(crate) struct NewGroupForm {
 
 /// `POST /groups`
 pub(crate) async fn create(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(make): Form<NewGroupForm>,
 ) -> PageResult {
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
@@ -92,7 +92,7 @@ pub(crate) struct JoinForm {
 }
 
 /// `POST /groups/join`
-pub(crate) async fn join(State(state): Shared, headers: HeaderMap, Form(form): Form<JoinForm>) -> PageResult {
+pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<JoinForm>) -> PageResult {
     let error = match form.preview {
         Some(_) => match preview(&state, &headers, &form.ticket).await {
             Ok(page) => return Ok(page.into_response()),
@@ -136,11 +136,7 @@ pub(crate) struct InviteForm {
 }
 
 /// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of an address.
-pub(crate) async fn invite(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(form): Form<InviteForm>,
-) -> PageResult {
+pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form<InviteForm>) -> PageResult {
     let forms = GroupForms { invite_group: form.group.clone(), ..GroupForms::default() };
     let ticket = ticket_view(&state, &form);
     let brings = ticket.is_ok() && form.videos.is_some();
@@ -166,9 +162,9 @@ pub(crate) struct MemberForm {
 
 /// `POST /groups/{group}/role`
 pub(crate) async fn role(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<MemberForm>,
 ) -> PageResult {
     let done = match form.role {
@@ -185,9 +181,9 @@ pub(crate) struct CopiesForm {
 
 /// `POST /groups/{group}/copies`
 pub(crate) async fn copies(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<CopiesForm>,
 ) -> PageResult {
     let set = async {
@@ -209,16 +205,15 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
 }
 
 /// `POST /groups/{group}/bring`: adds this node's own videos. The response shows their number.
-pub(crate) async fn bring(State(state): Shared, Path(group): Path<String>, headers: HeaderMap) -> PageResult {
+pub(crate) async fn bring(Visit { state, headers, .. }: Visit, Path(group): Path<String>) -> PageResult {
     let forms = add_videos(&state, &group, GroupForms::default()).await?;
     answer(&state, &headers, StatusCode::OK, forms).await
 }
 
 /// `POST /groups/{group}/forget`
 pub(crate) async fn forget_group(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
 ) -> PageResult {
     let done = state.memberships.forget_group(&group).await;
     respond(&state, &headers, &group, done).await
@@ -232,9 +227,9 @@ pub(crate) struct PolicyForm {
 
 /// `POST /groups/{group}/policy`
 pub(crate) async fn policy(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<PolicyForm>,
 ) -> PageResult {
     let done = state.memberships.set_policy(&group, form.members_invite == "yes").await;

@@ -2,23 +2,15 @@
 
 use std::time::Duration;
 
-use axum::{
-    Form,
-    extract::{Path, State},
-    http::HeaderMap,
-};
-use horahora_http::{
-    params::node_id,
-    services::memberships::handover_failure,
-    state::{AppState, Shared},
-};
+use axum::{Form, extract::Path};
+use horahora_http::{params::node_id, services::memberships::handover_failure, state::AppState};
 use horahora_protocol::group::GroupId;
 use horahora_replication::handover::Stage;
 use horahora_system::disk::size;
 use horahora_web::{HandoverView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, groups::respond};
+use crate::{PageResult, extract::Visit, groups::respond};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -30,9 +22,9 @@ pub(crate) struct Departure {
 
 /// `POST /groups/{group}/leave`
 pub(crate) async fn leave(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     body: axum::body::Bytes,
 ) -> PageResult {
     // The form of earlier versions has no fields, so it may come without a media type.
@@ -47,9 +39,9 @@ pub(crate) async fn leave(
 
 /// `POST /groups/{group}/remove`
 pub(crate) async fn remove(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<Departure>,
 ) -> PageResult {
     let begin = async {
@@ -62,9 +54,9 @@ pub(crate) async fn remove(
 
 /// `POST /groups/{group}/stay`
 pub(crate) async fn cancel(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<Departure>,
 ) -> PageResult {
     let member = (state.memberships.group(&group)?.id, node_id(&form.node)?);

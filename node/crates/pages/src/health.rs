@@ -1,21 +1,15 @@
 //! The health page, with the results of the checks and charts.
 
-use axum::{
-    extract::State,
-    http::HeaderMap,
-    response::{Html, IntoResponse, Response},
-};
-use horahora_http::{
-    error::ApiError,
-    format::date,
-    state::{Shared, frame::page_frame},
-};
+use axum::response::{Html, IntoResponse};
+use horahora_http::{format::date, state::frame::page_frame};
 use horahora_replication::statistics::Sample;
 use horahora_system::disk::size;
 use horahora_web::{Chart, Curve, HealthPage, Lede, Severity, StateView, health, tr};
 
+use crate::{PageResult, extract::Visit};
+
 /// `GET /settings/health`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     state.tools.test().await;
     let (now, findings) = state.health.examine().await?;
     let mut samples = state.history.all()?;

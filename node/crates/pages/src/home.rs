@@ -1,8 +1,7 @@
 //! The home page.
 
 use axum::{
-    extract::{Query, State},
-    http::HeaderMap,
+    extract::Query,
     response::{Html, IntoResponse},
 };
 use horahora_app::services::visibility::Viewer;
@@ -11,13 +10,14 @@ use horahora_http::{
     error::ApiError,
     format::count,
     params::{cursor, cursor_text},
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_storage::tables::{JobKey, VideoRow};
 use horahora_web::{HomePage, Lede, StateView, tr};
 
 use crate::{
     PageOptions, PageResult, card,
+    extract::Visit,
     jobs::job_views,
     library::unfinished,
     popular::{Rows, add_rankings, add_rescued},
@@ -35,12 +35,11 @@ const MOVING: usize = 200;
 
 /// `GET /`
 pub(crate) async fn home(
-    State(state): Shared,
+    Visit { state, headers, viewer }: Visit,
     Query(view): Query<PageOptions>,
-    headers: HeaderMap,
 ) -> PageResult {
     let after = view.after.as_deref().map(cursor).transpose()?;
-    let (viewer, first) = (state.auth.viewer(&headers), after.is_none());
+    let first = after.is_none();
     let (videos, next) = playable(&state, viewer, after, CARDS)?;
     let mut rows = Rows::default();
     if first {

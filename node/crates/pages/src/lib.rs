@@ -22,6 +22,7 @@ mod cleanup;
 mod comments;
 mod creators;
 mod deletion;
+mod extract;
 mod following;
 mod groups;
 mod handover;

@@ -17,7 +17,7 @@ use horahora_http::{
     format::ago,
     queries::library::ShelfQuery,
     services::videos::{VIDEOS_PER_PAGE, next_page, unknown_video},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, Shared, frame::page_frame},
 };
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use horahora_storage::{db::StoreError, tables::VideoRow};
@@ -25,8 +25,10 @@ use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
 use serde::Deserialize;
 
 use crate::{
+    PageResult,
     account::to_sign_up,
     card,
+    extract::Visit,
     lists::{LATER, in_list},
     watch_path,
 };
@@ -76,11 +78,10 @@ pub(super) fn own(video: &VideoId) -> horahora_web::Own {
 
 /// `GET /library`
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Query(view): Query<ShelfQuery>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let page = library_page(&state, &user, viewer, &view, &headers)?;
     Ok(Html(horahora_web::library(&page)).into_response())
@@ -115,12 +116,7 @@ pub(crate) struct ShelfForm {
 }
 
 /// `POST /library`: the buttons of the page, or the import of another program's watch history.
-pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
-    request: Request,
-) -> Result<Response, ApiError> {
+pub(crate) async fn change(Visit { state, headers, viewer }: Visit, request: Request) -> PageResult {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     if kind.starts_with("multipart/") {
         let user = state.auth.me(&headers)?;
@@ -192,7 +188,7 @@ pub(super) fn unfinished(
     Ok(cards)
 }
 
-fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Result<Response, ApiError> {
+fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> PageResult {
     let me = state.auth.me(headers)?.id;
     let set = |list, listed| state.videos.change_list(headers, list, &change.video, listed);
     let mut to = path(OwnVideos::Watched).to_owned();

@@ -2,23 +2,23 @@
 
 use axum::{
     Form,
-    extract::{Path, State},
+    extract::Path,
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::{ListChange, PersonalList};
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{ago, count},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
 use serde::Deserialize;
 
-use crate::{account::to_sign_up, card, watch_path};
+use crate::{PageResult, account::to_sign_up, card, extract::Visit, watch_path};
 
 /// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
 pub(super) const LATER: &str = "later";
@@ -38,7 +38,7 @@ pub(crate) struct ListForm {
 }
 
 /// `GET /lists`
-pub(crate) async fn all(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn all(Visit { state, headers, .. }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     Ok(lists_page(&state, &headers, &user.id, None)?.into_response())
 }
@@ -54,11 +54,7 @@ fn lists_page(
 }
 
 /// `POST /lists`: creates a list, with its first video if the form has one.
-pub(crate) async fn make(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(change): Form<ListForm>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn make(Visit { state, headers, .. }: Visit, Form(change): Form<ListForm>) -> PageResult {
     let me = state.auth.me(&headers)?;
     let video =
         if change.video.is_empty() { None } else { Some(state.videos.visible(&headers, &change.video)?) };
@@ -78,12 +74,7 @@ pub(crate) async fn make(
 }
 
 /// `GET /lists/{list}`
-pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    Path(id): Path<String>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Path(id): Path<String>) -> PageResult {
     let me = state.auth.who(&headers).person;
     let row = state.accounts.playlists.get(&id, me.as_ref().map(|me| &me.id))?;
     let mut videos = Vec::new();
@@ -107,11 +98,11 @@ pub(crate) async fn page(
 
 /// `POST /lists/{list}`
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(change): Form<ListForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let me = state.auth.me(&headers)?.id;
     let video = || {
         change.video.parse::<VideoId>().map_err(|_| ApiError::bad("unknown-video", "This is not a video ID."))

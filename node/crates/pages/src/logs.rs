@@ -1,24 +1,20 @@
 //! The page with the last lines of the log.
 
 use axum::{
-    extract::{Query, State},
-    http::HeaderMap,
-    response::{Html, IntoResponse, Response},
+    extract::Query,
+    response::{Html, IntoResponse},
 };
 use horahora_http::{
-    error::ApiError,
     format::ago,
     queries::logs::{LINES_PER_PAGE, LogQuery},
-    state::{Shared, frame::page_frame},
+    state::frame::page_frame,
 };
 use horahora_web::{LogPage, LogRow, logs};
 
+use crate::{PageResult, extract::Visit};
+
 /// `GET /settings/log`
-pub(crate) async fn page(
-    State(state): Shared,
-    Query(query): Query<LogQuery>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Query<LogQuery>) -> PageResult {
     let lines = state.logs.last(&query.wanted()?, LINES_PER_PAGE);
     let level = if query.level.is_empty() { "info" } else { &query.level };
     let older = lines.last().filter(|_| lines.len() == LINES_PER_PAGE).map(|last| {

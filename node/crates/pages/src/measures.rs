@@ -2,9 +2,9 @@
 
 use axum::{
     Form,
-    extract::{Path, Query, State},
+    extract::{Path, Query},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::{moderation::MeasureError, services::visibility::Viewer};
@@ -13,7 +13,7 @@ use horahora_http::{
     error::ApiError,
     format::ago,
     services::decisions::{Hide, NewMeasure, node_of, spelled},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_ledger::measures::EffectiveMeasure;
 use horahora_protocol::moderation::{Action, Target};
@@ -21,7 +21,7 @@ use horahora_storage::tables::MeasureRow;
 use horahora_web::{Hidden, MeasureForm, MeasureView, MeasuresPage, ModerationList, measures, tr};
 use serde::Deserialize;
 
-use crate::{creators, reports::desk, watch_path};
+use crate::{PageResult, creators, extract::Visit, reports::desk, watch_path};
 
 /// Number of blocklist entries on the page.
 const SHOWN: usize = 200;
@@ -53,11 +53,11 @@ pub(crate) struct MeasuresForm {
 
 /// `POST /watch/{video}/hide`
 pub(crate) async fn form(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(form): Form<Hide>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let to = watch_path(&state.videos.get(&id)?);
     let action = match form.what.as_str() {
         "show" => "lift",
@@ -76,22 +76,20 @@ pub(crate) async fn form(
 
 /// `GET /moderate/measures`
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Query(query): Query<MeasuresQuery>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let page = measures_page(&state, viewer, &headers, &query)?;
     Ok(Html(measures(&page)).into_response())
 }
 
 /// `POST /moderate/measures`: the forms of the page.
 pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
+    Visit { state, headers, viewer }: Visit,
+
     Form(form): Form<MeasuresForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let number = || form.number.trim().parse::<u32>().map_err(|_| ApiError::from(MeasureError::Number));
     let admin = || {
         let message = "Only admins of this node can change the trust in blocklists.";

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use axum::{
-    extract::{Query, State},
+    extract::Query,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use bytes::Bytes;
 use horahora_accounts::Rank;
@@ -16,7 +16,7 @@ use horahora_http::{
     error::ApiError,
     format::{ago, duration},
     services::approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_ledger::{apply, approval::VerdictRow, feeds::membership, groups::View};
 use horahora_protocol::{
@@ -29,26 +29,23 @@ use horahora_storage::tables::VideoRow;
 use horahora_system::secrets;
 use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
 
-use crate::{creator_path, groups::extra_copies, outlook::outlook_words, reports::desk, watch_path};
+use crate::{
+    PageResult, creator_path, extract::Visit, groups::extra_copies, outlook::outlook_words, reports::desk,
+    watch_path,
+};
 
 /// `GET /moderate`
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Query(query): Query<ApprovalsQuery>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let page = moderate_page(&state, viewer, &headers, &query, None)?;
     Ok(Html(horahora_web::moderate(&page)).into_response())
 }
 
 /// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
-pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Result<Response, ApiError> {
+pub(crate) async fn change(Visit { state, headers, viewer }: Visit, body: Bytes) -> PageResult {
     let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
     let first = |name: &str| {
         fields.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone()).unwrap_or_default()

@@ -4,7 +4,7 @@ use axum::{
     Form,
     extract::{Query, State},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_app::services::{peers::KnownNode, visibility::Viewer};
 use horahora_http::{
@@ -21,16 +21,16 @@ use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, Sta
 use serde::Deserialize;
 
 use crate::{
-    PageOptions,
+    PageOptions, PageResult,
+    extract::Visit,
     groups::{followed_rows, group_views, join_views},
 };
 
 /// `GET /nodes`
 pub(crate) async fn nodes(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
     let page = nodes_page(&state, &headers, forms).await?;
     let html =
@@ -46,10 +46,10 @@ pub(crate) struct AddNodeForm {
 
 /// `POST /nodes`: adds a node by its address.
 pub(crate) async fn add_form(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(add): Form<AddNodeForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     match state.net.add(&add.address).await {
         Ok(_) => Ok(Redirect::to("/nodes").into_response()),
         Err(error) => {
@@ -67,10 +67,7 @@ pub(crate) struct ForgetNodeForm {
 }
 
 /// `POST /nodes/forget`
-pub(crate) async fn forget_form(
-    State(state): Shared,
-    Form(forget): Form<ForgetNodeForm>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn forget_form(State(state): Shared, Form(forget): Form<ForgetNodeForm>) -> PageResult {
     state.memberships.forget_node(&forget.node).await?;
     Ok(Redirect::to("/nodes").into_response())
 }

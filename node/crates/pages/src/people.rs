@@ -4,9 +4,8 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use axum::{
     Form,
-    extract::State,
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::{RegistrationPolicy, SignUp, Uploaders};
 use horahora_http::{
@@ -17,15 +16,17 @@ use horahora_http::{
     error::ApiError,
     format::{self, date},
     services::logins::{LOCK_REASON, bad_invitation, person_id, read_rank},
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_system::settings::written;
 use horahora_web::{InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
 use serde::Deserialize;
 use url::Url;
 
+use crate::{PageResult, extract::Visit};
+
 /// `GET /people`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     Ok(Html(horahora_web::people(&people_view(&state, &headers)?)).into_response())
 }
 
@@ -48,10 +49,10 @@ pub(crate) struct PeopleForm {
 
 /// `POST /people`
 pub(crate) async fn change(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(change): Form<PeopleForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let done = change_in_words(&state, &change);
     match change_people(&state, &headers, &change).await {
         Ok(None) => Ok((axum::Extension(done), Redirect::to("/people")).into_response()),

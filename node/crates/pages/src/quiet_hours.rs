@@ -3,7 +3,7 @@
 use axum::{
     Form,
     extract::State,
-    response::{IntoResponse, Redirect, Response},
+    response::{IntoResponse, Redirect},
 };
 use horahora_http::{
     error::ApiError,
@@ -13,6 +13,8 @@ use horahora_net::bandwidth::{QuietPeriod, Why};
 use horahora_system::clock;
 use horahora_web::{Lede, StateView, tr};
 use serde::Deserialize;
+
+use crate::PageResult;
 
 /// The fields of the form.
 #[derive(Debug, Deserialize)]
@@ -25,10 +27,7 @@ pub(crate) struct QuietHoursForm {
 }
 
 /// `POST /settings/rest`
-pub(crate) async fn change(
-    State(state): Shared,
-    Form(form): Form<QuietHoursForm>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn change(State(state): Shared, Form(form): Form<QuietHoursForm>) -> PageResult {
     let done = match (form.r#do.as_str(), form.hours.as_str()) {
         ("begin", "") => state.settings.pause(None)?,
         ("begin", hours) => state.settings.pause(Some(

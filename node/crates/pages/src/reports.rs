@@ -2,9 +2,9 @@
 
 use axum::{
     Form,
-    extract::{Path, State},
+    extract::Path,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_http::{
     auth::audit::actor,
@@ -12,7 +12,7 @@ use horahora_http::{
     format::ago,
     services::reports::{GivenAnswer, Reported},
     state::{
-        AppState, Shared,
+        AppState,
         frame::{message_page, page_frame},
     },
 };
@@ -20,18 +20,18 @@ use horahora_protocol::community::PostContent;
 use horahora_storage::tables::ReportRow;
 use horahora_web::{Desk, ReportView, ReportsPage, reports, tr, tr_find};
 
-use crate::watch_path;
+use crate::{PageResult, extract::Visit, watch_path};
 
 /// Number of answered reports on the page.
 const ANSWERED: usize = 50;
 
 /// `POST /watch/{video}/report`
 pub(crate) async fn form(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(reported): Form<Reported>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let to = watch_path(&state.videos.get(&id)?);
     match state.reports.submit(&headers, &id, &reported).await {
         Ok(_) => Ok(Redirect::to(&format!("{to}?reported=1")).into_response()),
@@ -44,16 +44,16 @@ pub(crate) async fn form(
 }
 
 /// `GET /moderate/reports`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     Ok(Html(reports(&reports_page(&state, &headers, None)?)).into_response())
 }
 
 /// `POST /moderate/reports`
 pub(crate) async fn answer_form(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(form): Form<GivenAnswer>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     match state.reports.answer(&headers, &form.report, &form.text).await {
         Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/reports")).into_response()),
         Err(error) if error.status.is_client_error() => {

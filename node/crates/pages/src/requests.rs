@@ -3,8 +3,7 @@
 use axum::{
     Form,
     extract::{Path, Query, State},
-    http::HeaderMap,
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -14,7 +13,7 @@ use horahora_http::{
     format::{reason_details, reason_text, translated},
     params::{cursor, cursor_text},
     services::archiving::{request_id, unknown_request},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, Shared, frame::page_frame},
 };
 use horahora_protocol::request::RequestStatus;
 use horahora_sources::is_too_old;
@@ -22,7 +21,9 @@ use horahora_storage::tables::{Code, State as VideoState, VideoRow};
 use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageOptions, archive::request_view, request_options::OptionsForm, watch_path};
+use crate::{
+    PageOptions, PageResult, archive::request_view, extract::Visit, request_options::OptionsForm, watch_path,
+};
 
 /// Number of videos per page.
 const VIDEOS: usize = 100;
@@ -31,12 +32,11 @@ const SEARCHED: usize = 1_000;
 
 /// `GET /archive/{id}`: a request with the state of each of its videos.
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Path(id): Path<String>,
     Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let cid = request_id(&id)?;
     let request = state.requests.get(&cid)?.ok_or_else(unknown_request)?;
     let after = view.after.as_deref().map(cursor).transpose()?;
@@ -89,7 +89,7 @@ pub(crate) async fn change(
     State(state): Shared,
     Path(id): Path<String>,
     Form(change): Form<RequestForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let cid = request_id(&id)?;
     match change.what.as_str() {
         "pause" => state.requests.change(&cid, Some(RequestStatus::Paused), None).await?,

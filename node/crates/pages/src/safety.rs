@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use axum::{
     Form,
-    extract::{Query, State},
-    http::HeaderMap,
+    extract::Query,
     response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
@@ -16,7 +15,7 @@ use horahora_http::{
     format::ago,
     params::{cursor, cursor_text, node_id},
     services::{copies::version_name, remedy::Remedy},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
@@ -24,7 +23,7 @@ use horahora_system::disk::size;
 use horahora_web::{Action, Lede, SafetyMember, SafetyPage, SafetyRow, SafetySection, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, watch_path};
+use crate::{PageResult, extract::Visit, watch_path};
 
 /// Number of videos on one page of a list.
 const PAGE: usize = 100;
@@ -41,12 +40,10 @@ pub(crate) struct Selection {
 
 /// `GET /safety`
 pub(crate) async fn page(
-    State(state): Shared,
+    Visit { state, headers, viewer }: Visit,
     Query(selection): Query<Selection>,
-    headers: HeaderMap,
 ) -> PageResult {
-    let (viewer, frame) = (state.auth.viewer(&headers), page_frame(&state, &headers));
-    let mut page = SafetyPage { frame, ..SafetyPage::default() };
+    let mut page = SafetyPage { frame: page_frame(&state, &headers), ..SafetyPage::default() };
     if selection.state.is_some() || selection.node.is_some() {
         add_selection(&state, viewer, &selection, &mut page).await?;
     } else {
@@ -67,11 +64,7 @@ pub(crate) struct Change {
 }
 
 /// `POST /safety`
-pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    Form(change): Form<Change>,
-) -> PageResult {
+pub(crate) async fn change(Visit { state, viewer, .. }: Visit, Form(change): Form<Change>) -> PageResult {
     let videos = if change.video.is_empty() {
         let safety = parse_state(&change.state)?;
         let matches = move |found: &Assessment| is_listed(found) && found.state() == safety;

@@ -1,15 +1,14 @@
 //! The search page.
 
 use axum::{
-    extract::{RawQuery, State},
-    http::HeaderMap,
-    response::{Html, IntoResponse, Redirect, Response},
+    extract::RawQuery,
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_http::{
     error::ApiError,
     format,
     queries::search::{DEEPEST, SearchQuery},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_search::{Found, Length, Page, Sort};
 use horahora_storage::tables::VideoRow;
@@ -18,6 +17,8 @@ use horahora_web::{Check, Choice, PageLink, SearchPage, tr};
 use url::form_urlencoded;
 
 use crate::{
+    PageResult,
+    extract::Visit,
     following::follow_button,
     search::summary::{group_term, lede, terms},
 };
@@ -28,12 +29,7 @@ mod summary;
 const TAGS: usize = 6;
 
 /// `GET /search`
-pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    RawQuery(raw): RawQuery,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw): RawQuery) -> PageResult {
     let query = SearchQuery::read(raw.as_deref())?;
     query.check_group(&state.visibility, viewer)?;
     // The search box also accepts links. They lead to the archive page.

@@ -1,9 +1,8 @@
 //! The form with which moderators hide several videos at once or edit their tags.
 
 use axum::{
-    extract::State,
     http::HeaderMap,
-    response::{IntoResponse, Redirect, Response},
+    response::{IntoResponse, Redirect},
 };
 use bytes::Bytes;
 use horahora_app::moderation::Decision;
@@ -13,17 +12,15 @@ use horahora_http::{
         client::local,
     },
     error::ApiError,
-    state::{AppState, Shared},
+    state::AppState,
 };
 use horahora_protocol::moderation::{Action, Target};
 use horahora_web::tr;
 
+use crate::{PageResult, extract::Visit};
+
 /// `POST /moderate/several`: forms of the search page and the watch page. Fields can occur several times, so the body is parsed here.
-pub(crate) async fn form(
-    State(state): Shared,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Result<Response, ApiError> {
+pub(crate) async fn form(Visit { state, headers, .. }: Visit, body: Bytes) -> PageResult {
     let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
     let all = |name: &str| -> Vec<String> {
         fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect()

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use axum::{
-    extract::State,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Response},
+    response::{Html, IntoResponse},
 };
 use bytes::Bytes;
 use horahora_app::config::{
@@ -18,7 +17,7 @@ use horahora_http::{
     format::translated,
     services::notifier::TestResult,
     setting_names::{expected, words},
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_system::{
     disk::{SpaceLimit, size},
@@ -26,20 +25,16 @@ use horahora_system::{
 };
 use horahora_web::{Choice, Field, FieldKind, SettingsPage, SettingsPart, settings as view, tr};
 
-use crate::{cleanup::cleanup_form, messages::restart_page};
+use crate::{PageResult, cleanup::cleanup_form, extract::Visit, messages::restart_page};
 
 /// `GET /settings`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     let now = saved_values(&state)?;
     Ok(Html(view(&settings_page(&state, &headers, &now, &Remarks::default()))).into_response())
 }
 
 /// `POST /settings`: saves all settings, sends a test notification, or restarts the node.
-pub(crate) async fn change(
-    State(state): Shared,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Result<Response, ApiError> {
+pub(crate) async fn change(Visit { state, headers, .. }: Visit, body: Bytes) -> PageResult {
     let mut typed: BTreeMap<String, String> = url::form_urlencoded::parse(&body).into_owned().collect();
     let what = typed.remove("do").unwrap_or_default();
     if what == "restart" {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 
 use axum::{
     Form,
-    extract::State,
     http::{HeaderMap, HeaderValue, header},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::{RegistrationPolicy, SignUp};
 use horahora_http::{
@@ -16,7 +15,7 @@ use horahora_http::{
         sign_up::Credentials,
     },
     error::ApiError,
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
 use horahora_system::{
@@ -26,12 +25,12 @@ use horahora_system::{
 use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, tr};
 use serde::Deserialize;
 
-use crate::{groups::extra_copies, join::preview, messages::restart_page};
+use crate::{PageResult, extract::Visit, groups::extra_copies, join::preview, messages::restart_page};
 
 const MB_OF_GB: f64 = 1_000.0;
 
 /// `GET /setup`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     if !is_new(&state)? {
         return Ok(Redirect::to("/settings").into_response());
     }
@@ -76,11 +75,7 @@ pub(crate) struct SetupFields {
 }
 
 /// `POST /setup`
-pub(crate) async fn begin(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(typed): Form<SetupFields>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form<SetupFields>) -> PageResult {
     if !is_new(&state)? {
         return Ok(Redirect::to("/settings").into_response());
     }
@@ -147,7 +142,7 @@ fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Opt
     }
 }
 
-async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> Result<Response, ApiError> {
+async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> PageResult {
     let choice = typed.group.as_str();
     // A mistyped ticket can be corrected in the form, but only before the account exists.
     if choice == "ticket" {

@@ -3,16 +3,14 @@
 use std::fmt::Write as _;
 
 use axum::{
-    extract::{Path, RawQuery, State},
+    extract::{Path, RawQuery},
     http::{HeaderMap, header},
-    response::{Html, IntoResponse, Response},
+    response::{Html, IntoResponse},
 };
 use horahora_http::{
     auth::client::base,
-    error::ApiError,
     oembed::{SIZE, frame_html, poster},
     queries::search::SearchQuery,
-    state::{Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::Timestamp;
 use horahora_search::{Page, Sort};
@@ -22,6 +20,8 @@ use horahora_system::clock;
 use horahora_web::Share;
 
 use crate::{
+    PageResult,
+    extract::Visit,
     share::ids::{Ids, feed_ids},
     watch::watch_page,
     watch_path,
@@ -37,23 +37,14 @@ const ENTRIES: usize = 50;
 const POLICY: &str = "default-src 'self'; img-src 'self' data:; media-src 'self' blob:; style-src 'self'; script-src 'self'; \
     connect-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors *";
 /// `GET /embed/{video}`
-pub(crate) async fn embed(
-    State(state): Shared,
-    Path(id): Path<String>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn embed(Visit { state, headers, .. }: Visit, Path(id): Path<String>) -> PageResult {
     let row = state.videos.get(&id)?;
     let page = watch_page(&state, &row, &headers).await?;
     Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], Html(horahora_web::embed(&page))).into_response())
 }
 
 /// `GET /feeds/search.atom`: the results of a search as a feed, recently archived videos first.
-pub(crate) async fn atom(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    RawQuery(raw): RawQuery,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn atom(Visit { state, headers, viewer }: Visit, RawQuery(raw): RawQuery) -> PageResult {
     let mut query = SearchQuery::read(raw.as_deref())?;
     if query.sort == Sort::Relevance {
         query.sort = Sort::Added;

@@ -19,13 +19,13 @@ use horahora_system::settings::Publish;
 use horahora_web::{AudienceView, GroupChoice, SafetyRow, SharingPage, Text, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, group_mark, watch_path};
+use crate::{PageResult, extract::Visit, group_mark, watch_path};
 
 /// Maximum number of personal videos that the page names.
 const MAX_NAMED: usize = 50;
 
 /// `GET /sharing`
-pub(crate) async fn page(State(state): Shared, headers: HeaderMap) -> PageResult {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     render(&state, &headers, None).await
 }
 
@@ -37,8 +37,8 @@ pub(crate) struct Decision {
 
 /// `POST /sharing`
 pub(crate) async fn withdraw(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(decision): Form<Decision>,
 ) -> PageResult {
     if !matches!(decision.action.as_str(), "all" | "personal") {

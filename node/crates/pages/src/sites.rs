@@ -2,7 +2,7 @@
 
 use axum::{
     Form,
-    extract::{Query, State},
+    extract::Query,
     http::{HeaderMap, StatusCode},
     response::{Html, IntoResponse, Redirect, Response},
 };
@@ -11,12 +11,14 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{self, size},
-    state::{AppState, Shared, frame::page_frame, viewer::CurrentViewer},
+    state::{AppState, frame::page_frame},
 };
 use horahora_sources::{CookieState, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
 use horahora_web::{SiteRow, SitesPage, StateView, tr};
 use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit};
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct LinkTestQuery {
@@ -27,10 +29,9 @@ pub(crate) struct LinkTestQuery {
 
 /// `GET /sites`
 pub(crate) async fn page(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
+    Visit { state, headers, viewer }: Visit,
+
     Query(tried): Query<LinkTestQuery>,
-    headers: HeaderMap,
 ) -> Response {
     let message = match tried.link.trim() {
         link if viewer.is(Rank::Admin) && !link.is_empty() => Some(try_link(&state, link).await),
@@ -52,11 +53,10 @@ pub(crate) struct SitesForm {
 
 /// `POST /sites`: the forms of the page.
 pub(crate) async fn change(
-    State(state): Shared,
-    CurrentViewer(viewer): CurrentViewer,
-    headers: HeaderMap,
+    Visit { state, headers, viewer }: Visit,
+
     Form(change): Form<SitesForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let done = match change.what.as_str() {
         "keep" => state.archiving.save_cookies(&change.site, &change.cookies),
         "forget" => state.requests.ingest().forget_cookies(&change.site).map_err(ApiError::from),

@@ -2,21 +2,20 @@
 
 use axum::{
     Form,
-    extract::State,
-    http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    http::StatusCode,
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::{TokenRow, UserRow};
 use horahora_http::{
     error::ApiError,
     format::{self, ago, date},
     services::logins::NewToken,
-    state::{AppState, Shared},
+    state::AppState,
 };
 use horahora_web::{AccountPage, TokenRow as TokenView, tr};
 use serde::Deserialize;
 
-use crate::account::account_view;
+use crate::{PageResult, account::account_view, extract::Visit};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -31,11 +30,7 @@ pub(crate) struct TokenForm {
 }
 
 /// `POST /account/tokens`
-pub(crate) async fn form(
-    State(state): Shared,
-    headers: HeaderMap,
-    Form(change): Form<TokenForm>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn form(Visit { state, headers, .. }: Visit, Form(change): Form<TokenForm>) -> PageResult {
     let me = state.auth.in_person(&headers)?;
     let TokenForm { what, token, name, may, days } = change;
     let done = match what.as_str() {

@@ -4,9 +4,9 @@ use std::io;
 
 use axum::{
     Form,
-    extract::{Multipart, Path, Query, State, multipart::Field},
+    extract::{Multipart, Path, Query, multipart::Field},
     http::{HeaderMap, header},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use futures::stream;
 use horahora_accounts::Rank;
@@ -15,7 +15,7 @@ use horahora_http::{
     error::ApiError,
     format::{ago, reason_text, translated},
     services::user_uploads::metadata_from_form,
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, frame::page_frame},
 };
 use horahora_storage::tables::UploadStatus;
 use horahora_system::disk::size;
@@ -24,17 +24,13 @@ use horahora_web::{
 };
 use serde::Deserialize;
 
-use crate::{PageOptions, reports::desk, sharing::choices, watch_path};
+use crate::{PageOptions, PageResult, extract::Visit, reports::desk, sharing::choices, watch_path};
 
 /// Maximum size of a text field, in bytes.
 const FIELD_BYTES: usize = 64 << 10;
 
 /// `GET /upload`
-pub(crate) async fn page(
-    State(state): Shared,
-    Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query<PageOptions>) -> PageResult {
     let page = upload_page(&state, &headers, None).await?;
     let html = match view.fragment.as_deref() {
         // Other pages add this form when files are dropped on them.
@@ -46,11 +42,7 @@ pub(crate) async fn page(
 }
 
 /// `POST /upload`: the form for browsers without JavaScript.
-pub(crate) async fn send(
-    State(state): Shared,
-    headers: HeaderMap,
-    mut form: Multipart,
-) -> Result<Response, ApiError> {
+pub(crate) async fn send(Visit { state, headers, .. }: Visit, mut form: Multipart) -> PageResult {
     match read_form(&state, &headers, &mut form).await {
         Ok(()) => Ok(Redirect::to("/upload").into_response()),
         Err(error) if error.status.is_client_error() => {
@@ -75,11 +67,11 @@ pub(crate) struct UploadEdit {
 
 /// `POST /upload/{upload}`: sets the details of an upload, or removes it.
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     Path(id): Path<String>,
-    headers: HeaderMap,
+
     Form(change): Form<UploadEdit>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     state.user_uploads.get(&headers, &id)?;
     let done = match change.what.as_str() {
         "remove" => state.uploads.remove(&id).map_err(ApiError::from),
@@ -101,7 +93,7 @@ pub(crate) async fn change(
 }
 
 /// `GET /moderate/uploads`
-pub(crate) async fn queue(State(state): Shared, headers: HeaderMap) -> Result<Response, ApiError> {
+pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
     Ok(Html(uploads(&uploads_page(&state, &headers, None)?)).into_response())
 }
 
@@ -117,10 +109,10 @@ pub(crate) struct VerdictForm {
 
 /// `POST /moderate/uploads`
 pub(crate) async fn judge(
-    State(state): Shared,
-    headers: HeaderMap,
+    Visit { state, headers, .. }: Visit,
+
     Form(verdict): Form<VerdictForm>,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let approved = match verdict.what.as_str() {
         "take" => true,
         "refuse" => false,

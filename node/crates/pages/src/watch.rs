@@ -3,7 +3,7 @@
 use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Redirect},
 };
 use horahora_app::{moderation::KINDS, services::visibility::Viewer};
 use horahora_http::{
@@ -29,10 +29,11 @@ use horahora_system::{disk::size, secrets};
 use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
 
 use crate::{
-    PageOptions, card,
+    PageOptions, PageResult, card,
     comments::talk,
     creator_path,
     deletion::deletion,
+    extract::Visit,
     following::follow_video,
     group_mark,
     holders::{self, approves, holder_rows, mirror_words},
@@ -65,26 +66,25 @@ const FEW_DANMAKU: u64 = 3_000;
 
 /// `GET /watch/{id}`
 pub(crate) async fn watch(
-    State(state): Shared,
+    Visit { state, headers, viewer }: Visit,
     Path(id): Path<String>,
     Query(view): Query<PageOptions>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> PageResult {
     let row = match state.videos.get(&id) {
         Ok(row) => row,
         Err(error) if error.status == StatusCode::NOT_FOUND => return Ok(no_such_video(&state, &headers)),
         Err(error) => return Err(error),
     };
-    let chosen = chosen_copy(&state, state.auth.viewer(&headers), &row, view.copy.as_deref())?;
+    let chosen = chosen_copy(&state, viewer, &row, view.copy.as_deref())?;
     let other_copy = chosen.is_some();
     let row = match chosen {
         Some(row) => row,
-        None => state.videos.available_version(state.auth.viewer(&headers), row).await?,
+        None => state.videos.available_version(viewer, row).await?,
     };
     let mut page = watch_page(&state, &row, &headers).await?;
     page.other_copy = other_copy;
-    risk::add(&state, state.auth.viewer(&headers), &row, &mut page).await?;
-    page.playing = playing(&state, &row, view.list.as_deref(), &headers, state.auth.viewer(&headers))?;
+    risk::add(&state, viewer, &row, &mut page).await?;
+    page.playing = playing(&state, &row, view.list.as_deref(), &headers, viewer)?;
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
         page.next = vec![next];
     }
@@ -103,20 +103,20 @@ pub(crate) async fn watch(
 }
 
 /// `POST /watch/{id}/keep`
-pub(crate) async fn keep(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+pub(crate) async fn keep(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.keep(&id).await?;
     Ok(Redirect::to(&watch_path(&row)).into_response())
 }
 
 /// `POST /watch/{id}/let-go`
-pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.get(&id)?;
     state.jobs.let_go(&row).await?;
     Ok(Redirect::to(&watch_path(&row)).into_response())
 }
 
 /// `POST /watch/{id}/look`
-pub(crate) async fn look(State(state): Shared, Path(id): Path<String>) -> Result<Response, ApiError> {
+pub(crate) async fn look(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.get(&id)?;
     state.jobs.look_again(&row)?;
     Ok(Redirect::to(&watch_path(&row)).into_response())
