@@ -82,16 +82,11 @@ pub(crate) async fn change(
         _ => return Err(ApiError::bad("bad-change", "`do` must be end, password, connect or remove.")),
     };
     let mut view = account_view(&state, &user, &headers)?;
-    let status = match message {
-        Ok(done) => {
-            view.done = Some(done);
-            StatusCode::OK
-        }
-        Err(error) => {
-            view.error = Some(error.said());
-            error.status
-        }
-    };
+    let status = message.as_ref().err().map_or(StatusCode::OK, |error| error.status);
+    match message {
+        Ok(done) => view.done = Some(done),
+        Err(error) => view.error = Some(error.said()),
+    }
     Ok((status, cookie, Html(horahora_web::account(&view))).into_response())
 }
 
@@ -128,14 +123,12 @@ pub(super) fn account_view(
         sessions: sessions.collect(),
         address: client::base(headers),
         tokens: token_views(state, user)?,
-        token: None,
         reports: state
             .reports
             .of_user(user)?
             .iter()
             .map(|(id, row)| report_view(state, id, row))
             .collect::<Result<_, _>>()?,
-        error: None,
-        done: None,
+        ..AccountPage::default()
     })
 }

@@ -62,12 +62,8 @@ pub(crate) async fn archive(
     let ask = ArchiveForm { url, group: view.group, ..ArchiveForm::default() };
     let mut page = archive_page(&state, &headers, ask, None).await?;
     page.error = error.map(|error| error.said());
-    let html = if view.fragment.is_some() {
-        horahora_web::archive_live(&page)
-    } else {
-        horahora_web::archive(&page)
-    };
-    Ok(Html(html).into_response())
+    let render = if view.fragment.is_some() { horahora_web::archive_live } else { horahora_web::archive };
+    Ok(Html(render(&page)).into_response())
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -109,23 +105,19 @@ async fn archive_page(
     ask: ArchiveForm,
     error: Option<String>,
 ) -> Result<ArchivePage, ApiError> {
-    let (requests, _) = state.archiving.requests_page(state.auth.viewer(headers), None, ROWS)?;
-    let jobs = job_views(state, state.auth.viewer(headers), false).await?;
+    let viewer = state.auth.viewer(headers);
+    let (requests, _) = state.archiving.requests_page(viewer, None, ROWS)?;
+    let jobs = job_views(state, viewer, false).await?;
     let running = jobs.iter().filter(|job| job.state.class == "busy").count();
     let waiting = jobs.len() - running;
     // Only admins can do what these requests need.
-    let is_admin = state.auth.viewer(headers).is(Rank::Admin);
+    let is_admin = viewer.is(Rank::Admin);
     let needs =
         requests.iter().filter(|request| is_admin && request.state == JobState::NeedsOperator).count();
-    let needs = needs as u64;
     let failed: u64 = requests.iter().map(|request| request.counts.failed).sum();
     let (status, word, lead) = match (running, needs) {
         (0, 0) => ("done", "lede-idle", tr("archive-nothing-runs").to_string()),
-        (0, needs) => (
-            "needs-operator",
-            "state-needs-operator",
-            count(usize::try_from(needs).unwrap_or(0), "count-requests"),
-        ),
+        (0, needs) => ("needs-operator", "state-needs-operator", count(needs, "count-requests")),
         (running, _) => {
             let jobs = count(running, "count-jobs");
             ("running", "lede-working", tr("archive-running").with("jobs", jobs).into())
@@ -167,7 +159,7 @@ async fn archive_page(
         error,
         requests: requests
             .iter()
-            .map(|request| request_view(state, request, state.auth.viewer(headers), MISSING))
+            .map(|request| request_view(state, request, viewer, MISSING))
             .collect::<Result<_, _>>()?,
         jobs,
     })

@@ -45,13 +45,8 @@ pub(crate) async fn change(
         let page = settings_page(&state, &headers, &saved_values(&state)?, &Remarks::default());
         Ok::<_, ApiError>(Html(view(&SettingsPage { cleanup, ..page })))
     };
-    if typed.r#do == "off" {
-        let off = Rules::default();
-        let done = state.cleaner.set_rules(off).await?;
-        let form = CleanupForm { saved: true, ..cleanup_form(off) };
-        return Ok((axum::Extension(done), page(form)?).into_response());
-    }
-    let Some(rules) = typed.rules() else {
+    let is_off = typed.r#do == "off";
+    let Some(rules) = is_off.then(Rules::default).or_else(|| typed.rules()) else {
         let form = CleanupForm {
             error: Some(tr("cleanup-wrong").into()),
             on: state.cleaner.cleanup.rules()?.are_on(),
@@ -60,7 +55,7 @@ pub(crate) async fn change(
         return Ok((StatusCode::BAD_REQUEST, page(form)?).into_response());
     };
     // A form that changed after the preview needs another preview first.
-    if typed.r#do == "on" && typed.seen == seen(rules) {
+    if is_off || (typed.r#do == "on" && typed.seen == seen(rules)) {
         let done = state.cleaner.set_rules(rules).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(rules) };
         return Ok((axum::Extension(done), page(form)?).into_response());

@@ -24,3 +24,21 @@ impl FromRequestParts<Arc<AppState>> for Visit {
         Ok(Self { state: Arc::clone(state), headers: parts.headers.clone(), viewer })
     }
 }
+
+/// The fields of a form in which names can occur several times.
+pub(crate) struct Fields(Vec<(String, String)>);
+
+impl Fields {
+    pub(crate) fn parse(body: &[u8]) -> Self {
+        Self(url::form_urlencoded::parse(body).into_owned().collect())
+    }
+
+    pub(crate) fn all(&self, name: &str) -> Vec<String> {
+        self.0.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect()
+    }
+
+    /// Empty if the field is missing.
+    pub(crate) fn first(&self, name: &str) -> String {
+        self.all(name).into_iter().next().unwrap_or_default()
+    }
+}

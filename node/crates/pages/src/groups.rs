@@ -33,7 +33,7 @@ use horahora_web::{
 };
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, handover::views, join::preview, nodes::nodes_page};
+use crate::{PageResult, bad_input, extract::Visit, handover::views, join::preview, nodes::nodes_page};
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
 pub(crate) async fn to_page() -> Redirect {
@@ -200,7 +200,7 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
     let Some(total) = total.map(str::trim).filter(|total| !total.is_empty()) else {
         return Ok(DEFAULT_EXTRA_COPIES);
     };
-    let wrong = || ApiError::bad("bad-rules", tr("error-rules-copies")).with_text(tr("error-rules-copies"));
+    let wrong = || bad_input("bad-rules", || tr("error-rules-copies"));
     total.parse::<u32>().ok().and_then(|total| total.checked_sub(1)).ok_or_else(wrong)
 }
 
@@ -318,7 +318,8 @@ async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<Gro
     let members = state.peers.members(view).await?;
     // Without a connected member this node gets no updates about the others.
     let hears = members.iter().any(|member| member.connected && !member.here);
-    let videos = videos_in(state, view).await?;
+    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
+    let videos = state.search.find(query, Page { skip: 0, limit: 1 }).await?.total;
     let summary = state.jobs.safety().quick_summary()?;
     let only_on =
         |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
@@ -345,11 +346,6 @@ async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<Gro
             })
             .collect(),
     })
-}
-
-async fn videos_in(state: &AppState, view: &View) -> Result<u64, ApiError> {
-    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
-    Ok(state.search.find(query, Page { skip: 0, limit: 1 }).await?.total)
 }
 
 /// Groups that this node follows, is joining or is no longer in.

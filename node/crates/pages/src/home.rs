@@ -72,9 +72,8 @@ pub(crate) async fn home(
         rescued: rows.rescued,
         older: next.map(|key| format!("/?after={}", cursor_text(&key))),
     };
-    let html =
-        if view.fragment.is_some() { horahora_web::home_live(&page) } else { horahora_web::home(&page) };
-    Ok(Html(html).into_response())
+    let render = if view.fragment.is_some() { horahora_web::home_live } else { horahora_web::home };
+    Ok(Html(render(&page)).into_response())
 }
 
 /// The newest videos that can be watched, and the key of the next page.

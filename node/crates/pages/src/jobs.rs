@@ -21,10 +21,7 @@ pub(super) async fn job_views(
 ) -> Result<Vec<JobView>, ApiError> {
     let open = state.job_status.open(viewer, ROWS)?;
     let claims = state.claims.views(job_keys(&open)).await;
-    let rows = open.iter().map(|job| {
-        let claimed = claims.get(&job.key.text());
-        job_view(state, job, claimed)
-    });
+    let rows = open.iter().map(|job| job_view(state, job, claims.get(&job.key.text())));
     let running = StateView::of(JobState::Running.name());
     Ok(rows.filter(|view| !running_only || view.state == running).collect())
 }

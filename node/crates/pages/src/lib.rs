@@ -9,7 +9,7 @@ use horahora_http::{
 };
 use horahora_protocol::group::GroupId;
 use horahora_storage::tables::{State as JobState, VideoRow};
-use horahora_web::{Card, GroupMark, StateView};
+use horahora_web::{Card, GroupMark, StateView, Text};
 use serde::Deserialize;
 
 mod about_pages;
@@ -129,4 +129,9 @@ fn group_mark(state: &AppState, group: &GroupId) -> Option<GroupMark> {
         .get(group)
         .filter(|view| ![state.feeds.home(), state.groups.local()].contains(&view.id))?;
     Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
+}
+
+/// An error for invalid input, with its text from the locale files.
+fn bad_input(code: &'static str, text: impl Fn() -> Text) -> ApiError {
+    ApiError::bad(code, text()).with_text(text())
 }

@@ -40,17 +40,12 @@ pub(crate) struct ListForm {
 /// `GET /lists`
 pub(crate) async fn all(Visit { state, headers, .. }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    Ok(lists_page(&state, &headers, &user.id, None)?.into_response())
+    Ok(Html(horahora_web::lists(&lists_page(&state, &headers, &user.id)?)).into_response())
 }
 
-fn lists_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    user: &NodeId,
-    error: Option<String>,
-) -> Result<Html<String>, ApiError> {
+fn lists_page(state: &AppState, headers: &HeaderMap, user: &NodeId) -> Result<ListsPage, ApiError> {
     let rows = state.accounts.playlists.owned_by(user)?.iter().map(|(id, row)| list_view(id, row)).collect();
-    Ok(Html(horahora_web::lists(&ListsPage { frame: page_frame(state, headers), rows, error })))
+    Ok(ListsPage { frame: page_frame(state, headers), rows, error: None })
 }
 
 /// `POST /lists`: creates a list, with its first video if the form has one.
@@ -68,7 +63,8 @@ pub(crate) async fn make(Visit { state, headers, .. }: Visit, Form(change): Form
         Ok(id) => Ok(Redirect::to(&back(&change.at, &id, video.as_ref())).into_response()),
         Err(error) => {
             let error = ApiError::from(error);
-            Ok((error.status, lists_page(&state, &headers, &me.id, Some(error.said()))?).into_response())
+            let page = ListsPage { error: Some(error.said()), ..lists_page(&state, &headers, &me.id)? };
+            Ok((error.status, Html(horahora_web::lists(&page))).into_response())
         }
     }
 }

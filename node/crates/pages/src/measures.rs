@@ -80,8 +80,7 @@ pub(crate) async fn page(
 
     Query(query): Query<MeasuresQuery>,
 ) -> PageResult {
-    let page = measures_page(&state, viewer, &headers, &query)?;
-    Ok(Html(measures(&page)).into_response())
+    Ok(Html(measures(&measures_page(&state, viewer, &headers, &query)?)).into_response())
 }
 
 /// `POST /moderate/measures`: the forms of the page.
@@ -91,13 +90,6 @@ pub(crate) async fn change(
     Form(form): Form<MeasuresForm>,
 ) -> PageResult {
     let number = || form.number.trim().parse::<u32>().map_err(|_| ApiError::from(MeasureError::Number));
-    let admin = || {
-        let message = "Only admins of this node can change the trust in blocklists.";
-        viewer
-            .is(Rank::Admin)
-            .then_some(())
-            .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
-    };
     let new = NewMeasure {
         kind: form.kind.clone(),
         id: form.id.clone(),
@@ -107,14 +99,12 @@ pub(crate) async fn change(
     };
     let done = match form.what.as_str() {
         "decide" => state.decisions.decide(&headers, &new).await,
-        "weight" => {
-            admin()?;
-            state.decisions.weigh(&form.node, number()?).await
+        "weight" | "threshold" if !viewer.is(Rank::Admin) => {
+            let message = "Only admins of this node can change the trust in blocklists.";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message));
         }
-        "threshold" => {
-            admin()?;
-            Ok(state.decisions.set_threshold(number()?).await?)
-        }
+        "weight" => state.decisions.weigh(&form.node, number()?).await,
+        "threshold" => Ok(state.decisions.set_threshold(number()?).await?),
         _ => Err(ApiError::bad("bad-change", "`do` must be decide, weight or threshold.")),
     };
     match done {
@@ -195,9 +185,8 @@ fn standing_view(state: &AppState, measure: &EffectiveMeasure) -> MeasureView {
 }
 
 fn word_view(state: &AppState, row: &MeasureRow) -> MeasureView {
-    let mut view = measure_view(state, &row.target, row.action, &row.reason, ago(row.at.0));
-    view.stands = state.catalogue.measures().of(&row.target).is_some();
-    view
+    let stands = state.catalogue.measures().of(&row.target).is_some();
+    MeasureView { stands, ..measure_view(state, &row.target, row.action, &row.reason, ago(row.at.0)) }
 }
 
 fn measure_view(

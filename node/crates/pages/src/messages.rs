@@ -39,17 +39,19 @@ pub async fn errors_for_people(State(state): Shared, request: Request, next: Nex
     let Some(headers) = headers.filter(|_| status != StatusCode::MISDIRECTED_REQUEST) else {
         return response;
     };
-    let mut page = MessagePage {
+    let (label, href) = if status == StatusCode::UNAUTHORIZED {
+        (tr("nav-log-in"), "/login")
+    } else {
+        (tr("message-all"), "/")
+    };
+    let page = MessagePage {
         frame: page_frame(&state, &headers),
         title: tr("message-error").into(),
         message: text,
-        action: Some((tr("message-all").into(), "/".to_owned())),
+        action: Some((label.into(), href.to_owned())),
         state: StateView::of("failed"),
         again: None,
     };
-    if status == StatusCode::UNAUTHORIZED {
-        page.action = Some((tr("nav-log-in").into(), "/login".to_owned()));
-    }
     guard::with_security_headers((status, Html(horahora_web::message(&page))).into_response())
 }
 

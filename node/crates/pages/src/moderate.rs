@@ -30,7 +30,11 @@ use horahora_system::secrets;
 use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
 
 use crate::{
-    PageResult, creator_path, extract::Visit, groups::extra_copies, outlook::outlook_words, reports::desk,
+    PageResult, bad_input, creator_path,
+    extract::{Fields, Visit},
+    groups::extra_copies,
+    outlook::outlook_words,
+    reports::desk,
     watch_path,
 };
 
@@ -40,49 +44,49 @@ pub(crate) async fn page(
 
     Query(query): Query<ApprovalsQuery>,
 ) -> PageResult {
-    let page = moderate_page(&state, viewer, &headers, &query, None)?;
-    Ok(Html(horahora_web::moderate(&page)).into_response())
+    Ok(Html(horahora_web::moderate(&moderate_page(&state, viewer, &headers, &query)?)).into_response())
 }
 
 /// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
 pub(crate) async fn change(Visit { state, headers, viewer }: Visit, body: Bytes) -> PageResult {
-    let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
-    let first = |name: &str| {
-        fields.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone()).unwrap_or_default()
+    let fields = Fields::parse(&body);
+    let query = ApprovalsQuery {
+        group: fields.first("group"),
+        step: fields.first("step"),
+        ..ApprovalsQuery::default()
     };
-    let group = first("group");
-    let done = match first("do").as_str() {
+    let ApprovalsQuery { group, step, .. } = &query;
+    let done = match fields.first("do").as_str() {
         "rules" if !viewer.is(Rank::Admin) => Err(ApiError::new(
             StatusCode::FORBIDDEN,
             "rank-needed",
             "Only admins of this node can change the rules of a group.",
         )),
-        "rules" => keep_rules(&state, &group, &fields).await,
+        "rules" => keep_rules(&state, group, &fields).await,
         // The estimate changes nothing.
         "outlook" => {
-            let query = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = moderate_page(&state, viewer, &headers, &query, None)?;
-            page.rules = typed(&first, page.rules);
-            let view = state.memberships.group_or_own(&query.group)?;
+            let mut page = moderate_page(&state, viewer, &headers, &query)?;
+            page.rules = typed(&fields, page.rules);
+            let view = state.memberships.group_or_own(group)?;
             page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
                 Ok(copies) => outlook_words(&state, &view, copies).await?,
                 Err(error) => vec![error.said()],
             };
             return Ok(Html(horahora_web::moderate(&page)).into_response());
         }
-        word => judge_form(&state, &group, word, &fields, first("reason")).await,
+        word => judge_form(&state, group, word, &fields).await,
     };
     match done {
         Ok(done) => {
-            let back = Redirect::to(&format!("/moderate?group={group}&step={}", first("step")));
+            let back = Redirect::to(&format!("/moderate?group={group}&step={step}"));
             Ok((axum::Extension(done), back).into_response())
         }
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let query = ApprovalsQuery { group, step: first("step"), ..ApprovalsQuery::default() };
-            let mut page = moderate_page(&state, viewer, &headers, &query, Some(error.said()))?;
-            if first("do") == "rules" {
-                page.rules = typed(&first, page.rules);
+            let mut page = moderate_page(&state, viewer, &headers, &query)?;
+            page.error = Some(error.said());
+            if fields.first("do") == "rules" {
+                page.rules = typed(&fields, page.rules);
             }
             Ok((error.status, Html(horahora_web::moderate(&page))).into_response())
         }
@@ -91,44 +95,41 @@ pub(crate) async fn change(Visit { state, headers, viewer }: Visit, body: Bytes)
 }
 
 /// The form of the rules with the submitted values.
-fn typed(first: &impl Fn(&str) -> String, shown: RulesForm) -> RulesForm {
+fn typed(fields: &Fields, shown: RulesForm) -> RulesForm {
     RulesForm {
-        approve: first("approve"),
-        show: first("show"),
-        needed: first("needed"),
-        copies: first("total_copies"),
-        exceptions: first("exceptions"),
-        categories: first("categories"),
+        approve: fields.first("approve"),
+        show: fields.first("show"),
+        needed: fields.first("needed"),
+        copies: fields.first("total_copies"),
+        exceptions: fields.first("exceptions"),
+        categories: fields.first("categories"),
         ..shown
     }
 }
 
 /// The error for an invalid rule, with its text from the locale files.
 fn wrong_rules(key: &'static str) -> ApiError {
-    ApiError::bad("bad-rules", tr(key)).with_text(tr(key))
+    bad_input("bad-rules", || tr(key))
 }
 
 async fn judge_form(
     state: &AppState,
     group: &str,
     word: &str,
-    fields: &[(String, String)],
-    reason: String,
+    fields: &Fields,
 ) -> Result<ActionText, ApiError> {
-    let all =
-        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect();
-    let creators: Vec<String> = all("creator");
+    let creators = fields.all("creator");
     let creators = creators.iter().filter_map(|creator| creator.split_once('/'));
     let judgement = Judgement {
         group: group.to_owned(),
         ruling: word.to_owned(),
-        videos: all("video"),
+        videos: fields.all("video"),
         creators: creators
             .map(|(site, id)| CreatorName { site: site.to_owned(), id: id.to_owned() })
             .collect(),
-        tags: all("tag"),
-        reason,
-        step: all("step").into_iter().next().unwrap_or_default(),
+        tags: fields.all("tag"),
+        reason: fields.first("reason"),
+        step: fields.first("step"),
     };
     if judgement.videos.is_empty() && judgement.creators.is_empty() && judgement.tags.is_empty() {
         return Err(ApiError::bad("bad-verdict", "Select at least one video, creator or tag first."));
@@ -137,46 +138,35 @@ async fn judge_form(
     state.approvals.judge(&view.id, judgement).await.map(|(_, done)| done)
 }
 
-async fn keep_rules(
-    state: &AppState,
-    group: &str,
-    fields: &[(String, String)],
-) -> Result<ActionText, ApiError> {
+async fn keep_rules(state: &AppState, group: &str, fields: &Fields) -> Result<ActionText, ApiError> {
     let view = state.memberships.group_or_own(group)?;
-    let all =
-        |name: &str| fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.as_str()).collect();
-    let first = |name: &str| -> &str {
-        let values: Vec<_> = all(name);
-        values.first().copied().unwrap_or_default()
-    };
-    let approve = |name| match first(name) {
+    let approve = |name: &str| match fields.first(name).as_str() {
         "never" => Ok(Approve::Never),
         "new-creators" => Ok(Approve::NewCreators),
         "always" => Ok(Approve::Always),
         _ => Err(wrong_rules("error-rules-when")),
     };
-    let needed = first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
-    let Some(needed) = needed else {
-        return Err(wrong_rules("error-rules-needed"));
-    };
-    let on: Vec<&str> = all("talk");
-    let mut exceptions = exceptions(first("exceptions").lines())?;
+    let needed = fields.first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
+    let needed = needed.ok_or_else(|| wrong_rules("error-rules-needed"))?;
+    let on = fields.all("talk");
+    let mut exceptions = exceptions(fields.first("exceptions").lines())?;
     // The form of earlier versions counts only the extra copies.
-    let copies = match first("copies").trim().parse() {
+    let copies = match fields.first("copies").trim().parse() {
         Ok(extra) => extra,
         Err(_) => {
             exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
-            extra_copies(Some(first("total_copies")).filter(|total| !total.trim().is_empty()).or(Some("0")))?
+            let total = fields.first("total_copies");
+            extra_copies(Some(if total.trim().is_empty() { "0" } else { total.as_str() }))?
         }
     };
     let rules = Rules {
         approve: approve("approve")?,
-        categories: categories_of(first("categories"))?,
+        categories: categories_of(&fields.first("categories"))?,
         show: approve("show")?,
         further: needed - 1,
         copies,
         exceptions,
-        off: Feature::ALL.into_iter().filter(|talk| !on.contains(&talk.name())).collect(),
+        off: Feature::ALL.into_iter().filter(|talk| !on.iter().any(|name| name == talk.name())).collect(),
         ..view.group.rules.clone()
     };
     membership::set_rules(&state.feeds, &view.id, rules).await?;
@@ -188,7 +178,6 @@ fn moderate_page(
     viewer: Viewer,
     headers: &HeaderMap,
     query: &ApprovalsQuery,
-    error: Option<String>,
 ) -> Result<ModeratePage, ApiError> {
     // The page opens with the group that other pages preselect.
     let home = state.feeds.home();
@@ -252,7 +241,7 @@ fn moderate_page(
             talk: talk(&view.group.rules),
             categories: lines_of(&view.group.rules.categories),
         },
-        error,
+        error: None,
     })
 }
 
@@ -386,11 +375,9 @@ fn creator_choice((video, count): &(VideoRow, u64)) -> Choice {
 /// Parses the categories, one per line: `Music: vocaloid, 音MAD`.
 fn categories_of(text: &str) -> Result<Vec<Category>, ApiError> {
     let line = |line: &str| {
+        let wrong = || bad_input("bad-rules", || tr("error-rules-category").with("line", line));
         let (name, key) =
-            line.split_once(':').filter(|(name, _)| !name.trim().is_empty()).ok_or_else(|| {
-                let text = || tr("error-rules-category").with("line", line);
-                ApiError::bad("bad-rules", text()).with_text(text())
-            })?;
+            line.split_once(':').filter(|(name, _)| !name.trim().is_empty()).ok_or_else(wrong)?;
         let key = key.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned);
         Ok(Category { name: name.trim().to_owned(), words: key.collect() })
     };

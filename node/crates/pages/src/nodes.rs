@@ -33,23 +33,19 @@ pub(crate) async fn nodes(
 ) -> PageResult {
     let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
     let page = nodes_page(&state, &headers, forms).await?;
-    let html =
-        if view.fragment.is_some() { horahora_web::nodes_live(&page) } else { horahora_web::nodes(&page) };
-    Ok(Html(html).into_response())
+    let render = if view.fragment.is_some() { horahora_web::nodes_live } else { horahora_web::nodes };
+    Ok(Html(render(&page)).into_response())
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct AddNodeForm {
-    #[serde(default)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct NodeForm {
     address: String,
+    node: String,
 }
 
 /// `POST /nodes`: adds a node by its address.
-pub(crate) async fn add_form(
-    Visit { state, headers, .. }: Visit,
-
-    Form(add): Form<AddNodeForm>,
-) -> PageResult {
+pub(crate) async fn add_form(Visit { state, headers, .. }: Visit, Form(add): Form<NodeForm>) -> PageResult {
     match state.net.add(&add.address).await {
         Ok(_) => Ok(Redirect::to("/nodes").into_response()),
         Err(error) => {
@@ -60,14 +56,8 @@ pub(crate) async fn add_form(
     }
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct ForgetNodeForm {
-    #[serde(default)]
-    node: String,
-}
-
 /// `POST /nodes/forget`
-pub(crate) async fn forget_form(State(state): Shared, Form(forget): Form<ForgetNodeForm>) -> PageResult {
+pub(crate) async fn forget_form(State(state): Shared, Form(forget): Form<NodeForm>) -> PageResult {
     state.memberships.forget_node(&forget.node).await?;
     Ok(Redirect::to("/nodes").into_response())
 }
@@ -132,13 +122,10 @@ pub(super) async fn nodes_page(
         lede,
         here,
         addresses: state.net.addresses(),
-        address: String::new(),
-        error: None,
         groups: group_views(state, viewer).await?,
         followed: followed_rows(state, viewer)?,
         joins: join_views(state, viewer)?,
         forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
-        ticket: None,
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),
         confined: match Strength::here() {
@@ -150,6 +137,7 @@ pub(super) async fn nodes_page(
         encoder: encoder_words(state),
         refusals: refused.iter().map(|(reason, n)| (refusal(*reason), *n)).collect(),
         nodes: known.iter().map(|known| node_row(state, known, viewer)).collect::<Result<_, _>>()?,
+        ..NodesPage::default()
     })
 }
 
@@ -241,10 +229,8 @@ fn node_row(state: &AppState, known: &KnownNode, viewer: Viewer) -> Result<NodeR
 }
 
 fn pieces(blobs: u64, bytes: u64) -> String {
-    tr("pieces-size")
-        .with("pieces", count(usize::try_from(blobs).unwrap_or(0), "count-pieces"))
-        .with("size", size(bytes))
-        .into()
+    let pieces = tr("count-pieces").with("n", blobs).to_string();
+    tr("pieces-size").with("pieces", pieces).with("size", size(bytes)).into()
 }
 
 /// The data that a node stores: "212 videos, 3 incomplete, 3.1 GB".

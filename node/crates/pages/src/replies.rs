@@ -49,15 +49,10 @@ pub(super) async fn origin(
 
 async fn read_here(state: &AppState, file: &File) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    for chunk in file.chunks.iter().take_while(|_| bytes_fit(file)) {
+    for chunk in file.chunks.iter().take_while(|_| file.bytes <= media::LARGEST_READ) {
         bytes.extend_from_slice(&state.blobs.read_verified(chunk.cid).await.ok()?);
     }
     Some(bytes)
-}
-
-/// Whether a file of comments is small enough to read.
-fn bytes_fit(file: &File) -> bool {
-    file.bytes <= media::LARGEST_READ
 }
 
 /// Comments with their replies, in the site's order.
@@ -80,7 +75,6 @@ fn comment(reply: &Reply) -> Comment {
     let likes = reply.likes.map(|likes| tr("reply-likes").with("count", likes).to_string());
     let creator = reply.by_creator.then(|| tr("reply-by-creator").to_string());
     Comment {
-        id: String::new(),
         name: reply.author.clone(),
         from: creator.into_iter().chain(likes).collect::<Vec<_>>().join(", "),
         when: reply.at.map(|at| date(at.0)).unwrap_or_default(),

@@ -45,7 +45,7 @@ pub(crate) async fn form(
 
 /// `GET /moderate/reports`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    Ok(Html(reports(&reports_page(&state, &headers, None)?)).into_response())
+    Ok(Html(reports(&reports_page(&state, &headers)?)).into_response())
 }
 
 /// `POST /moderate/reports`
@@ -57,7 +57,7 @@ pub(crate) async fn answer_form(
     match state.reports.answer(&headers, &form.report, &form.text).await {
         Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/reports")).into_response()),
         Err(error) if error.status.is_client_error() => {
-            let page = reports_page(&state, &headers, Some(error.said()))?;
+            let page = ReportsPage { error: Some(error.said()), ..reports_page(&state, &headers)? };
             Ok((error.status, Html(reports(&page))).into_response())
         }
         Err(error) => Err(error),
@@ -73,11 +73,7 @@ pub(super) fn desk(state: &AppState, headers: &HeaderMap, here: &str) -> Result<
     Ok(Desk { here: here.to_owned(), uploads: state.uploads.waiting()?.len(), reports: open })
 }
 
-fn reports_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    error: Option<String>,
-) -> Result<ReportsPage, ApiError> {
+fn reports_page(state: &AppState, headers: &HeaderMap) -> Result<ReportsPage, ApiError> {
     let all = state.moderation.reports()?;
     let (answered, open): (Vec<_>, Vec<_>) = all.iter().partition(|(_, row)| row.answer.is_some());
     let view = |rows: Vec<&(String, ReportRow)>| {
@@ -88,7 +84,7 @@ fn reports_page(
         desk: desk(state, headers, "reports")?,
         open: view(open)?,
         answered: view(answered.into_iter().take(ANSWERED).collect())?,
-        error,
+        error: None,
     })
 }
 

@@ -67,12 +67,8 @@ pub(crate) async fn page(
         left_out_more: left_out.count.saturating_sub(left_out.first.len() as u64),
         left_out: left_out.first.into_iter().map(|(name, why)| (name, translated(&why))).collect(),
     };
-    let html = if view.fragment.is_some() {
-        horahora_web::request_live(&page)
-    } else {
-        horahora_web::request(&page)
-    };
-    Ok(Html(html).into_response())
+    let render = if view.fragment.is_some() { horahora_web::request_live } else { horahora_web::request };
+    Ok(Html(render(&page)).into_response())
 }
 
 #[derive(Debug, Deserialize)]

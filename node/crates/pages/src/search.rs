@@ -69,7 +69,8 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw):
         sorts: sorts(query.sort),
         videos: videos.iter().map(|video| card(&state, video)).collect(),
         pages: pages_of(&query, found.total),
-        next: next(&query, found.total),
+        next: (query.page < last_page(&query, found.total))
+            .then(|| SearchQuery { page: query.page + 1, ..query.clone() }.href()),
         at: query.href(),
         feed: query.feed_href(),
         follow: follow_button(&state, &headers, &query, "search")?,
@@ -156,11 +157,6 @@ fn pages_of(query: &SearchQuery, total: u64) -> Vec<PageLink> {
         here: number == query.page,
     };
     (from..=last.min(from + 4)).map(one).collect()
-}
-
-fn next(query: &SearchQuery, total: u64) -> Option<String> {
-    (query.page < last_page(query, total))
-        .then(|| SearchQuery { page: query.page + 1, ..query.clone() }.href())
 }
 
 /// A description of a search: first the keywords, then the filters.

@@ -17,22 +17,21 @@ use horahora_http::{
 use horahora_protocol::moderation::{Action, Target};
 use horahora_web::tr;
 
-use crate::{PageResult, extract::Visit};
+use crate::{
+    PageResult,
+    extract::{Fields, Visit},
+};
 
 /// `POST /moderate/several`: forms of the search page and the watch page. Fields can occur several times, so the body is parsed here.
 pub(crate) async fn form(Visit { state, headers, .. }: Visit, body: Bytes) -> PageResult {
-    let fields: Vec<(String, String)> = url::form_urlencoded::parse(&body).into_owned().collect();
-    let all = |name: &str| -> Vec<String> {
-        fields.iter().filter(|(key, _)| key == name).map(|(_, value)| value.clone()).collect()
-    };
-    let first = |name: &str| all(name).into_iter().next().unwrap_or_default();
-    let (videos, tags) = (all("video"), |name: &str| tags_of(&all(name).join(",")));
-    let done = match first("do").as_str() {
+    let fields = Fields::parse(&body);
+    let (videos, tags) = (fields.all("video"), |name: &str| tags_of(&fields.all(name).join(",")));
+    let done = match fields.first("do").as_str() {
         "tags" => state.decisions.retag(&videos, tags("add"), tags("remove")).await?,
-        "hide" => hide_all(&state, &headers, &videos, &first("reason")).await?,
+        "hide" => hide_all(&state, &headers, &videos, &fields.first("reason")).await?,
         _ => return Err(ApiError::bad("bad-change", "`do` must be tags or hide.")),
     };
-    Ok((axum::Extension(done), Redirect::to(local(Some(&first("back"))))).into_response())
+    Ok((axum::Extension(done), Redirect::to(local(Some(&fields.first("back"))))).into_response())
 }
 
 /// Splits a text of tags at its commas.

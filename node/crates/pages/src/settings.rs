@@ -163,12 +163,10 @@ pub(super) fn settings_page(
         frame: page_frame(state, headers),
         parts: SETTINGS.iter().enumerate().map(part).collect(),
         file: state.config.data_dir.join("config.toml").display().to_string(),
-        saved: false,
-        unsent: false,
         // Errors in the file are reported where it is read.
         waiting: state.config.waiting().map(|keys| labels(&keys)).unwrap_or_default(),
-        error: None,
         cleanup: state.cleaner.cleanup.rules().map(cleanup_form).unwrap_or_default(),
+        ..SettingsPage::default()
     }
 }
 

@@ -25,7 +25,9 @@ use horahora_system::{
 use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, groups::extra_copies, join::preview, messages::restart_page};
+use crate::{
+    PageResult, bad_input, extract::Visit, groups::extra_copies, join::preview, messages::restart_page,
+};
 
 const MB_OF_GB: f64 = 1_000.0;
 
@@ -50,7 +52,7 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
         publish: state.config.given.sets("publish") && state.jobs.audience().publishes() != Publish::Nothing,
         ..SetupForm::default()
     };
-    Ok(Html(view(&setup_page(&state, &headers, form, None))).into_response())
+    Ok(Html(view(&setup_page(&state, &headers, form))).into_response())
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -80,10 +82,7 @@ pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form
         return Ok(Redirect::to("/settings").into_response());
     }
     match set_up(&state, &headers, &typed).await {
-        Ok(mut response) => {
-            response.extensions_mut().insert(ActionText::new(|| tr("did-setup")));
-            Ok(response)
-        }
+        Ok(response) => Ok((axum::Extension(ActionText::new(|| tr("did-setup"))), response).into_response()),
         Err(error) if error.status.is_client_error() => {
             let form = SetupForm {
                 person: typed.person,
@@ -100,8 +99,8 @@ pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form
                 publish: typed.publish == "public-videos",
                 copies: typed.total_copies,
             };
-            let mut page = setup_page(&state, &headers, form, Some(error.said()));
-            page.wrong = wrong_field(error.code, &page.form).to_owned();
+            let wrong = wrong_field(error.code, &form).to_owned();
+            let page = SetupPage { wrong, error: Some(error.said()), ..setup_page(&state, &headers, form) };
             Ok((error.status, Html(view(&page))).into_response())
         }
         Err(error) => Err(error),
@@ -125,7 +124,7 @@ pub(super) fn is_new(state: &AppState) -> Result<bool, ApiError> {
     Ok(state.accounts.all()?.is_empty())
 }
 
-fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Option<String>) -> SetupPage {
+fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm) -> SetupPage {
     let disk_space = state.config.space.room().ok();
     SetupPage {
         frame: page_frame(state, headers),
@@ -137,8 +136,7 @@ fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm, error: Opt
         name_fixed: state.config.given.sets("name"),
         room_fixed: state.config.given.sets("keep_free_mb"),
         total_fixed: state.config.given.sets("total_gb"),
-        error,
-        wrong: String::new(),
+        ..SetupPage::default()
     }
 }
 
@@ -213,18 +211,13 @@ fn wanted(state: &AppState, typed: &SetupFields) -> Result<BTreeMap<String, Stri
         wanted.insert("name".to_owned(), node.to_owned());
     }
     if !given.sets("total_gb") && !typed.total.trim().is_empty() {
-        let gb = gigabytes(&typed.total).map_err(|_| {
-            let text = || tr("error-total");
-            ApiError::bad("bad-setting", text()).with_text(text())
-        })?;
+        let gb = gigabytes(&typed.total).map_err(|_| bad_input("bad-setting", || tr("error-total")))?;
         wanted.insert("total_gb".to_owned(), gb.to_string());
     }
     let now = state.config.space.room().map_or(0.0, |disk_space| disk_space.keep_free as f64 / 1e6);
     if !given.sets("keep_free_mb") && !typed.keep_free.trim().is_empty() {
-        let gb = gigabytes(&typed.keep_free).map_err(|_| {
-            let text = || tr("error-keep-free");
-            ApiError::bad("bad-setting", text()).with_text(text())
-        })?;
+        let gb =
+            gigabytes(&typed.keep_free).map_err(|_| bad_input("bad-setting", || tr("error-keep-free")))?;
         let mb = (gb * MB_OF_GB).round();
         if (mb - now).abs() >= 1.0 {
             wanted.insert("keep_free_mb".to_owned(), format!("{mb:.0}"));

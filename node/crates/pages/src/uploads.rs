@@ -31,7 +31,7 @@ const FIELD_BYTES: usize = 64 << 10;
 
 /// `GET /upload`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query<PageOptions>) -> PageResult {
-    let page = upload_page(&state, &headers, None).await?;
+    let page = upload_page(&state, &headers).await?;
     let html = match view.fragment.as_deref() {
         // Other pages add this form when files are dropped on them.
         Some("panel") => upload_panel(&page),
@@ -43,14 +43,8 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query
 
 /// `POST /upload`: the form for browsers without JavaScript.
 pub(crate) async fn send(Visit { state, headers, .. }: Visit, mut form: Multipart) -> PageResult {
-    match read_form(&state, &headers, &mut form).await {
-        Ok(()) => Ok(Redirect::to("/upload").into_response()),
-        Err(error) if error.status.is_client_error() => {
-            let page = upload_page(&state, &headers, Some(error.said())).await?;
-            Ok((error.status, Html(upload(&page))).into_response())
-        }
-        Err(error) => Err(error),
-    }
+    let done = read_form(&state, &headers, &mut form).await;
+    respond(&state, &headers, done).await
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -82,10 +76,14 @@ pub(crate) async fn change(
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
     };
+    respond(&state, &headers, done).await
+}
+
+async fn respond(state: &AppState, headers: &HeaderMap, done: Result<(), ApiError>) -> PageResult {
     match done {
         Ok(()) => Ok(Redirect::to("/upload").into_response()),
         Err(error) if error.status.is_client_error() => {
-            let page = upload_page(&state, &headers, Some(error.said())).await?;
+            let page = UploadPage { error: Some(error.said()), ..upload_page(state, headers).await? };
             Ok((error.status, Html(upload(&page))).into_response())
         }
         Err(error) => Err(error),
@@ -94,7 +92,7 @@ pub(crate) async fn change(
 
 /// `GET /moderate/uploads`
 pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
-    Ok(Html(uploads(&uploads_page(&state, &headers, None)?)).into_response())
+    Ok(Html(uploads(&uploads_page(&state, &headers)?)).into_response())
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -121,7 +119,7 @@ pub(crate) async fn judge(
     match state.user_uploads.judge(&verdict.upload, approved, &verdict.reason).await {
         Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/uploads")).into_response()),
         Err(error) if error.status.is_client_error() => {
-            let page = uploads_page(&state, &headers, Some(error.said()))?;
+            let page = UploadsPage { error: Some(error.said()), ..uploads_page(&state, &headers)? };
             Ok((error.status, Html(uploads(&page))).into_response())
         }
         Err(error) => Err(error),
@@ -201,16 +199,12 @@ async fn take_file(
     }
 }
 
-async fn upload_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    error: Option<String>,
-) -> Result<UploadPage, ApiError> {
+async fn upload_page(state: &AppState, headers: &HeaderMap) -> Result<UploadPage, ApiError> {
     Ok(UploadPage {
         upload: upload_form(state, headers, "").await?,
         rows: state.user_uploads.own(headers)?.iter().map(|one| upload_row(state, one)).collect(),
         frame: page_frame(state, headers),
-        error,
+        error: None,
     })
 }
 
@@ -229,17 +223,12 @@ pub(super) async fn upload_form(
     })
 }
 
-fn uploads_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    error: Option<String>,
-) -> Result<UploadsPage, ApiError> {
-    let waiting = state.uploads.waiting()?;
+fn uploads_page(state: &AppState, headers: &HeaderMap) -> Result<UploadsPage, ApiError> {
     Ok(UploadsPage {
         desk: desk(state, headers, "uploads")?,
-        rows: waiting.iter().map(|one| upload_row(state, one)).collect(),
+        rows: state.uploads.waiting()?.iter().map(|one| upload_row(state, one)).collect(),
         frame: page_frame(state, headers),
-        error,
+        error: None,
     })
 }
 

@@ -81,8 +81,7 @@ pub(crate) async fn watch(
         Some(row) => row,
         None => state.videos.available_version(viewer, row).await?,
     };
-    let mut page = watch_page(&state, &row, &headers).await?;
-    page.other_copy = other_copy;
+    let mut page = WatchPage { other_copy, ..watch_page(&state, &row, &headers).await? };
     risk::add(&state, viewer, &row, &mut page).await?;
     page.playing = playing(&state, &row, view.list.as_deref(), &headers, viewer)?;
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
@@ -97,9 +96,8 @@ pub(crate) async fn watch(
         let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
         page.talk.origin = origin(&state, &row, manifest, true).await?;
     }
-    let html =
-        if view.fragment.is_some() { horahora_web::watch_live(&page) } else { horahora_web::watch(&page) };
-    Ok(Html(html).into_response())
+    let render = if view.fragment.is_some() { horahora_web::watch_live } else { horahora_web::watch };
+    Ok(Html(render(&page)).into_response())
 }
 
 /// `POST /watch/{id}/keep`
@@ -148,10 +146,6 @@ pub(super) async fn watch_page(
     let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
     let (own, missing_parts) = (library::own(&row.id), missing_parts::note(state, row)?);
     Ok(WatchPage {
-        safety: None,
-        risk: None,
-        is_lost: false,
-
         audience: audience(state, viewer, row).await?,
         frame: page_frame(state, headers),
         id: row.id.to_string(),
@@ -208,10 +202,7 @@ pub(super) async fn watch_page(
         approver: groups.iter().find(|group| approves(state, group)).map(ToString::to_string),
         favourite: is_favourite(state, row, headers)?,
         lists: list_choices(state, row, headers)?,
-        playing: None,
-        other_copy: false,
         wrongs: KINDS.iter().map(|(kind, _)| ((*kind).to_owned(), kind_words(kind))).collect(),
-        reported: false,
         next: next_videos(state, row, viewer, &related).await?,
         related: related.iter().take(RELATED).map(|video| card(state, video)).collect(),
         first: manifest
@@ -223,6 +214,7 @@ pub(super) async fn watch_page(
             .filter(|manifest| !manifest.original.is_empty())
             .zip(row.manifest)
             .map(|(_, cid)| format!("/media/{cid}/download")),
+        ..WatchPage::default()
     })
 }
 
@@ -291,13 +283,8 @@ async fn player(
     manifest: Option<&Manifest>,
     elsewhere: Option<Elsewhere>,
 ) -> Result<Option<Player>, ApiError> {
-    let base = Player {
-        mpd: String::new(),
-        live: false,
-        audio_only: row.audio_only,
-        duration_s: row.duration_ms as f64 / 1000.0,
-        ..Player::default()
-    };
+    let duration_s = row.duration_ms as f64 / 1000.0;
+    let base = Player { audio_only: row.audio_only, duration_s, ..Player::default() };
     if manifest.is_some_and(|manifest| manifest.renditions.is_empty())
         || state.videos.deleted(&row.id)?.is_some()
     {
@@ -312,7 +299,7 @@ async fn player(
             danmaku: manifest.all_danmaku().next().map(|_| format!("/media/{cid}/danmaku.json?{READER}")),
             many_danmaku: manifest.all_danmaku().map(|(_, track)| track.file.bytes).sum::<u64>()
                 > FEW_DANMAKU,
-            several_sounds: sounds(manifest) > 1,
+            several_sounds: manifest.renditions.iter().filter(|r| r.kind == MediaKind::Audio).count() > 1,
             board: manifest.storyboard.as_ref().map(|board| board_of(&format!("/media/{cid}"), board)),
             lufs: manifest
                 .renditions
@@ -324,26 +311,17 @@ async fn player(
     }
     let Some(capture) = row.capture.filter(|_| row.manifest.is_none()) else { return Ok(None) };
     let base_path = format!("/media/live/{capture}");
+    let base = Player { mpd: format!("{base_path}/manifest.mpd"), live: true, ..base };
     if let Some(made) = elsewhere {
-        return Ok(is_playable(&made.renditions).then(|| Player {
-            mpd: format!("{base_path}/manifest.mpd"),
-            live: true,
-            poster: made.summary.poster.map(|_| format!("{base_path}/poster.jpg")),
-            ..base
-        }));
+        let poster = made.summary.poster.map(|_| format!("{base_path}/poster.jpg"));
+        return Ok(is_playable(&made.renditions).then_some(Player { poster, ..base }));
     }
     if !is_playable(&state.jobs.renditions_in_progress(&capture)?) {
         return Ok(None);
     }
     let draft = state.media.draft(&capture.to_string()).await?;
-    Ok(Some(Player {
-        mpd: format!("{base_path}/manifest.mpd"),
-        live: true,
-        poster: draft.poster.is_some().then(|| format!("{base_path}/poster.jpg")),
-        tracks: tracks(&base_path, &draft),
-        chapters: chapters(&draft),
-        ..base
-    }))
+    let poster = draft.poster.is_some().then(|| format!("{base_path}/poster.jpg"));
+    Ok(Some(Player { poster, tracks: tracks(&base_path, &draft), chapters: chapters(&draft), ..base }))
 }
 
 async fn rendition_rows(
@@ -436,11 +414,6 @@ fn board_of(base_path: &str, board: &Storyboard) -> Board {
         every_ms: board.every_ms,
         pictures: board.pictures,
     }
-}
-
-/// Number of audio tracks.
-fn sounds(manifest: &Manifest) -> usize {
-    manifest.renditions.iter().filter(|rendition| rendition.kind == MediaKind::Audio).count()
 }
 
 /// Subtitles in the format that browsers support (WebVTT).

@@ -1,6 +1,6 @@
 //! Texts about a search: its terms and the number of results.
 
-use horahora_http::{format::count, queries::search::SearchQuery, state::AppState};
+use horahora_http::{queries::search::SearchQuery, state::AppState};
 use horahora_ledger::catalogue::NameRow;
 use horahora_search::{
     Found,
@@ -37,13 +37,9 @@ pub(super) fn lede(query: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
     };
     let lead = match found.total {
         0 => tr("search-no-video").into(),
-        total => count_text(total),
+        total => tr("videos").with("n", total).into(),
     };
     Lede { state: StateView::default(), lead, rest: rest + &searched }
-}
-
-fn count_text(total: u64) -> String {
-    count(usize::try_from(total).unwrap_or(usize::MAX), "videos")
 }
 
 fn term(part: &Part) -> String {
