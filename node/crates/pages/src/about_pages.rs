@@ -4,7 +4,6 @@ use axum::{
     Form,
     extract::{Path, Query},
     http::StatusCode,
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_http::{
     services::settings::{self, known_page},
@@ -13,7 +12,7 @@ use horahora_http::{
 use horahora_web::{HousePage, Text as PageText, house_page, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit};
+use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct AboutQuery {
@@ -44,7 +43,7 @@ pub(crate) async fn page(
         error: None,
         frame,
     };
-    Ok(Html(house_page(&page)).into_response())
+    show(house_page(&page))
 }
 
 /// `POST /pages/{page}`
@@ -56,7 +55,7 @@ pub(crate) async fn change(
 ) -> PageResult {
     let (name, _) = known_page(&name)?;
     match state.settings.set_page(name, &form.text).await {
-        Ok(done) => Ok((axum::Extension(done), Redirect::to(&format!("/pages/{name}"))).into_response()),
+        Ok(done) => redirect_audited(done, &format!("/pages/{name}")),
         // Show the text again, so that it is not lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let page = HousePage {
@@ -67,7 +66,7 @@ pub(crate) async fn change(
                 edits: true,
                 error: Some(error.said()),
             };
-            Ok((error.status, Html(house_page(&page))).into_response())
+            show_error(error.status, house_page(&page))
         }
         Err(error) => Err(error),
     }

@@ -19,12 +19,12 @@ use horahora_http::{
 use horahora_web::{AccountPage, SessionRow, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, browsers, extract::Visit, reports::report_view, tokens::token_views};
+use crate::{PageResult, browsers, extract::Visit, reports::report_view, show, tokens::token_views};
 
 /// `GET /account`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    Ok(Html(horahora_web::account(&account_view(&state, &user, &headers)?)).into_response())
+    show(horahora_web::account(&account_view(&state, &user, &headers)?))
 }
 
 #[derive(Debug, Default, Deserialize)]

@@ -2,12 +2,7 @@
 
 use std::{str::FromStr, sync::Arc};
 
-use axum::{
-    Form,
-    extract::Query,
-    http::HeaderMap,
-    response::{Html, IntoResponse, Redirect},
-};
+use axum::{Form, extract::Query, http::HeaderMap};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests;
@@ -32,10 +27,12 @@ use crate::{
     group_mark,
     jobs::job_views,
     quiet_hours::rest_lede,
+    redirect,
     request_options::{self, OptionsForm},
     requests::{missing, next_step},
     shared_links::{self, SharedLink},
     sharing::choices,
+    show, show_error,
     uploads::upload_form,
     watch_path,
 };
@@ -63,7 +60,7 @@ pub(crate) async fn archive(
     let mut page = archive_page(&state, &headers, ask, None).await?;
     page.error = error.map(|error| error.said());
     let render = if view.fragment.is_some() { horahora_web::archive_live } else { horahora_web::archive };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -80,10 +77,10 @@ pub(crate) struct ArchiveForm {
 /// `POST /archive`: the form for browsers without JavaScript.
 pub(crate) async fn request(Visit { state, headers, .. }: Visit, Form(ask): Form<ArchiveForm>) -> PageResult {
     match take(&state, &ask).await {
-        Ok(()) => Ok(Redirect::to("/archive").into_response()),
+        Ok(()) => redirect("/archive"),
         Err(error) => {
             let page = archive_page(&state, &headers, ask, Some(error.said())).await?;
-            Ok((error.status, Html(horahora_web::archive(&page))).into_response())
+            show_error(error.status, horahora_web::archive(&page))
         }
     }
 }

@@ -1,9 +1,6 @@
 //! The moderation log.
 
-use axum::{
-    extract::Query,
-    response::{Html, IntoResponse},
-};
+use axum::extract::Query;
 use horahora_http::{
     auth::audit::actor,
     format::ago,
@@ -13,7 +10,7 @@ use horahora_http::{
 use horahora_storage::tables::ActionRow;
 use horahora_web::{ActionView, AuditPage, Lang};
 
-use crate::{PageOptions, PageResult, extract::Visit, reports::desk};
+use crate::{PageOptions, PageResult, extract::Visit, reports::desk, show};
 
 /// Number of rows per page.
 const SHOWN: usize = 100;
@@ -34,5 +31,5 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query
         actions: rows.into_iter().map(action).collect(),
         older: older.map(|cursor| format!("/moderate/log?after={cursor}")),
     };
-    Ok(Html(horahora_web::audit(&page)).into_response())
+    show(horahora_web::audit(&page))
 }

@@ -6,7 +6,7 @@ use axum::{
     Form,
     extract::Path,
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect},
+    response::{IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::{visibility::Viewer, visible_comments::MAX_COMMENTS};
@@ -24,7 +24,7 @@ use horahora_storage::tables::{Gone, PostRow, VideoRow};
 use horahora_web::{Comment, Talk, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, watch::watch_page, watch_path};
+use crate::{PageResult, extract::Visit, show_error, watch::watch_page, watch_path};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -82,7 +82,7 @@ pub(crate) async fn form(
             let mut page = watch_page(&state, &video, &headers).await?;
             (page.talk.text, page.talk.reply_to) = (form.text, form.reply_to);
             page.talk.error = Some(error.said());
-            Ok((error.status, Html(horahora_web::watch(&page))).into_response())
+            show_error(error.status, horahora_web::watch(&page))
         }
         Err(error) => Err(error),
     }

@@ -1,9 +1,6 @@
 //! The page of a creator on an original site.
 
-use axum::{
-    extract::{Path, Query},
-    response::{Html, IntoResponse},
-};
+use axum::extract::{Path, Query};
 use horahora_accounts::Rank;
 use horahora_http::{
     format::date,
@@ -15,7 +12,7 @@ use horahora_http::{
 use horahora_web::CreatorPage;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::{PageOptions, PageResult, card, extract::Visit, following::follow_button};
+use crate::{PageOptions, PageResult, card, extract::Visit, following::follow_button, show};
 
 const CARDS: usize = 48;
 
@@ -47,7 +44,7 @@ pub(crate) async fn page(
         older: next.map(|key| format!("{}?after={}", path(&site, &id), cursor_text(&key))),
         site,
     };
-    Ok(Html(horahora_web::creator(&page)).into_response())
+    show(horahora_web::creator(&page))
 }
 
 fn part(text: &str) -> String {

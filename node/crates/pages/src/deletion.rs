@@ -1,10 +1,6 @@
 //! The form that deletes a video from this node, and the notice that it was deleted.
 
-use axum::{
-    Form,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
+use axum::{Form, extract::Path};
 use horahora_archive::deletion::Interest;
 use horahora_http::{
     auth::audit::{CLEANUP, REBUILD, actor},
@@ -17,7 +13,7 @@ use horahora_storage::tables::{DroppedRow, Holding, VideoRow};
 use horahora_system::disk::size;
 use horahora_web::{Deleted, tr};
 
-use crate::{PageResult, extract::Visit, watch_path};
+use crate::{PageResult, extract::Visit, redirect_audited, watch_path};
 
 /// `POST /watch/{video}/delete`
 pub(crate) async fn form(
@@ -36,7 +32,7 @@ pub(crate) async fn form(
         wanted: all("wanted").next().is_some(),
     };
     let (_, done) = state.cleaner.delete_video(&row, &headers, &deletion).await?;
-    Ok((axum::Extension(done), Redirect::to(&watch_path(&row))).into_response())
+    redirect_audited(done, &watch_path(&row))
 }
 
 /// The size of the local data that can be deleted, or a note about who deleted it.

@@ -3,7 +3,6 @@
 use axum::{
     Form,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -21,7 +20,10 @@ use horahora_system::clock;
 use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, account::to_sign_up, card, creators, extract::Visit, search::words, watch_path};
+use crate::{
+    PageResult, account::to_sign_up, card, creators, extract::Visit, redirect, search::words, show,
+    watch_path,
+};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
@@ -60,7 +62,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit) -> PageResult 
             .collect(),
         searches,
     };
-    Ok(Html(horahora_web::following(&page)).into_response())
+    show(horahora_web::following(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -111,7 +113,7 @@ pub(crate) async fn change(
         ("search", ..) => query.href(),
         _ => "/following".to_owned(),
     };
-    Ok(Redirect::to(&to).into_response())
+    redirect(&to)
 }
 
 /// The button that follows a search. Viewers without an account get it only on the pages of creators and videos, where it

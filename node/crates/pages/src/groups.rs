@@ -33,7 +33,7 @@ use horahora_web::{
 };
 use serde::Deserialize;
 
-use crate::{PageResult, bad_input, extract::Visit, handover::views, join::preview, nodes::nodes_page};
+use crate::{PageResult, bad_input, extract::Visit, handover::views, join::preview, nodes::nodes_page, show};
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
 pub(crate) async fn to_page() -> Redirect {
@@ -144,7 +144,7 @@ pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form
     match ticket {
         Ok(ticket) => {
             let page = nodes_page(&state, &headers, forms).await?;
-            Ok(Html(horahora_web::nodes(&NodesPage { ticket: Some(ticket), ..page })).into_response())
+            show(horahora_web::nodes(&NodesPage { ticket: Some(ticket), ..page }))
         }
         Err(error) => {
             let forms = GroupForms { invite_error: Some(error.said()), ..forms };

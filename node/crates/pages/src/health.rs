@@ -1,12 +1,11 @@
 //! The health page, with the results of the checks and charts.
 
-use axum::response::{Html, IntoResponse};
 use horahora_http::{format::date, state::frame::page_frame};
 use horahora_replication::statistics::Sample;
 use horahora_system::disk::size;
 use horahora_web::{Chart, Curve, HealthPage, Lede, Severity, StateView, health, tr};
 
-use crate::{PageResult, extract::Visit};
+use crate::{PageResult, extract::Visit, show};
 
 /// `GET /settings/health`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
@@ -34,7 +33,7 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
         since: samples.first().map(|first| date(first.at.0)).unwrap_or_default(),
         charts: charts(&samples),
     };
-    Ok(Html(health(&page)).into_response())
+    show(health(&page))
 }
 
 fn charts(samples: &[Sample]) -> Vec<Chart> {

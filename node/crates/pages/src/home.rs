@@ -1,9 +1,6 @@
 //! The home page.
 
-use axum::{
-    extract::Query,
-    response::{Html, IntoResponse},
-};
+use axum::extract::Query;
 use horahora_app::services::visibility::Viewer;
 use horahora_archive::safety::{SafetyState, Summary};
 use horahora_http::{
@@ -23,6 +20,7 @@ use crate::{
     popular::{Rows, add_rankings, add_rescued},
     safety,
     setup::is_new,
+    show,
 };
 
 const CARDS: usize = 48;
@@ -73,7 +71,7 @@ pub(crate) async fn home(
         older: next.map(|key| format!("/?after={}", cursor_text(&key))),
     };
     let render = if view.fragment.is_some() { horahora_web::home_live } else { horahora_web::home };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 /// The newest videos that can be watched, and the key of the next page.

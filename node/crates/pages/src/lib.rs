@@ -1,8 +1,13 @@
 //! The pages of the web interface. They fill the view structs of the web crate. This file has the parts that several pages share.
 
-use axum::response::Response;
+use axum::{
+    Extension,
+    http::StatusCode,
+    response::{Html, IntoResponse, Redirect, Response},
+};
 use horahora_archive::safety::SafetyState;
 use horahora_http::{
+    auth::audit::ActionText,
     error::ApiError,
     format::{date, duration, reason_text},
     state::AppState,
@@ -129,6 +134,24 @@ fn group_mark(state: &AppState, group: &GroupId) -> Option<GroupMark> {
         .get(group)
         .filter(|view| ![state.feeds.home(), state.groups.local()].contains(&view.id))?;
     Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
+}
+
+fn show(html: String) -> PageResult {
+    Ok(Html(html).into_response())
+}
+
+/// The response to a rejected form: its page again, with the error.
+fn show_error(status: StatusCode, html: String) -> PageResult {
+    Ok((status, Html(html)).into_response())
+}
+
+fn redirect(to: &str) -> PageResult {
+    Ok(Redirect::to(to).into_response())
+}
+
+/// Redirects after an action that belongs in the moderation log.
+fn redirect_audited(done: ActionText, to: &str) -> PageResult {
+    Ok((Extension(done), Redirect::to(to)).into_response())
 }
 
 /// An error for invalid input, with its text from the locale files.

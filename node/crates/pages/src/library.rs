@@ -7,7 +7,7 @@ use axum::{
     extract::{FromRequest, Query, Request, State},
     http::{HeaderMap, Uri, header},
     middleware::Next,
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{IntoResponse, Response},
 };
 use horahora_accounts::{Accounts, PersonalList, UserRow};
 use horahora_app::services::visibility::Viewer;
@@ -30,7 +30,7 @@ use crate::{
     card,
     extract::Visit,
     lists::{LATER, in_list},
-    watch_path,
+    redirect, show, watch_path,
 };
 
 mod import;
@@ -84,7 +84,7 @@ pub(crate) async fn page(
 ) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
     let page = library_page(&state, &user, viewer, &view, &headers)?;
-    Ok(Html(horahora_web::library(&page)).into_response())
+    show(horahora_web::library(&page))
 }
 
 fn path(list: OwnVideos) -> &'static str {
@@ -123,7 +123,7 @@ pub(crate) async fn change(Visit { state, headers, viewer }: Visit, request: Req
         let text = Some(import::import(&state, user.id, request).await?);
         let view = ShelfQuery { of: "history".to_owned(), from: 0 };
         let page = LibraryPage { message: text, ..library_page(&state, &user, viewer, &view, &headers)? };
-        return Ok(Html(horahora_web::library(&page)).into_response());
+        return show(horahora_web::library(&page));
     }
     match Form::from_request(request, &state).await {
         Ok(Form(change)) => change_shelf(&state, &headers, &change),
@@ -221,7 +221,7 @@ fn change_shelf(state: &AppState, headers: &HeaderMap, change: &ShelfForm) -> Pa
             ));
         }
     }
-    Ok(Redirect::to(&to).into_response())
+    redirect(&to)
 }
 
 pub(super) fn is_favourite(

@@ -1,11 +1,6 @@
 //! The users' lists of videos, and the playing list next to the player.
 
-use axum::{
-    Form,
-    extract::Path,
-    http::HeaderMap,
-    response::{Html, IntoResponse, Redirect},
-};
+use axum::{Form, extract::Path, http::HeaderMap};
 use horahora_accounts::{ListChange, PersonalList};
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
@@ -18,7 +13,7 @@ use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, account::to_sign_up, card, extract::Visit, watch_path};
+use crate::{PageResult, account::to_sign_up, card, extract::Visit, redirect, show, show_error, watch_path};
 
 /// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
 pub(super) const LATER: &str = "later";
@@ -40,7 +35,7 @@ pub(crate) struct ListForm {
 /// `GET /lists`
 pub(crate) async fn all(Visit { state, headers, .. }: Visit) -> PageResult {
     let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    Ok(Html(horahora_web::lists(&lists_page(&state, &headers, &user.id)?)).into_response())
+    show(horahora_web::lists(&lists_page(&state, &headers, &user.id)?))
 }
 
 fn lists_page(state: &AppState, headers: &HeaderMap, user: &NodeId) -> Result<ListsPage, ApiError> {
@@ -60,11 +55,11 @@ pub(crate) async fn make(Visit { state, headers, .. }: Visit, Form(change): Form
         ..ListChange::default()
     };
     match state.accounts.playlists.create(&me, new).await {
-        Ok(id) => Ok(Redirect::to(&back(&change.at, &id, video.as_ref())).into_response()),
+        Ok(id) => redirect(&back(&change.at, &id, video.as_ref())),
         Err(error) => {
             let error = ApiError::from(error);
             let page = ListsPage { error: Some(error.said()), ..lists_page(&state, &headers, &me.id)? };
-            Ok((error.status, Html(horahora_web::lists(&page))).into_response())
+            show_error(error.status, horahora_web::lists(&page))
         }
     }
 }
@@ -89,7 +84,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Path(id): Path
         list: list_view(&id, &row),
         videos,
     };
-    Ok(Html(horahora_web::list(&page)).into_response())
+    show(horahora_web::list(&page))
 }
 
 /// `POST /lists/{list}`
@@ -106,7 +101,7 @@ pub(crate) async fn change(
     let wanted = match change.what.as_str() {
         "remove" => {
             state.accounts.playlists.remove(&me, &id)?;
-            return Ok(Redirect::to("/lists").into_response());
+            return redirect("/lists");
         }
         "edit" => ListChange {
             name: Some(change.name.clone()),
@@ -127,7 +122,7 @@ pub(crate) async fn change(
     };
     state.accounts.playlists.change(&me, &id, wanted).await?;
     let at = state.videos.get(&change.video).ok();
-    Ok(Redirect::to(&back(&change.at, &id, at.as_ref())).into_response())
+    redirect(&back(&change.at, &id, at.as_ref()))
 }
 
 /// The videos that a user wants to watch later, as a list.

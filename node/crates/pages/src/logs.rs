@@ -1,9 +1,6 @@
 //! The page with the last lines of the log.
 
-use axum::{
-    extract::Query,
-    response::{Html, IntoResponse},
-};
+use axum::extract::Query;
 use horahora_http::{
     format::ago,
     queries::logs::{LINES_PER_PAGE, LogQuery},
@@ -11,7 +8,7 @@ use horahora_http::{
 };
 use horahora_web::{LogPage, LogRow, logs};
 
-use crate::{PageResult, extract::Visit};
+use crate::{PageResult, extract::Visit, show};
 
 /// `GET /settings/log`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Query<LogQuery>) -> PageResult {
@@ -40,5 +37,5 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Quer
             .collect(),
         older,
     };
-    Ok(Html(logs(&page)).into_response())
+    show(logs(&page))
 }

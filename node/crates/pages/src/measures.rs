@@ -4,7 +4,6 @@ use axum::{
     Form,
     extract::{Path, Query},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::{moderation::MeasureError, services::visibility::Viewer};
@@ -21,7 +20,9 @@ use horahora_storage::tables::MeasureRow;
 use horahora_web::{Hidden, MeasureForm, MeasureView, MeasuresPage, ModerationList, measures, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, creators, extract::Visit, reports::desk, watch_path};
+use crate::{
+    PageResult, creators, extract::Visit, redirect_audited, reports::desk, show, show_error, watch_path,
+};
 
 /// Number of blocklist entries on the page.
 const SHOWN: usize = 200;
@@ -71,7 +72,7 @@ pub(crate) async fn form(
         tell: !form.tell.is_empty(),
     };
     let done = state.decisions.decide(&headers, &new).await?;
-    Ok((axum::Extension(done), Redirect::to(&to)).into_response())
+    redirect_audited(done, &to)
 }
 
 /// `GET /moderate/measures`
@@ -80,7 +81,7 @@ pub(crate) async fn page(
 
     Query(query): Query<MeasuresQuery>,
 ) -> PageResult {
-    Ok(Html(measures(&measures_page(&state, viewer, &headers, &query)?)).into_response())
+    show(measures(&measures_page(&state, viewer, &headers, &query)?))
 }
 
 /// `POST /moderate/measures`: the forms of the page.
@@ -108,7 +109,7 @@ pub(crate) async fn change(
         _ => Err(ApiError::bad("bad-change", "`do` must be decide, weight or threshold.")),
     };
     match done {
-        Ok(done) => Ok((axum::Extension(done), Redirect::to("/moderate/measures")).into_response()),
+        Ok(done) => redirect_audited(done, "/moderate/measures"),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let mut page = measures_page(&state, viewer, &headers, &MeasuresQuery::default())?;
@@ -120,7 +121,7 @@ pub(crate) async fn change(
                 reason: new.reason,
                 announce: new.tell,
             };
-            Ok((error.status, Html(measures(&page))).into_response())
+            show_error(error.status, measures(&page))
         }
         Err(error) => Err(error),
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::{
     extract::Query,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use bytes::Bytes;
 use horahora_accounts::Rank;
@@ -34,8 +33,9 @@ use crate::{
     extract::{Fields, Visit},
     groups::extra_copies,
     outlook::outlook_words,
+    redirect_audited,
     reports::desk,
-    watch_path,
+    show, show_error, watch_path,
 };
 
 /// `GET /moderate`
@@ -44,7 +44,7 @@ pub(crate) async fn page(
 
     Query(query): Query<ApprovalsQuery>,
 ) -> PageResult {
-    Ok(Html(horahora_web::moderate(&moderate_page(&state, viewer, &headers, &query)?)).into_response())
+    show(horahora_web::moderate(&moderate_page(&state, viewer, &headers, &query)?))
 }
 
 /// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
@@ -72,15 +72,12 @@ pub(crate) async fn change(Visit { state, headers, viewer }: Visit, body: Bytes)
                 Ok(copies) => outlook_words(&state, &view, copies).await?,
                 Err(error) => vec![error.said()],
             };
-            return Ok(Html(horahora_web::moderate(&page)).into_response());
+            return show(horahora_web::moderate(&page));
         }
         word => judge_form(&state, group, word, &fields).await,
     };
     match done {
-        Ok(done) => {
-            let back = Redirect::to(&format!("/moderate?group={group}&step={step}"));
-            Ok((axum::Extension(done), back).into_response())
-        }
+        Ok(done) => redirect_audited(done, &format!("/moderate?group={group}&step={step}")),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let mut page = moderate_page(&state, viewer, &headers, &query)?;
@@ -88,7 +85,7 @@ pub(crate) async fn change(Visit { state, headers, viewer }: Visit, body: Bytes)
             if fields.first("do") == "rules" {
                 page.rules = typed(&fields, page.rules);
             }
-            Ok((error.status, Html(horahora_web::moderate(&page))).into_response())
+            show_error(error.status, horahora_web::moderate(&page))
         }
         Err(error) => Err(error),
     }

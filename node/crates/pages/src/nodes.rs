@@ -4,7 +4,6 @@ use axum::{
     Form,
     extract::{Query, State},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_app::services::{peers::KnownNode, visibility::Viewer};
 use horahora_http::{
@@ -24,6 +23,7 @@ use crate::{
     PageOptions, PageResult,
     extract::Visit,
     groups::{followed_rows, group_views, join_views},
+    redirect, show, show_error,
 };
 
 /// `GET /nodes`
@@ -34,7 +34,7 @@ pub(crate) async fn nodes(
     let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
     let page = nodes_page(&state, &headers, forms).await?;
     let render = if view.fragment.is_some() { horahora_web::nodes_live } else { horahora_web::nodes };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -47,11 +47,11 @@ pub(crate) struct NodeForm {
 /// `POST /nodes`: adds a node by its address.
 pub(crate) async fn add_form(Visit { state, headers, .. }: Visit, Form(add): Form<NodeForm>) -> PageResult {
     match state.net.add(&add.address).await {
-        Ok(_) => Ok(Redirect::to("/nodes").into_response()),
+        Ok(_) => redirect("/nodes"),
         Err(error) => {
             let page = nodes_page(&state, &headers, GroupForms::default()).await?;
             let page = NodesPage { address: add.address, error: Some(ApiError::from(error).said()), ..page };
-            Ok((StatusCode::BAD_REQUEST, Html(horahora_web::nodes(&page))).into_response())
+            show_error(StatusCode::BAD_REQUEST, horahora_web::nodes(&page))
         }
     }
 }
@@ -59,7 +59,7 @@ pub(crate) async fn add_form(Visit { state, headers, .. }: Visit, Form(add): For
 /// `POST /nodes/forget`
 pub(crate) async fn forget_form(State(state): Shared, Form(forget): Form<NodeForm>) -> PageResult {
     state.memberships.forget_node(&forget.node).await?;
-    Ok(Redirect::to("/nodes").into_response())
+    redirect("/nodes")
 }
 
 /// The page, with the input and the results of the group forms.

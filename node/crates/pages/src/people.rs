@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use axum::{
     Form,
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect},
+    response::{Html, IntoResponse},
 };
 use horahora_accounts::{RegistrationPolicy, SignUp, Uploaders};
 use horahora_http::{
@@ -23,11 +23,11 @@ use horahora_web::{InvitationRow, Invited, PeoplePage, PersonRow as PersonView, 
 use serde::Deserialize;
 use url::Url;
 
-use crate::{PageResult, extract::Visit};
+use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};
 
 /// `GET /people`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    Ok(Html(horahora_web::people(&people_view(&state, &headers)?)).into_response())
+    show(horahora_web::people(&people_view(&state, &headers)?))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -55,7 +55,7 @@ pub(crate) async fn change(
 ) -> PageResult {
     let done = change_in_words(&state, &change);
     match change_people(&state, &headers, &change).await {
-        Ok(None) => Ok((axum::Extension(done), Redirect::to("/people")).into_response()),
+        Ok(None) => redirect_audited(done, "/people"),
         // No redirect here: an invitation code must not be part of an address.
         Ok(Some(code)) => {
             let invited = Some(invited(&state, code, &headers));
@@ -64,7 +64,7 @@ pub(crate) async fn change(
         }
         Err(error) if error.status.is_client_error() => {
             let page = PeoplePage { error: Some(error.said()), ..people_view(&state, &headers)? };
-            Ok((error.status, Html(horahora_web::people(&page))).into_response())
+            show_error(error.status, horahora_web::people(&page))
         }
         Err(error) => Err(error),
     }

@@ -1,10 +1,6 @@
 //! The form that pauses and resumes the node, and the notice on the archive page.
 
-use axum::{
-    Form,
-    extract::State,
-    response::{IntoResponse, Redirect},
-};
+use axum::{Form, extract::State};
 use horahora_http::{
     error::ApiError,
     state::{AppState, Shared},
@@ -14,7 +10,7 @@ use horahora_system::clock;
 use horahora_web::{Lede, StateView, tr};
 use serde::Deserialize;
 
-use crate::PageResult;
+use crate::{PageResult, redirect_audited};
 
 /// The fields of the form.
 #[derive(Debug, Deserialize)]
@@ -36,7 +32,7 @@ pub(crate) async fn change(State(state): Shared, Form(form): Form<QuietHoursForm
         ("end", _) => state.settings.resume()?,
         _ => return Err(ApiError::bad("bad-change", "`do` must be begin or end.")),
     };
-    Ok((axum::Extension(done), Redirect::to("/archive")).into_response())
+    redirect_audited(done, "/archive")
 }
 
 /// The first sentence of the archive page while the node is paused.

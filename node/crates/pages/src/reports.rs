@@ -4,7 +4,6 @@ use axum::{
     Form,
     extract::Path,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_http::{
     auth::audit::actor,
@@ -20,7 +19,7 @@ use horahora_protocol::community::PostContent;
 use horahora_storage::tables::ReportRow;
 use horahora_web::{Desk, ReportView, ReportsPage, reports, tr, tr_find};
 
-use crate::{PageResult, extract::Visit, watch_path};
+use crate::{PageResult, extract::Visit, redirect, redirect_audited, show, show_error, watch_path};
 
 /// Number of answered reports on the page.
 const ANSWERED: usize = 50;
@@ -34,7 +33,7 @@ pub(crate) async fn form(
 ) -> PageResult {
     let to = watch_path(&state.videos.get(&id)?);
     match state.reports.submit(&headers, &id, &reported).await {
-        Ok(_) => Ok(Redirect::to(&format!("{to}?reported=1")).into_response()),
+        Ok(_) => redirect(&format!("{to}?reported=1")),
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let title = &tr("message-report").to_string();
             Ok(message_page(&state, &headers, error.status, title, &error.said(), "needs-operator"))
@@ -45,7 +44,7 @@ pub(crate) async fn form(
 
 /// `GET /moderate/reports`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    Ok(Html(reports(&reports_page(&state, &headers)?)).into_response())
+    show(reports(&reports_page(&state, &headers)?))
 }
 
 /// `POST /moderate/reports`
@@ -55,10 +54,10 @@ pub(crate) async fn answer_form(
     Form(form): Form<GivenAnswer>,
 ) -> PageResult {
     match state.reports.answer(&headers, &form.report, &form.text).await {
-        Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/reports")).into_response()),
+        Ok((_, done)) => redirect_audited(done, "/moderate/reports"),
         Err(error) if error.status.is_client_error() => {
             let page = ReportsPage { error: Some(error.said()), ..reports_page(&state, &headers)? };
-            Ok((error.status, Html(reports(&page))).into_response())
+            show_error(error.status, reports(&page))
         }
         Err(error) => Err(error),
     }

@@ -3,7 +3,6 @@
 use axum::{
     Form,
     extract::{Path, Query, State},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -22,7 +21,8 @@ use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageOptions, PageResult, archive::request_view, extract::Visit, request_options::OptionsForm, watch_path,
+    PageOptions, PageResult, archive::request_view, extract::Visit, redirect, request_options::OptionsForm,
+    show, watch_path,
 };
 
 /// Number of videos per page.
@@ -68,7 +68,7 @@ pub(crate) async fn page(
         left_out: left_out.first.into_iter().map(|(name, why)| (name, translated(&why))).collect(),
     };
     let render = if view.fragment.is_some() { horahora_web::request_live } else { horahora_web::request };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 #[derive(Debug, Deserialize)]
@@ -99,7 +99,7 @@ pub(crate) async fn change(
             return Err(ApiError::bad("bad-stand", message));
         }
     }
-    Ok(Redirect::to(&format!("/archive#request-{id}")).into_response())
+    redirect(&format!("/archive#request-{id}"))
 }
 
 /// The videos of a request that could not be archived.

@@ -2,11 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::{
-    Form,
-    extract::Query,
-    response::{Html, IntoResponse, Redirect},
-};
+use axum::{Form, extract::Query};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_archive::safety::{Assessment, SafetyState, Summary};
@@ -23,7 +19,7 @@ use horahora_system::disk::size;
 use horahora_web::{Action, Lede, SafetyMember, SafetyPage, SafetyRow, SafetySection, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, watch_path};
+use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 
 /// Number of videos on one page of a list.
 const PAGE: usize = 100;
@@ -50,7 +46,7 @@ pub(crate) async fn page(
         add_overview(&state, viewer, &mut page).await?;
     }
     let render = if selection.fragment.is_some() { horahora_web::safety_live } else { horahora_web::safety };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -90,7 +86,7 @@ pub(crate) async fn change(Visit { state, viewer, .. }: Visit, Form(change): For
     state.store.durable().await?;
     let back =
         videos.first().filter(|_| !change.video.is_empty() && change.action != "give-up").map(watch_path);
-    Ok(Redirect::to(back.as_deref().unwrap_or("/safety")).into_response())
+    redirect(back.as_deref().unwrap_or("/safety"))
 }
 
 /// The line on the home page. `None` for an empty archive.

@@ -1,9 +1,6 @@
 //! The search page.
 
-use axum::{
-    extract::RawQuery,
-    response::{Html, IntoResponse, Redirect},
-};
+use axum::extract::RawQuery;
 use horahora_http::{
     error::ApiError,
     format,
@@ -20,7 +17,9 @@ use crate::{
     PageResult,
     extract::Visit,
     following::follow_button,
+    redirect,
     search::summary::{group_term, lede, terms},
+    show,
 };
 
 mod summary;
@@ -35,7 +34,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw):
     // The search box also accepts links. They lead to the archive page.
     if let Some(text) = link_in(&query.text) {
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
-        return Ok(Redirect::to(&format!("/archive?url={url}")).into_response());
+        return redirect(&format!("/archive?url={url}"));
     }
     let begun = clock::now();
     let found = state.search.find(query.query(viewer), query.window()).await?;
@@ -77,7 +76,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw):
         filters: query.filters(),
         plain: query.text.is_empty() && query.filters() == 0,
     };
-    Ok(Html(horahora_web::search(&page)).into_response())
+    show(horahora_web::search(&page))
 }
 
 /// The link in a text, or the whole text if it has several links. None if it is a normal search.

@@ -1,9 +1,6 @@
 //! The form with which moderators hide several videos at once or edit their tags.
 
-use axum::{
-    http::HeaderMap,
-    response::{IntoResponse, Redirect},
-};
+use axum::http::HeaderMap;
 use bytes::Bytes;
 use horahora_app::moderation::Decision;
 use horahora_http::{
@@ -20,6 +17,7 @@ use horahora_web::tr;
 use crate::{
     PageResult,
     extract::{Fields, Visit},
+    redirect_audited,
 };
 
 /// `POST /moderate/several`: forms of the search page and the watch page. Fields can occur several times, so the body is parsed here.
@@ -31,7 +29,7 @@ pub(crate) async fn form(Visit { state, headers, .. }: Visit, body: Bytes) -> Pa
         "hide" => hide_all(&state, &headers, &videos, &fields.first("reason")).await?,
         _ => return Err(ApiError::bad("bad-change", "`do` must be tags or hide.")),
     };
-    Ok((axum::Extension(done), Redirect::to(local(Some(&fields.first("back"))))).into_response())
+    redirect_audited(done, local(Some(&fields.first("back"))))
 }
 
 /// Splits a text of tags at its commas.

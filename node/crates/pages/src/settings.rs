@@ -25,12 +25,12 @@ use horahora_system::{
 };
 use horahora_web::{Choice, Field, FieldKind, SettingsPage, SettingsPart, settings as view, tr};
 
-use crate::{PageResult, cleanup::cleanup_form, extract::Visit, messages::restart_page};
+use crate::{PageResult, cleanup::cleanup_form, extract::Visit, messages::restart_page, show, show_error};
 
 /// `GET /settings`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     let now = saved_values(&state)?;
-    Ok(Html(view(&settings_page(&state, &headers, &now, &Remarks::default()))).into_response())
+    show(view(&settings_page(&state, &headers, &now, &Remarks::default())))
 }
 
 /// `POST /settings`: saves all settings, sends a test notification, or restarts the node.
@@ -56,7 +56,7 @@ pub(crate) async fn change(Visit { state, headers, .. }: Visit, body: Bytes) -> 
     if !remarks.errors.is_empty() {
         let error = Some(tr("settings-wrong").with("n", remarks.errors.len()).into());
         let page = SettingsPage { error, ..settings_page(&state, &headers, &shown(&new), &remarks) };
-        return Ok((StatusCode::BAD_REQUEST, Html(view(&page))).into_response());
+        return show_error(StatusCode::BAD_REQUEST, view(&page));
     }
     let before = state.config.settings.now().notify;
     let mut to = written::list(new.get("notify").map_or("", String::as_str));
@@ -65,7 +65,7 @@ pub(crate) async fn change(Visit { state, headers, .. }: Visit, body: Bytes) -> 
             to.clone_from(&before);
         }
         remarks.note_sent(state.notifier.send_test(&to).await);
-        return Ok(Html(view(&settings_page(&state, &headers, &shown(&new), &remarks))).into_response());
+        return show(view(&settings_page(&state, &headers, &shown(&new), &remarks)));
     }
     to.retain(|address| !before.contains(address));
     to.iter().for_each(|address| state.notify.forget(address));
@@ -74,7 +74,7 @@ pub(crate) async fn change(Visit { state, headers, .. }: Visit, body: Bytes) -> 
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let page = settings_page(&state, &headers, &shown(&new), &remarks);
             let page = SettingsPage { error: Some(error.said()), ..page };
-            return Ok((error.status, Html(view(&page))).into_response());
+            return show_error(error.status, view(&page));
         }
         Err(error) => return Err(error),
     };

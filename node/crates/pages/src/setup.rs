@@ -27,6 +27,7 @@ use serde::Deserialize;
 
 use crate::{
     PageResult, bad_input, extract::Visit, groups::extra_copies, join::preview, messages::restart_page,
+    redirect, show, show_error,
 };
 
 const MB_OF_GB: f64 = 1_000.0;
@@ -34,7 +35,7 @@ const MB_OF_GB: f64 = 1_000.0;
 /// `GET /setup`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     if !is_new(&state)? {
-        return Ok(Redirect::to("/settings").into_response());
+        return redirect("/settings");
     }
     let access_policy = state.accounts.access_policy()?;
     let disk_space = state.config.space.room().ok();
@@ -52,7 +53,7 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
         publish: state.config.given.sets("publish") && state.jobs.audience().publishes() != Publish::Nothing,
         ..SetupForm::default()
     };
-    Ok(Html(view(&setup_page(&state, &headers, form))).into_response())
+    show(view(&setup_page(&state, &headers, form)))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -79,7 +80,7 @@ pub(crate) struct SetupFields {
 /// `POST /setup`
 pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form<SetupFields>) -> PageResult {
     if !is_new(&state)? {
-        return Ok(Redirect::to("/settings").into_response());
+        return redirect("/settings");
     }
     match set_up(&state, &headers, &typed).await {
         Ok(response) => Ok((axum::Extension(ActionText::new(|| tr("did-setup"))), response).into_response()),
@@ -101,7 +102,7 @@ pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form
             };
             let wrong = wrong_field(error.code, &form).to_owned();
             let page = SetupPage { wrong, error: Some(error.said()), ..setup_page(&state, &headers, form) };
-            Ok((error.status, Html(view(&page))).into_response())
+            show_error(error.status, view(&page))
         }
         Err(error) => Err(error),
     }

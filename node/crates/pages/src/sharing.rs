@@ -4,7 +4,6 @@ use axum::{
     Form,
     extract::{Path, State},
     http::HeaderMap,
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -19,7 +18,7 @@ use horahora_system::settings::Publish;
 use horahora_web::{AudienceView, GroupChoice, SafetyRow, SharingPage, Text, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, group_mark, watch_path};
+use crate::{PageResult, extract::Visit, group_mark, redirect, show, watch_path};
 
 /// Maximum number of personal videos that the page names.
 const MAX_NAMED: usize = 50;
@@ -43,7 +42,7 @@ pub(crate) async fn withdraw(
 ) -> PageResult {
     if !matches!(decision.action.as_str(), "all" | "personal") {
         state.sharing.mark_reviewed()?;
-        return Ok(Redirect::to("/").into_response());
+        return redirect("/");
     }
     let videos = state.publishing.withdraw_all(decision.action == "personal").await?;
     render(&state, &headers, Some(tr("sharing-withdrawn").with("n", videos).into())).await
@@ -57,7 +56,7 @@ pub(crate) async fn change(
 ) -> PageResult {
     let video = state.videos.get(&id)?;
     state.publishing.set_audience(&video, &chosen.group).await?;
-    Ok(Redirect::to(&watch_path(&video)).into_response())
+    redirect(&watch_path(&video))
 }
 
 /// The audiences for the select field of a form for links or for `files`. `named` is preselected, or else the default.
@@ -140,5 +139,5 @@ async fn render(state: &AppState, headers: &HeaderMap, done: Option<String>) -> 
         new_videos: new_videos.into(),
         needs_review: state.sharing.needs_review()?,
     };
-    Ok(Html(horahora_web::sharing(&page)).into_response())
+    show(horahora_web::sharing(&page))
 }

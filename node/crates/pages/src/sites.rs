@@ -4,7 +4,7 @@ use axum::{
     Form,
     extract::Query,
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect, Response},
+    response::{Html, IntoResponse, Response},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -18,7 +18,7 @@ use horahora_system::source_url::pasted_one;
 use horahora_web::{SiteRow, SitesPage, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit};
+use crate::{PageResult, extract::Visit, redirect, show_error};
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct LinkTestQuery {
@@ -67,12 +67,12 @@ pub(crate) async fn change(
         _ => Err(ApiError::bad("bad-change", "`do` must be keep, forget or resume.")),
     };
     match done {
-        Ok(()) => Ok(Redirect::to("/sites").into_response()),
+        Ok(()) => redirect("/sites"),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
             let page = sites_page(&state, viewer, &headers);
             let page = SitesPage { link: change.site, error: Some(error.said()), ..page };
-            Ok((error.status, Html(horahora_web::sites(&page))).into_response())
+            show_error(error.status, horahora_web::sites(&page))
         }
         Err(error) => Err(error),
     }

@@ -3,7 +3,7 @@
 use axum::{
     Form,
     http::StatusCode,
-    response::{Html, IntoResponse, Redirect},
+    response::{Html, IntoResponse},
 };
 use horahora_accounts::{TokenRow, UserRow};
 use horahora_http::{
@@ -15,7 +15,7 @@ use horahora_http::{
 use horahora_web::{AccountPage, TokenRow as TokenView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, account::account_view, extract::Visit};
+use crate::{PageResult, account::account_view, extract::Visit, redirect};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -36,7 +36,7 @@ pub(crate) async fn form(Visit { state, headers, .. }: Visit, Form(change): Form
     let done = match what.as_str() {
         "end" => {
             state.accounts.tokens.revoke(&me.id, &token).await?;
-            return Ok(Redirect::to("/account#tokens").into_response());
+            return redirect("/account#tokens");
         }
         "make" => {
             state.logins.make_token(&headers, &NewToken { name, may, days: days.trim().parse().ok() }).await

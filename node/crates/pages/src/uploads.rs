@@ -6,7 +6,6 @@ use axum::{
     Form,
     extract::{Multipart, Path, Query, multipart::Field},
     http::{HeaderMap, header},
-    response::{Html, IntoResponse, Redirect},
 };
 use futures::stream;
 use horahora_accounts::Rank;
@@ -24,7 +23,10 @@ use horahora_web::{
 };
 use serde::Deserialize;
 
-use crate::{PageOptions, PageResult, extract::Visit, reports::desk, sharing::choices, watch_path};
+use crate::{
+    PageOptions, PageResult, extract::Visit, redirect, redirect_audited, reports::desk, sharing::choices,
+    show, show_error, watch_path,
+};
 
 /// Maximum size of a text field, in bytes.
 const FIELD_BYTES: usize = 64 << 10;
@@ -38,7 +40,7 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query
         Some(_) => upload_live(&page),
         None => upload(&page),
     };
-    Ok(Html(html).into_response())
+    show(html)
 }
 
 /// `POST /upload`: the form for browsers without JavaScript.
@@ -81,10 +83,10 @@ pub(crate) async fn change(
 
 async fn respond(state: &AppState, headers: &HeaderMap, done: Result<(), ApiError>) -> PageResult {
     match done {
-        Ok(()) => Ok(Redirect::to("/upload").into_response()),
+        Ok(()) => redirect("/upload"),
         Err(error) if error.status.is_client_error() => {
             let page = UploadPage { error: Some(error.said()), ..upload_page(state, headers).await? };
-            Ok((error.status, Html(upload(&page))).into_response())
+            show_error(error.status, upload(&page))
         }
         Err(error) => Err(error),
     }
@@ -92,7 +94,7 @@ async fn respond(state: &AppState, headers: &HeaderMap, done: Result<(), ApiErro
 
 /// `GET /moderate/uploads`
 pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
-    Ok(Html(uploads(&uploads_page(&state, &headers)?)).into_response())
+    show(uploads(&uploads_page(&state, &headers)?))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -117,10 +119,10 @@ pub(crate) async fn judge(
         _ => return Err(ApiError::bad("bad-change", "`do` must be take or refuse.")),
     };
     match state.user_uploads.judge(&verdict.upload, approved, &verdict.reason).await {
-        Ok((_, done)) => Ok((axum::Extension(done), Redirect::to("/moderate/uploads")).into_response()),
+        Ok((_, done)) => redirect_audited(done, "/moderate/uploads"),
         Err(error) if error.status.is_client_error() => {
             let page = UploadsPage { error: Some(error.said()), ..uploads_page(&state, &headers)? };
-            Ok((error.status, Html(uploads(&page))).into_response())
+            show_error(error.status, uploads(&page))
         }
         Err(error) => Err(error),
     }

@@ -3,7 +3,6 @@
 use axum::{
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Redirect},
 };
 use horahora_app::{moderation::KINDS, services::visibility::Viewer};
 use horahora_http::{
@@ -41,10 +40,12 @@ use crate::{
     library::{self, is_favourite},
     lists::{list_choices, playing},
     measures::hidden,
+    redirect,
     replies::origin,
     reports::kind_words,
     share::share,
     sharing::audience,
+    show,
     watch::{
         copies::{chosen_copy, other_copies},
         files::{complete, downloads, missing, original},
@@ -97,27 +98,27 @@ pub(crate) async fn watch(
         page.talk.origin = origin(&state, &row, manifest, true).await?;
     }
     let render = if view.fragment.is_some() { horahora_web::watch_live } else { horahora_web::watch };
-    Ok(Html(render(&page)).into_response())
+    show(render(&page))
 }
 
 /// `POST /watch/{id}/keep`
 pub(crate) async fn keep(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.keep(&id).await?;
-    Ok(Redirect::to(&watch_path(&row)).into_response())
+    redirect(&watch_path(&row))
 }
 
 /// `POST /watch/{id}/let-go`
 pub(crate) async fn let_go(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.get(&id)?;
     state.jobs.let_go(&row).await?;
-    Ok(Redirect::to(&watch_path(&row)).into_response())
+    redirect(&watch_path(&row))
 }
 
 /// `POST /watch/{id}/look`
 pub(crate) async fn look(State(state): Shared, Path(id): Path<String>) -> PageResult {
     let row = state.videos.get(&id)?;
     state.jobs.look_again(&row)?;
-    Ok(Redirect::to(&watch_path(&row)).into_response())
+    redirect(&watch_path(&row))
 }
 
 pub(super) async fn watch_page(
