@@ -114,7 +114,7 @@ impl From<&UserRow> for Person {
         Self {
             id: row.id.to_string(),
             name: row.name.clone(),
-            rank: row.rank,
+            rank: row.rank.into(),
             since: row.since.0,
             locked: row.banned.clone(),
         }

@@ -7,10 +7,12 @@ use axum::{
 use horahora_http::{
     auth::audit::ActionText,
     error::ApiError,
+    schemas,
     services::approvals::{self, ApprovalsQuery, Judgement, STANDING, exceptions},
     state::Shared,
 };
 use horahora_ledger::{approval::VerdictRow, feeds::membership};
+use horahora_protocol::approval::Ruling;
 use horahora_storage::tables::VideoRow;
 
 use crate::{
@@ -74,7 +76,11 @@ impl From<VerdictRow> for Standing {
     fn from(row: VerdictRow) -> Self {
         Self {
             subject: row.subject,
-            ruling: row.ruling,
+            ruling: match row.ruling {
+                Ruling::Approved => schemas::Ruling::Approved,
+                Ruling::Refused => schemas::Ruling::Refused,
+                Ruling::Open => schemas::Ruling::Open,
+            },
             reason: row.reason,
             at: row.at.0,
             by: row.by.to_string(),

@@ -23,7 +23,7 @@ use horahora_storage::tables::PostRow;
 use crate::types::{
     Id,
     bodies::{NewComment, NewDanmaku, NewVote, Reason},
-    measures::Replies,
+    measures::{Replies, Reply},
     talk::{AllDanmaku, Comment, Comments, Views, Voted, Votes},
 };
 
@@ -78,7 +78,7 @@ pub(crate) async fn vote(
     let video = state.videos.get(&id)?;
     state.comments.post(&headers, &video, What::Vote(new.vote)).await?;
     let tally = state.community.tally(&video.id)?;
-    Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote }))
+    Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote.into() }))
 }
 
 /// Danmaku comments by users, in the form that players read.
@@ -153,6 +153,15 @@ pub(crate) async fn replies(State(state): Shared, Path(id): Path<String>) -> Res
             _ => error,
         })?);
     }
-    let items = read_replies(&state, cid, infos).await?.to_vec();
-    Ok(Json(Replies { items, site }))
+    let replies = read_replies(&state, cid, infos).await?;
+    let items = replies.iter().map(|reply| Reply {
+        id: reply.id.clone(),
+        parent: reply.parent.clone(),
+        author: reply.author.clone(),
+        text: reply.text.clone(),
+        at: reply.at.map(|at| at.0),
+        likes: reply.likes,
+        by_creator: reply.by_creator,
+    });
+    Ok(Json(Replies { items: items.collect(), site }))
 }

@@ -190,7 +190,7 @@ fn member_for(member: &MemberStatus, viewer: Viewer) -> Member {
     Member {
         node_id: member.node.to_string(),
         name: member.name.clone(),
-        role: member.role,
+        role: member.role.into(),
         via: member.via.to_string(),
         here: member.here,
         connected: member.connected,

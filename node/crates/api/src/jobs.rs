@@ -14,7 +14,7 @@ use horahora_storage::tables::{JobKey, JobRow, State as Stand};
 
 use crate::types::{
     Items,
-    requests::{Job, JobFailure, JobStanding, OwnJob, SharedJob},
+    requests::{self, Job, JobFailure, JobStanding, OwnJob, SharedJob},
 };
 
 /// Open jobs.
@@ -26,7 +26,7 @@ pub(crate) async fn jobs(
     let mut views = state.claims.views(job_keys(&open)).await;
     let mut item = |row: &JobRow| {
         let mut job = listed_job(&state, job_response(&state, row), views.remove(&row.key.text()).as_ref());
-        if job.standing.state == Some(Stand::Queued)
+        if job.standing.state == Some(requests::State::Queued)
             && let Some(why) = state.job_status.why_paused(row)
         {
             job.standing.reason = Some(why);
@@ -51,7 +51,7 @@ fn listed_job(state: &AppState, mut job: Job, view: Option<&Claimed>) -> Job {
     standing.job = Some(standing.id.clone());
     let Some(view) = view else { return job };
     if view.claimant.is_some_and(|node| node != state.key.node_id()) {
-        (standing.state, standing.progress) = (Some(Stand::Running), Some(view.progress));
+        (standing.state, standing.progress) = (Some(requests::State::Running), Some(view.progress));
     }
     if standing.reason.is_none() {
         standing.reason = state.job_status.explain(view);
@@ -85,7 +85,7 @@ pub(super) fn job_response(state: &AppState, job: &JobRow) -> Job {
     let standing = JobStanding {
         id: job.key.text(),
         kind: kind.to_owned(),
-        state: Some(job.state),
+        state: Some(job.state.into()),
         reason: job.reason.as_deref().map(without_folders),
         progress: Some(now.as_ref().map_or(0.0, |now| now.fraction)),
         ..JobStanding::default()

@@ -16,7 +16,7 @@ use serde_json::Value;
 use crate::types::{
     Items,
     bodies::{NewHouse, NewInvitation, PersonChange},
-    people::{Invitation, MadeInvitation, Person},
+    people::{House, Invitation, MadeInvitation, Person},
 };
 
 pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<Person>>, ApiError> {
@@ -52,14 +52,14 @@ pub(crate) async fn remove(State(state): Shared, Path(id): Path<String>) -> Resu
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub(crate) async fn house(State(state): Shared) -> Result<Json<RegistrationPolicy>, ApiError> {
-    Ok(Json(state.accounts.access_policy()?))
+pub(crate) async fn house(State(state): Shared) -> Result<Json<House>, ApiError> {
+    Ok(Json(state.accounts.access_policy()?.into()))
 }
 
 pub(crate) async fn set_house(
     State(state): Shared,
     Json(new): Json<NewHouse>,
-) -> Result<Json<RegistrationPolicy>, ApiError> {
+) -> Result<Json<House>, ApiError> {
     let now = state.accounts.access_policy()?;
     let house = RegistrationPolicy {
         sign_up: new.sign_up.unwrap_or(now.sign_up),
@@ -67,12 +67,12 @@ pub(crate) async fn set_house(
         uploads: new.uploads.unwrap_or(now.uploads),
     };
     state.accounts.set_access_policy(house).await?;
-    Ok(Json(house))
+    Ok(Json(house.into()))
 }
 
 pub(crate) async fn invitations(State(state): Shared) -> Result<Json<Items<Invitation>>, ApiError> {
     let all = state.accounts.invitations.valid()?;
-    let one = |row: &InvitationRow| Invitation { rank: row.rank, uses: row.uses, until: row.until.0 };
+    let one = |row: &InvitationRow| Invitation { rank: row.rank.into(), uses: row.uses, until: row.until.0 };
     Ok(Json(Items { items: all.iter().map(one).collect() }))
 }
 

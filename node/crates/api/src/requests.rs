@@ -85,7 +85,7 @@ pub(crate) async fn videos(
         .map(|row| RequestedVideo {
             id: row.id.to_string(),
             title: row.title,
-            state: row.state,
+            state: row.state.into(),
             code: row.code,
             reason: row.reason.map(|reason| without_folders(&reason)),
             manifest: row.manifest.map(|cid| cid.to_string()),
@@ -139,22 +139,32 @@ fn shown_to(viewer: Viewer, view: RequestView) -> types::requests::Request {
 
 impl From<RequestView> for types::requests::Request {
     fn from(view: RequestView) -> Self {
+        let counts = view.counts;
         Self {
             id: view.id,
             url: view.url,
             title: view.title,
             at: view.at.0,
-            state: view.state,
+            state: view.state.into(),
             code: view.code,
             reason: view.reason,
             progress: view.progress,
             videos: view.videos,
             count: view.count,
-            counts: view.counts,
+            counts: types::requests::Counts {
+                done: counts.done,
+                running: counts.running,
+                failed: counts.failed,
+                waiting: counts.waiting,
+            },
             subscribers: view.subscribers,
             subscribed: view.subscribed,
             group: view.group,
-            stand: view.stand,
+            stand: match view.stand {
+                Stand::Active => types::requests::Stand::Active,
+                Stand::Paused => types::requests::Stand::Paused,
+                Stand::Removed => types::requests::Stand::Removed,
+            },
             options: view.options.into(),
             checked_at: view.checked_at.map(|at| at.0),
             next_check_at: view.next_check_at.map(|at| at.0),
@@ -179,7 +189,17 @@ impl From<Options> for types::requests::Options {
             max_bytes: options.max_bytes,
             comments: options.comments,
             media: (!options.media).then_some(false),
-            priority: (options.priority != Priority::Usual).then_some(options.priority),
+            priority: (options.priority != Priority::Usual).then(|| options.priority.into()),
+        }
+    }
+}
+
+impl From<Priority> for types::requests::Priority {
+    fn from(priority: Priority) -> Self {
+        match priority {
+            Priority::Low => Self::Low,
+            Priority::Usual => Self::Usual,
+            Priority::High => Self::High,
         }
     }
 }

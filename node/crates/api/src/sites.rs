@@ -6,11 +6,15 @@ use axum::{
     http::StatusCode,
 };
 use horahora_http::{error::ApiError, state::Shared};
-use horahora_sources::{SiteTest, SiteView};
+use horahora_sources::SiteView;
 
 use crate::{
     body::Body,
-    types::{Items, bodies::Cookies, requests::Site},
+    types::{
+        Items,
+        bodies::Cookies,
+        requests::{Site, SiteTest, SiteTestStep},
+    },
 };
 
 pub(crate) async fn list(State(state): Shared) -> Json<Items<Site>> {
@@ -42,10 +46,23 @@ pub(crate) async fn resume(State(state): Shared, Path(site): Path<String>) -> Re
 
 /// Tries a well-known video without archiving it.
 pub(crate) async fn test(State(state): Shared, Path(site): Path<String>) -> Result<Json<SiteTest>, ApiError> {
-    let test = SiteTest::run(state.requests.ingest(), &site).await;
+    let test = horahora_sources::SiteTest::run(state.requests.ingest(), &site).await;
     let no_test =
         || ApiError::bad("bad-site", "Only youtube.com, nicovideo.jp and bilibili.com can be tested.");
-    Ok(Json(test.ok_or_else(no_test)?))
+    Ok(Json(test.ok_or_else(no_test)?.into()))
+}
+
+impl From<horahora_sources::SiteTest> for SiteTest {
+    fn from(test: horahora_sources::SiteTest) -> Self {
+        let horahora_sources::SiteTest { site, url, ok, steps, warnings, settings, versions } = test;
+        let step = |horahora_sources::SiteTestStep { step, state, code, message }| SiteTestStep {
+            step,
+            state,
+            code,
+            message,
+        };
+        Self { site, url, ok, steps: steps.into_iter().map(step).collect(), warnings, settings, versions }
+    }
 }
 
 impl From<SiteView> for Site {

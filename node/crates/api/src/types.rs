@@ -81,17 +81,6 @@ fn items<T: ToSchema>() -> ObjectBuilder {
         .property("items", ArrayBuilder::new().items(Ref::from_schema_name(T::name())).build())
 }
 
-/// Schema of a type with `#[serde(flatten)]`: one object with the properties of all parts.
-fn flattened<const PARTS: usize>(parts: [RefOr<Schema>; PARTS]) -> RefOr<Schema> {
-    let mut all = ObjectBuilder::new().build();
-    for part in parts {
-        if let RefOr::T(Schema::Object(part)) = part {
-            all.properties.extend(part.properties);
-        }
-    }
-    Schema::Object(all).into()
-}
-
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Id {
     pub(crate) id: String,

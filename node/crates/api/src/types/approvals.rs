@@ -61,8 +61,7 @@ pub(crate) struct Waiting {
 pub(crate) struct Standing {
     #[schema(value_type = Object)]
     pub(crate) subject: Subject,
-    #[schema(value_type = Ruling)]
-    pub(crate) ruling: approval::Ruling,
+    pub(crate) ruling: Ruling,
     pub(crate) reason: String,
     pub(crate) at: u64,
     pub(crate) by: String,

@@ -107,6 +107,16 @@ pub(crate) enum Role {
     Follower,
 }
 
+impl From<group::Role> for Role {
+    fn from(role: group::Role) -> Self {
+        match role {
+            group::Role::Admin => Self::Admin,
+            group::Role::Member => Self::Member,
+            group::Role::Follower => Self::Follower,
+        }
+    }
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Admitted {
@@ -120,8 +130,7 @@ pub(crate) enum Admitted {
 pub(crate) struct Member {
     pub(crate) node_id: String,
     pub(crate) name: String,
-    #[schema(value_type = Role)]
-    pub(crate) role: group::Role,
+    pub(crate) role: Role,
     pub(crate) via: String,
     pub(crate) here: bool,
     pub(crate) connected: bool,

@@ -56,13 +56,11 @@ pub(crate) struct Word {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Log {
-    #[schema(value_type = Vec<LogLine>)]
-    pub(crate) items: Vec<horahora_system::logs::Line>,
+    pub(crate) items: Vec<LogLine>,
     pub(crate) next: Option<u64>,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct LogLine {
     pub(crate) number: u64,
     pub(crate) at: u64,
@@ -73,13 +71,11 @@ pub(crate) struct LogLine {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Replies {
-    #[schema(value_type = Vec<Reply>)]
-    pub(crate) items: Vec<horahora_subtitles::replies::Reply>,
+    pub(crate) items: Vec<Reply>,
     pub(crate) site: String,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Reply {
     pub(crate) id: String,
     pub(crate) parent: Option<String>,

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use horahora_accounts::RegistrationPolicy;
 use horahora_http::schemas::May;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -11,7 +12,6 @@ use crate::types::progress::Played;
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Rank {
     /// Watches, comments and votes.
     Viewer,
@@ -23,9 +23,19 @@ pub(crate) enum Rank {
     Admin,
 }
 
+impl From<horahora_accounts::Rank> for Rank {
+    fn from(rank: horahora_accounts::Rank) -> Self {
+        match rank {
+            horahora_accounts::Rank::Viewer => Self::Viewer,
+            horahora_accounts::Rank::Trusted => Self::Trusted,
+            horahora_accounts::Rank::Moderator => Self::Moderator,
+            horahora_accounts::Rank::Admin => Self::Admin,
+        }
+    }
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum SignUp {
     /// Nobody.
     Closed,
@@ -37,7 +47,6 @@ pub(crate) enum SignUp {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Uploaders {
     /// Only admins.
     Nobody,
@@ -47,20 +56,36 @@ pub(crate) enum Uploaders {
     Everybody,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct House {
     pub(crate) sign_up: SignUp,
     pub(crate) visitors: bool,
     pub(crate) uploads: Uploaders,
 }
 
+impl From<RegistrationPolicy> for House {
+    fn from(policy: RegistrationPolicy) -> Self {
+        Self {
+            sign_up: match policy.sign_up {
+                horahora_accounts::SignUp::Closed => SignUp::Closed,
+                horahora_accounts::SignUp::Invited => SignUp::Invited,
+                horahora_accounts::SignUp::Open => SignUp::Open,
+            },
+            visitors: policy.visitors,
+            uploads: match policy.uploads {
+                horahora_accounts::Uploaders::Nobody => Uploaders::Nobody,
+                horahora_accounts::Uploaders::Trusted => Uploaders::Trusted,
+                horahora_accounts::Uploaders::Everybody => Uploaders::Everybody,
+            },
+        }
+    }
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Person {
     pub(crate) id: String,
     pub(crate) name: String,
-    #[schema(value_type = Rank)]
-    pub(crate) rank: horahora_accounts::Rank,
+    pub(crate) rank: Rank,
     pub(crate) since: u64,
     pub(crate) locked: Option<String>,
 }
@@ -69,8 +94,7 @@ pub(crate) struct Person {
 pub(crate) struct Account {
     pub(crate) id: String,
     pub(crate) name: String,
-    #[schema(value_type = Rank)]
-    pub(crate) rank: horahora_accounts::Rank,
+    pub(crate) rank: Rank,
     pub(crate) since: u64,
     pub(crate) locked: Option<String>,
     pub(crate) sessions: Vec<Session>,
@@ -88,8 +112,7 @@ pub(crate) struct Session {
 pub(crate) struct Export {
     pub(crate) id: String,
     pub(crate) name: String,
-    #[schema(value_type = Rank)]
-    pub(crate) rank: horahora_accounts::Rank,
+    pub(crate) rank: Rank,
     pub(crate) since: u64,
     pub(crate) locked: Option<String>,
     pub(crate) secret_key: Option<String>,
@@ -163,8 +186,7 @@ pub(crate) struct MadeToken {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Invitation {
-    #[schema(value_type = Rank)]
-    pub(crate) rank: horahora_accounts::Rank,
+    pub(crate) rank: Rank,
     pub(crate) uses: u32,
     pub(crate) until: u64,
 }

@@ -2,20 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use horahora_protocol::request;
 use horahora_sources::Kind;
 use horahora_storage::tables::{self, Code};
 use serde::Serialize;
 use utoipa::{
     PartialSchema, ToSchema,
-    openapi::{RefOr, Schema},
+    openapi::{ObjectBuilder, RefOr, Schema},
 };
 
-use crate::types::flattened;
-
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum State {
     /// Not started.
     Queued,
@@ -35,9 +31,23 @@ pub(crate) enum State {
     Refused,
 }
 
+impl From<tables::State> for State {
+    fn from(state: tables::State) -> Self {
+        match state {
+            tables::State::Queued => Self::Queued,
+            tables::State::Running => Self::Running,
+            tables::State::Waiting => Self::Waiting,
+            tables::State::NeedsOperator => Self::NeedsOperator,
+            tables::State::Done => Self::Done,
+            tables::State::Failed => Self::Failed,
+            tables::State::Gone => Self::Gone,
+            tables::State::Refused => Self::Refused,
+        }
+    }
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Stand {
     /// Its videos are downloaded.
     Active,
@@ -49,7 +59,6 @@ pub(crate) enum Stand {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Priority {
     /// A quarter of the usual chance.
     Low,
@@ -73,7 +82,7 @@ pub(crate) struct Options {
     pub(crate) media: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Priority)]
-    pub(crate) priority: Option<request::Priority>,
+    pub(crate) priority: Option<Priority>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -82,21 +91,18 @@ pub(crate) struct Request {
     pub(crate) url: String,
     pub(crate) title: Option<String>,
     pub(crate) at: u64,
-    #[schema(value_type = State)]
-    pub(crate) state: tables::State,
+    pub(crate) state: State,
     #[schema(value_type = Option<String>)]
     pub(crate) code: Option<Code>,
     pub(crate) reason: Option<String>,
     pub(crate) progress: f64,
     pub(crate) videos: Vec<String>,
     pub(crate) count: u64,
-    #[schema(value_type = Counts)]
-    pub(crate) counts: horahora_archive::requests::Counts,
+    pub(crate) counts: Counts,
     pub(crate) subscribers: u32,
     pub(crate) subscribed: bool,
     pub(crate) group: String,
-    #[schema(value_type = Stand)]
-    pub(crate) stand: request::Stand,
+    pub(crate) stand: Stand,
     pub(crate) options: Options,
     pub(crate) checked_at: Option<u64>,
     pub(crate) next_check_at: Option<u64>,
@@ -119,8 +125,7 @@ pub(crate) struct LeftOutPart {
     pub(crate) reason: String,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Counts {
     pub(crate) done: u64,
     pub(crate) running: u64,
@@ -132,8 +137,7 @@ pub(crate) struct Counts {
 pub(crate) struct RequestedVideo {
     pub(crate) id: String,
     pub(crate) title: String,
-    #[schema(value_type = State)]
-    pub(crate) state: tables::State,
+    pub(crate) state: State,
     #[schema(value_type = Option<String>)]
     pub(crate) code: Option<Code>,
     pub(crate) reason: Option<String>,
@@ -184,8 +188,7 @@ pub(crate) struct Site {
     pub(crate) cookies: Option<String>,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct SiteTest {
     pub(crate) site: String,
     pub(crate) url: String,
@@ -196,8 +199,7 @@ pub(crate) struct SiteTest {
     pub(crate) versions: BTreeMap<String, String>,
 }
 
-#[derive(ToSchema)]
-#[expect(dead_code, reason = "it only describes the fields")]
+#[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct SiteTestStep {
     pub(crate) step: String,
     pub(crate) state: String,
@@ -232,7 +234,7 @@ pub(crate) struct JobStanding {
     pub(crate) kind: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = State)]
-    pub(crate) state: Option<tables::State>,
+    pub(crate) state: Option<State>,
     pub(crate) reason: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = f64)]
@@ -263,8 +265,15 @@ pub(crate) struct SharedJob {
 }
 
 impl PartialSchema for Job {
+    /// One object with the properties of all three parts, as serde writes it.
     fn schema() -> RefOr<Schema> {
-        flattened([JobStanding::schema(), OwnJob::schema(), SharedJob::schema()])
+        let mut job = ObjectBuilder::new();
+        for part in [JobStanding::schema(), OwnJob::schema(), SharedJob::schema()] {
+            if let RefOr::T(Schema::Object(part)) = part {
+                job = part.properties.into_iter().fold(job, |job, (name, schema)| job.property(name, schema));
+            }
+        }
+        Schema::Object(job.build()).into()
     }
 }
 

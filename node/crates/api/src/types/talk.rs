@@ -29,7 +29,6 @@ pub(crate) struct ReportAnswer {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
-#[expect(dead_code, reason = "it only describes the values")]
 pub(crate) enum Vote {
     /// For the video.
     Up,
@@ -39,12 +38,21 @@ pub(crate) enum Vote {
     None,
 }
 
+impl From<community::Vote> for Vote {
+    fn from(vote: community::Vote) -> Self {
+        match vote {
+            community::Vote::Up => Self::Up,
+            community::Vote::Down => Self::Down,
+            community::Vote::None => Self::None,
+        }
+    }
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Voted {
     pub(crate) up: u64,
     pub(crate) down: u64,
-    #[schema(value_type = Vote)]
-    pub(crate) vote: community::Vote,
+    pub(crate) vote: Vote,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -6,13 +6,10 @@ use horahora_storage::tables;
 use serde::Serialize;
 use utoipa::{
     PartialSchema, ToSchema,
-    openapi::{RefOr, Schema},
+    openapi::{ObjectBuilder, RefOr, Schema},
 };
 
-use crate::types::{
-    flattened,
-    requests::{Job, State},
-};
+use crate::types::requests::{Job, State};
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Found {
@@ -61,7 +58,8 @@ pub(crate) struct VideoInFull {
 
 impl PartialSchema for VideoInFull {
     fn schema() -> RefOr<Schema> {
-        flattened([Video::schema(), VideoMore::schema(), VideoContent::schema()])
+        let parts = [Video::schema(), VideoMore::schema(), VideoContent::schema()];
+        flattened(parts)
     }
 }
 
@@ -71,6 +69,17 @@ impl ToSchema for VideoInFull {
         VideoMore::schemas(all);
         VideoContent::schemas(all);
     }
+}
+
+/// Schema of a type with `#[serde(flatten)]`: one object with the properties of all parts.
+fn flattened<const PARTS: usize>(parts: [RefOr<Schema>; PARTS]) -> RefOr<Schema> {
+    let mut all = ObjectBuilder::new().build();
+    for part in parts {
+        if let RefOr::T(Schema::Object(part)) = part {
+            all.properties.extend(part.properties);
+        }
+    }
+    Schema::Object(all).into()
 }
 
 /// Details of a video that lists do not include.
