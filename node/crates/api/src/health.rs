@@ -17,9 +17,9 @@ use horahora_http::{
 use horahora_replication::{backup, scrub::Round, statistics::Sample};
 use horahora_storage::tables::{BACKUP_AT, BACKUP_KEY};
 use horahora_system::clock;
+use horahora_system::logs::Line;
 use horahora_web::{Finding, tr};
 use tokio_util::io::ReaderStream;
-use horahora_system::logs::Line;
 
 use crate::types::measures::{self, Health, LeftWith, Log, LogLine, LostParts, Scrubbed};
 
@@ -127,6 +127,12 @@ fn scrubbed(state: &AppState, round: &Round) -> Scrubbed {
 pub(crate) async fn logs(State(state): Shared, Query(asked): Query<LogQuery>) -> Result<Json<Log>, ApiError> {
     let lines = state.logs.last(&asked.wanted()?, LINES_PER_PAGE);
     let next = (lines.len() == LINES_PER_PAGE).then(|| lines.last().map(|line| line.number)).flatten();
-    let line = |Line { number, at, level, room, text }| LogLine { number, at: at.0, level: level.to_owned(), room, text };
+    let line = |Line { number, at, level, room, text }| LogLine {
+        number,
+        at: at.0,
+        level: level.to_owned(),
+        room,
+        text,
+    };
     Ok(Json(Log { items: lines.into_iter().map(line).collect(), next }))
 }

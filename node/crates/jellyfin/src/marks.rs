@@ -11,7 +11,7 @@ use horahora_http::{
     auth::rights::{Need::Viewer, Routes},
     error::ApiError,
     queries::search::SearchQuery,
-    state::{AppState, Shared},
+    state::Shared,
 };
 use horahora_system::clock;
 

@@ -123,12 +123,14 @@ mod tests {
         };
         let searches: [&[&[&str]]; 3] = [&[&["2", "3"]], &[&["2", "3", "5"], &["7", "97"]], &[&["5", "97"]]];
         for search in searches {
-            let each = |union: fn(Vec<Box<dyn Query>>) -> Box<dyn Query>| {
-                found(search.iter().map(|words| union(words.iter().map(word).collect())).collect())
-            };
-            let expected = each(|words| Box::new(BooleanQuery::union(words)));
+            let unions = || search.iter().map(|words| words.iter().map(word).collect::<Vec<_>>());
+            let expected = found(unions().map(|words| Box::new(BooleanQuery::union(words)) as _).collect());
             assert!(!expected.is_empty());
-            assert_eq!(each(|words| Box::new(AnyOf(words))), expected, "{search:?}");
+            assert_eq!(
+                found(unions().map(|words| Box::new(AnyOf(words)) as _).collect()),
+                expected,
+                "{search:?}"
+            );
         }
     }
 }
