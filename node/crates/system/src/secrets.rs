@@ -108,13 +108,14 @@ impl Stripped {
         let (removed, kept): (Vec<_>, Vec<_>) =
             pairs.into_iter().partition(|pair| drops_all || is_secret(pair));
         secrets.extend(removed.into_iter().map(|(name, value)| if value.is_empty() { name } else { value }));
-        url.set_path(&path.join("/"));
+        if secrets.is_empty() { return None; }
+url.set_path(&path.join("/"));
         url.set_fragment(None);
         url.set_query(None);
         if !kept.is_empty() {
             url.query_pairs_mut().extend_pairs(kept);
         }
-        (!secrets.is_empty()).then(|| Self { link: url.into(), secrets })
+        Some(Self { link: url.into(), secrets })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Applies entries that arrived before this node became a member.
 
-use horahora_protocol::{
+use horahora_protocol::{NodeId, Signed, codec, 
     Verified,
     entry::{Body, Entry},
     group::GroupId,
@@ -14,7 +14,7 @@ use horahora_storage::{
 
 use crate::{
     catalogue::Transaction,
-    feeds::{Feeds, verified_entry},
+    feeds::Feeds,
 };
 
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
@@ -32,7 +32,7 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
             let page = page?;
             let mut tx = Transaction::begin(&feeds.store);
             for (_, row) in &page {
-                if let Some((entry, body)) = read(row, kind).filter(|(entry, _)| entry.node != me) {
+                if let Some((entry, body)) = read(row, kind, &me) {
                     feeds.catalogue.apply(&view, &entry, &body, &mut tx)?;
                 }
             }
@@ -52,9 +52,14 @@ fn reapplied_key(group: &GroupId) -> Vec<u8> {
     claim_key(group, "learned")
 }
 
-/// Decodes an entry and its body if the entry has this kind.
-fn read(row: &EntryBlocks, kind: &str) -> Option<(Verified<Entry>, Body)> {
-    let entry = verified_entry(&row.entry).filter(|entry| entry.kind == kind)?;
+/// Decodes an entry and its body, if another node wrote it and it has this kind.
+fn read(row: &EntryBlocks, kind: &str, me: &NodeId) -> Option<(Verified<Entry>, Body)> {
+    let signed: Signed<Entry> = codec::decode(&row.entry, limits::ENTRY_BYTES).ok()?;
+    // Checking a signature takes ten times as long as everything else, so it comes last.
+    if signed.claimed().kind != kind || signed.claimed().node == *me {
+        return None;
+    }
+    let entry = signed.verify().ok()?;
     let body = Body::decode(kind, row.body.as_ref()?).ok()?;
     Some((entry, body))
 }
