@@ -87,7 +87,9 @@ pub(crate) struct PageOptions {
 
 /// The card of a video, for grids and lists.
 fn card(state: &AppState, video: &VideoRow) -> Card {
-    let assessment = state.jobs.safety().assess(video).ok().flatten();
+    // A card shows the safety only of videos that are lost or gone from their site.
+    let may_be_marked = video.gone.is_some() || !state.jobs.safety().is_stored_here(video);
+    let assessment = may_be_marked.then(|| state.jobs.safety().assess(video).ok().flatten()).flatten();
     let safety = assessment.as_ref().and_then(|found| match found.state() {
         SafetyState::Lost if !found.has_any_copy() => Some(safety::lost_state(found)),
         // Uploads never had a site, so only a removal there is news.
