@@ -11,10 +11,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand};
 use horahora_app::config::{self, RunOptions};
 use horahora_system::{
     ownership,
-    process::{
-        confine::{self, ConfineArgs},
-        memory,
-    },
+    process::confine::{self, ConfineArgs},
     settings::written,
 };
 
@@ -308,10 +305,7 @@ pub fn main() -> ExitCode {
         };
     }
     let cli = Cli::parse();
-    let (runs, dir) = (matches!(cli.command, None | Some(Command::Run(_))), cli.global.data_dir());
-    if runs {
-        memory::configure();
-    }
+    let dir = cli.global.data_dir();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let done = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(dispatch(cli)));
     // Nothing to do if the data folder does not exist.

@@ -22,6 +22,10 @@ use horahora_testnet::{
 };
 use serde::Serialize;
 
+/// Benchmarks run parts of a node in this program, so it has the same allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 #[derive(Debug, Parser)]
 #[command(name = "testnet", about = "Made-up video sites, test nodes, benchmarks and simulations")]
 struct Arguments {
@@ -178,12 +182,8 @@ async fn main() -> anyhow::Result<()> {
         Command::Sim { what: Sim::ClaimsFigures { out } } => claims_figures(&out),
         Command::Sim { what: Sim::Model(bound) } => check_model(&bound),
         Command::Chaos(options) => break_things(&options).await,
-        Command::BenchSide(arguments) => {
-            // The same memory settings as in a node.
-            horahora_system::process::memory::configure();
-            side(arguments).await
-        }
-        Command::Up { dir, port } => up::up(dir, port).await,
+        Command::BenchSide(arguments) => side(arguments).await,
+Command::Up { dir, port } => up::up(dir, port).await,
     }
 }
 

@@ -22,7 +22,7 @@ use tokio::{
 };
 
 pub mod confine;
-pub mod memory;
+
 mod paths;
 pub mod restart;
 
@@ -138,7 +138,7 @@ impl Invocation {
             Some(confinement) => confinement.command(&self.program),
             None => Command::new(&self.program),
         };
-        memory::reset(&mut command);
+        
         // Child processes must not get the keys of the S3 bucket.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"AWS_"))
         {

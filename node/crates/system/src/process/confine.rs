@@ -22,7 +22,7 @@ use rustix::process::{
 use serde::Serialize;
 
 /// This program. The path stays valid after the file was replaced by a newer version (proc(5)).
-pub(super) const OWN: &str = "/proc/self/exe";
+const OWN: &str = "/proc/self/exe";
 /// Folders with programs and their libraries.
 const SYSTEM: [&str; 8] = [
     "/usr",
