@@ -183,7 +183,7 @@ async fn main() -> anyhow::Result<()> {
         Command::Sim { what: Sim::Model(bound) } => check_model(&bound),
         Command::Chaos(options) => break_things(&options).await,
         Command::BenchSide(arguments) => side(arguments).await,
-Command::Up { dir, port } => up::up(dir, port).await,
+        Command::Up { dir, port } => up::up(dir, port).await,
     }
 }
 

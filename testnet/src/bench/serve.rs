@@ -47,19 +47,10 @@ pub struct ServeOptions {
     rounds: usize,
 }
 
-#[derive(Clone, Copy)]
-enum Route {
-    Blob,
-    /// The address has an escaped character, so the request passes the router like those for private videos.
-    BlobThroughRouter,
-    Segment,
-}
-
 /// Type of request.
 struct Kind {
     name: &'static str,
-    route: Route,
-    /// Size of a blob.
+    /// Size of a blob. Blobs with the size [`SEGMENT`] are requested as segments of a video.
     bytes: usize,
     /// Number of bytes to request from the middle of a blob. `None` requests the complete blob.
     piece: Option<usize>,
@@ -67,26 +58,10 @@ struct Kind {
     requests: usize,
 }
 
-const RANGE: Kind = Kind {
-    name: "64 KiB of 1 MiB",
-    route: Route::Blob,
-    bytes: BLOB,
-    piece: Some(64 << 10),
-    lines: 32,
-    requests: 40_000,
-};
-const KINDS: [Kind; 4] = [
-    Kind { name: "1 MiB", route: Route::Blob, bytes: BLOB, piece: None, lines: 8, requests: 4_000 },
-    RANGE,
-    Kind { name: "64 KiB through the router", route: Route::BlobThroughRouter, ..RANGE },
-    Kind {
-        name: "a segment of 512 KiB",
-        route: Route::Segment,
-        bytes: SEGMENT,
-        piece: None,
-        lines: 8,
-        requests: 8_000,
-    },
+const KINDS: [Kind; 3] = [
+    Kind { name: "1 MiB", bytes: BLOB, piece: None, lines: 8, requests: 4_000 },
+    Kind { name: "64 KiB of 1 MiB", bytes: BLOB, piece: Some(64 << 10), lines: 32, requests: 40_000 },
+    Kind { name: "a segment of 512 KiB", bytes: SEGMENT, piece: None, lines: 8, requests: 8_000 },
 ];
 
 /// Results for one type of request.
@@ -162,17 +137,11 @@ pub async fn serve(options: &ServeOptions) -> Result<ServeFigures> {
     let sides = [(node.pid(), node_at), (nginx.id(), here)];
     let on_disk = |cids: &[Cid]| cids.iter().map(|cid| format!("/{}", place(cid))).collect::<Vec<_>>();
     let of_blobs = [whole.iter().map(|cid| format!("/blobs/{cid}")).collect(), on_disk(&whole)];
-    let escaped = |cid: &Cid| format!("/blobs/{}", cid.to_string().replacen('b', "%62", 1));
-    let routed = [whole.iter().map(escaped).collect(), on_disk(&whole)];
     let of_film = [(1..=BLOBS).map(|n| format!("/media/{film}/v480/{n}.m4s")).collect(), on_disk(&segments)];
     let mut figures = Vec::new();
     for kind in &KINDS {
         let mut runs: [Vec<(f64, f64)>; 2] = [Vec::new(), Vec::new()];
-        let paths: &[Vec<String>; 2] = match kind.route {
-            Route::Blob => &of_blobs,
-            Route::BlobThroughRouter => &routed,
-            Route::Segment => &of_film,
-        };
+        let paths: &[Vec<String>; 2] = if kind.bytes == SEGMENT { &of_film } else { &of_blobs };
         for _ in 0..options.rounds {
             for (((pid, at), paths), runs) in sides.iter().zip(paths).zip(&mut runs) {
                 runs.push(ask(kind, pid.context("it runs")?, at, paths).await?);

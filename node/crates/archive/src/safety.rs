@@ -171,7 +171,8 @@ impl Safety {
     /// Whether this node stores the shown version completely. This is much faster than an assessment.
     #[must_use]
     pub fn is_stored_here(&self, video: &VideoRow) -> bool {
-        let is_complete = |manifest: Cid| self.catalogue.holdings.get(&manifest).is_ok_and(|stored| stored.is_whole());
+        let is_complete =
+            |manifest: Cid| self.catalogue.holdings.get(&manifest).is_ok_and(|stored| stored.is_whole());
         self.quota.space.missing().is_none() && video.manifest.is_some_and(is_complete)
     }
 

@@ -17,7 +17,7 @@ pub mod bytes;
 pub mod car;
 pub mod conversion;
 pub mod danmaku;
-pub mod direct;
+
 pub mod download;
 pub mod files;
 pub mod playlists;

@@ -1,7 +1,7 @@
 //! The node as browsers see it. Several nodes can share a host name, and a reverse proxy can serve a node below a path such as
 //! `/videos`. Handlers, templates and scripts know neither: their paths start at `/`, and the session cookie has one name.
 
-use std::{borrow::Cow, net::IpAddr, sync::Arc};
+use std::{net::IpAddr, sync::Arc};
 
 use axum::http::{HeaderMap, HeaderValue, Request, Uri, header, uri::PathAndQuery};
 use horahora_protocol::NodeId;
@@ -92,15 +92,6 @@ impl ProxyPaths {
             let named = named.and_then(|text| HeaderValue::from_str(&text).ok());
             headers.append(header::SET_COOKIE, named.unwrap_or(value));
         }
-    }
-
-    /// The headers of a request with the session cookie under its common name.
-    pub(super) fn with_common_cookie<'a>(&self, headers: &'a HeaderMap) -> Cow<'a, HeaderMap> {
-        let mut headers = Cow::Borrowed(headers);
-        if headers.contains_key(header::COOKIE) {
-            self.take_cookie(headers.to_mut());
-        }
-        headers
     }
 
     /// Gives this node's session cookie its common name. Without one, the common name stays: sessions of earlier versions use it.

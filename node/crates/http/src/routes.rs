@@ -13,8 +13,6 @@ use crate::{
     media,
 };
 
-/// Access to blobs and segments, also for requests that do not pass the router.
-pub(crate) const FILE_DATA: Need = Watching;
 /// Maximum size of an exported account, with full favourites, history and lists.
 const ACCOUNT_BYTES: usize = 8 << 20;
 
@@ -61,9 +59,9 @@ pub fn media() -> Routes {
 /// Routes that return file data. They have a cheaper access check, because players call them many times per second.
 pub fn bytes() -> Routes {
     Routes::default()
-        .get("/media/live/{capture}/{rendition}/{file}", FILE_DATA, media::segments::live_segment)
-        .get("/media/{manifest}/{rendition}/{file}", FILE_DATA, media::segments::segment)
-        .get("/blobs/{cid}", FILE_DATA, media::files::blob)
+        .get("/media/live/{capture}/{rendition}/{file}", Watching, media::segments::live_segment)
+        .get("/media/{manifest}/{rendition}/{file}", Watching, media::segments::segment)
+        .get("/blobs/{cid}", Watching, media::files::blob)
 }
 
 /// Files that people download in a browser, so errors are shown as pages.

@@ -1,12 +1,10 @@
 //! Accepts HTTP connections, and limits their number and idle time. Files are sent by the kernel.
-//!
-//! This is a crate of its own, because each request passes it: it is compiled for speed, unlike the pages.
 
 use std::{convert::Infallible, io, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
 use axum::{body::Body, extract::ConnectInfo, http::Request, response::Response};
-use futures::future::{Either, ready};
-use hyper::{body::Incoming, server::conn::http1, service::Service as _};
+
+use hyper::{body::Incoming, server::conn::http1};
 use hyper_util::{
     rt::{TokioIo, TokioTimer},
     service::TowerToHyperService,
@@ -21,17 +19,15 @@ use tower::{
 use tower_http::timeout::{RequestBodyTimeoutLayer, TimeoutBody};
 
 pub mod byte_range;
-mod direct;
+
 mod file_response;
 mod sendfile;
 
-use direct::Direct;
-pub use direct::{Files, OpenFile, is_in_memory};
 pub use file_response::FileResponse;
-pub use sendfile::Sendable;
 use sendfile::{Connection, FileQueue};
+pub use sendfile::{Sendable, is_in_memory};
 
-/// Answers all requests that [`Files`] has no file for. Each request has the client's address as [`ConnectInfo`].
+/// Answers requests. Each request has the client's address as [`ConnectInfo`].
 pub type Handler = BoxCloneSyncService<Request<Body>, Response, Infallible>;
 
 /// Maximum number of connections. The process must be allowed to open twice as many files.
@@ -44,19 +40,14 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs the HTTP server until `stop`. Open requests are completed.
-pub async fn serve(listener: TcpListener, files: Arc<dyn Files>, handler: Handler, stop: CancellationToken) {
+pub async fn serve(listener: TcpListener, handler: Handler, stop: CancellationToken) {
     let max = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize / 2);
-    serve_up_to(MAX_CONNECTIONS.min(max), listener, (Direct::new(files), handler), stop).await;
+    serve_up_to(MAX_CONNECTIONS.min(max), listener, handler, stop).await;
 }
 
 /// Serves up to `max` connections at once.
-async fn serve_up_to(
-    max: usize,
-    listener: TcpListener,
-    (direct, handler): (Direct, Handler),
-    stop: CancellationToken,
-) {
-    let (places, direct) = (Arc::new(Semaphore::new(max)), Arc::new(direct));
+async fn serve_up_to(max: usize, listener: TcpListener, handler: Handler, stop: CancellationToken) {
+    let places = Arc::new(Semaphore::new(max));
     let mut open = JoinSet::new();
     while let Some(accepted) = stop.run_until_cancelled(accept(&listener, &places)).await {
         while open.try_join_next().is_some() {}
@@ -80,14 +71,9 @@ async fn serve_up_to(
             handler.call(request)
         });
         let service = RequestBodyTimeoutLayer::new(timeout_after).layer(service);
-        let queue = files.clone();
+
         let service =
-            TowerToHyperService::new(MapResponse::new(service, move |response| queue.take(response)));
-        let direct = Arc::clone(&direct);
-        let service = hyper::service::service_fn(move |request| match direct.answer(from.ip(), &request) {
-            Some((response, file)) => Either::Left(ready(Ok(files.answer(response, file)))),
-            None => Either::Right(service.call(request)),
-        });
+            TowerToHyperService::new(MapResponse::new(service, move |response| files.take(response)));
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(timeout_after)
@@ -128,12 +114,7 @@ async fn accept(
 
 #[cfg(test)]
 mod tests {
-    use std::net::IpAddr;
-
-    use axum::{
-        Router,
-        http::{HeaderMap, Method},
-    };
+    use axum::Router;
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
         net::TcpStream,
@@ -141,18 +122,6 @@ mod tests {
     };
 
     use super::*;
-
-    struct NoFiles;
-
-    impl Files for NoFiles {
-        fn version(&self) -> u64 {
-            0
-        }
-
-        fn find(&self, _: IpAddr, _: &Method, _: &str, _: &HeaderMap) -> Option<OpenFile> {
-            None
-        }
-    }
 
     #[tokio::test]
     async fn unfinished_requests_do_not_block_others() {
@@ -175,8 +144,7 @@ mod tests {
             response
         };
         let repeats = Router::new().fallback(async |body: String| body);
-        let served =
-            serve_up_to(4, listener, (Direct::new(Arc::new(NoFiles)), Handler::new(repeats)), stop.clone());
+        let served = serve_up_to(4, listener, Handler::new(repeats), stop.clone());
         let (response, ()) = tokio::join!(timeout(BUSY_TIMEOUT * 4, asked), served);
         assert!(response.expect("a connection is free again").ends_with("hello"));
     }

@@ -6,7 +6,7 @@
 use std::{
     collections::VecDeque,
     fs,
-    io::{self, IoSlice},
+    io::{self, IoSlice, IoSliceMut},
     ops::Range,
     os::unix::fs::FileExt as _,
     pin::Pin,
@@ -23,6 +23,7 @@ use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use rustix::{
     fs::sendfile,
+    io::{ReadWriteFlags, preadv2},
     net::{SendFlags, send},
 };
 use tokio::{
@@ -30,16 +31,26 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::FileResponse;
-
 /// Maximum size of an answer sent this way. Segments of videos are smaller.
 const LARGEST: usize = 64 << 20;
 
 /// Number of bytes that are read at once from a larger file.
 const PART: u64 = 256 << 10;
+/// Distance between the bytes that are tried in a range. The kernel reads and evicts neighbouring pages together.
+const STEP: u64 = 256 << 10;
 
 /// Memory for placeholders. Nothing reads or writes it, so it takes addresses but no physical memory.
 static PLACEHOLDER: LazyLock<Bytes> = LazyLock::new(|| Bytes::from(vec![0; LARGEST]));
+
+/// Whether the kernel has this range of a file in memory. Sending it then needs no disk access.
+#[must_use]
+pub fn is_in_memory(file: &fs::File, range: &Range<u64>) -> bool {
+    let mut ends = range.clone().step_by(STEP as usize).map(|at| range.end.min(at + STEP));
+    ends.all(|end| {
+        preadv2(file, &mut [IoSliceMut::new(&mut [0])], end - 1, ReadWriteFlags::NOWAIT)
+            .is_ok_and(|read| read == 1)
+    })
+}
 
 /// Marks an answer whose body is this range of a file. The file is in the page cache.
 #[derive(Debug, Clone)]
@@ -109,19 +120,6 @@ impl FileQueue {
             return response;
         }
         response.map(|_| self.placeholder(sendable, length))
-    }
-
-    /// An answer with a range of a file.
-    pub(super) fn answer(&self, answer: FileResponse, file: Arc<fs::File>) -> Response {
-        let FileResponse { status, headers, range } = answer;
-        let length = range.as_ref().map_or(0, |range| (range.end - range.start) as usize);
-        let mut response = Response::new(match range {
-            None => Body::empty(),
-            Some(range) if length > LARGEST => Body::new(FileBody(Sendable { file, range })),
-            Some(range) => self.placeholder(Sendable { file, range }, length),
-        });
-        (*response.status_mut(), *response.headers_mut()) = (status, headers);
-        response
     }
 
     fn placeholder(&self, sendable: Sendable, length: usize) -> Body {

@@ -7,10 +7,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     marker::PhantomData,
     path::Path,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
+    sync::Arc,
     thread,
     time::Duration,
 };
@@ -150,7 +147,7 @@ pub struct Store {
     /// Locked for writing by a backup and for reading by every write.
     quiet: Arc<RwLock<()>>,
     videos: Changes,
-    writes: Arc<AtomicU64>,
+
     /// Cancelled once a write has failed.
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
@@ -189,7 +186,7 @@ impl Store {
             quiet: Arc::default(),
             videos: Changes::default(),
             access: watch::Sender::new(()),
-            writes: Arc::default(),
+
             failed: CancellationToken::new(),
             damaged: Arc::default(),
         };
@@ -358,19 +355,13 @@ impl Store {
             TransactionError::Storage(error) => self.mark_failed(error.into()),
             TransactionError::Abort(()) => unreachable!("nothing in the transaction aborts"),
         })?;
-        self.writes.fetch_add(1, Relaxed);
+
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
         }
         let videos = batch.0.into_keys().filter(|(index, _)| VIDEO_TABLES.contains(index));
         self.videos.add(videos.map(|(_, key)| key));
         Ok(())
-    }
-
-    /// Number of batches written since the start.
-    #[must_use]
-    pub fn writes(&self) -> u64 {
-        self.writes.load(Relaxed)
     }
 
     /// Ids of videos whose data in lists has changed.

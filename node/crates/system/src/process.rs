@@ -138,7 +138,7 @@ impl Invocation {
             Some(confinement) => confinement.command(&self.program),
             None => Command::new(&self.program),
         };
-        
+
         // Child processes must not get the keys of the S3 bucket.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"AWS_"))
         {

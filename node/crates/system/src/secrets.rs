@@ -108,8 +108,10 @@ impl Stripped {
         let (removed, kept): (Vec<_>, Vec<_>) =
             pairs.into_iter().partition(|pair| drops_all || is_secret(pair));
         secrets.extend(removed.into_iter().map(|(name, value)| if value.is_empty() { name } else { value }));
-        if secrets.is_empty() { return None; }
-url.set_path(&path.join("/"));
+        if secrets.is_empty() {
+            return None;
+        }
+        url.set_path(&path.join("/"));
         url.set_fragment(None);
         url.set_query(None);
         if !kept.is_empty() {

@@ -58,7 +58,7 @@ fn held_back_at(state: &AppState, path: &str) -> Result<Option<HiddenReason>, St
 }
 
 /// The widest audience of the item in a path. Unknown items count as public.
-pub(crate) fn visibility_of(state: &AppState, path: &str) -> Result<Visibility, StoreError> {
+fn visibility_of(state: &AppState, path: &str) -> Result<Visibility, StoreError> {
     let parts = segments(path);
     let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
     let cid = |text: &str| Cid::from_str(text).ok();

@@ -24,12 +24,6 @@ impl Fetch {
         Ok(manifest)
     }
 
-    /// A manifest that was read recently.
-    #[must_use]
-    pub fn recent_manifest(&self, cid: &Cid) -> Option<Arc<Manifest>> {
-        self.0.manifests.get(cid)
-    }
-
     async fn read_manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {
         let block = match self.0.blobs.read_verified(cid).await {
             Err(BlobError::Missing(_) | BlobError::Damaged(_)) => {

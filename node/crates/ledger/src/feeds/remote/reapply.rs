@@ -1,7 +1,7 @@
 //! Applies entries that arrived before this node became a member.
 
-use horahora_protocol::{NodeId, Signed, codec, 
-    Verified,
+use horahora_protocol::{
+    NodeId, Signed, Verified, codec,
     entry::{Body, Entry},
     group::GroupId,
     limits,
@@ -12,10 +12,7 @@ use horahora_storage::{
     tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
 };
 
-use crate::{
-    catalogue::Transaction,
-    feeds::Feeds,
-};
+use crate::{catalogue::Transaction, feeds::Feeds};
 
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
 /// member yet, because only members share the work.
