@@ -1,18 +1,21 @@
 //! Applies entries that arrived before this node became a member.
 
 use horahora_protocol::{
-    NodeId, Signed, Verified, codec,
-    entry::{Body, Entry},
+    Verified,
+    entry::{Body, Entry, kind_of},
     group::GroupId,
     limits,
     message::EntryBlocks,
 };
 use horahora_storage::{
     db::StoreError,
-    tables::{CLAIMS, ClaimRow, ENTRIES, claim_key},
+    tables::{CLAIMS, ClaimRow, ENTRIES, claim_key, entry_of},
 };
 
-use crate::{catalogue::Transaction, feeds::Feeds};
+use crate::{
+    catalogue::Transaction,
+    feeds::{Feeds, verified_entry},
+};
 
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
 /// member yet, because only members share the work.
@@ -28,8 +31,10 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
         for page in feeds.store.pages(&ENTRIES, &group.to_bytes(), limits::BATCH_ENTRIES) {
             let page = page?;
             let mut tx = Transaction::begin(&feeds.store);
-            for (_, row) in &page {
-                if let Some((entry, body)) = read(row, kind, &me) {
+            for (_, row) in
+                page.iter().filter(|(key, _)| entry_of(key).is_none_or(|(feed, _)| feed.node != me))
+            {
+                if let Some((entry, body)) = read(row, kind) {
                     feeds.catalogue.apply(&view, &entry, &body, &mut tx)?;
                 }
             }
@@ -49,14 +54,11 @@ fn reapplied_key(group: &GroupId) -> Vec<u8> {
     claim_key(group, "learned")
 }
 
-/// Decodes an entry and its body, if another node wrote it and it has this kind.
-fn read(row: &EntryBlocks, kind: &str, me: &NodeId) -> Option<(Verified<Entry>, Body)> {
-    let signed: Signed<Entry> = codec::decode(&row.entry, limits::ENTRY_BYTES).ok()?;
-    // Checking a signature takes ten times as long as everything else, so it comes last.
-    if signed.claimed().kind != kind || signed.claimed().node == *me {
-        return None;
-    }
-    let entry = signed.verify().ok()?;
+/// Decodes an entry and its body if the entry has this kind.
+fn read(row: &EntryBlocks, kind: &str) -> Option<(Verified<Entry>, Body)> {
+    // Checking a signature takes ten times as long as reading the kind.
+    kind_of(&row.entry).filter(|found| found == kind)?;
+    let entry = verified_entry(&row.entry)?;
     let body = Body::decode(kind, row.body.as_ref()?).ok()?;
     Some((entry, body))
 }
