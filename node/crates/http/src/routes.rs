@@ -6,7 +6,7 @@ use crate::{
     auth::{
         self,
         rights::{
-            Need::{self, Anyone, Viewer, Watching},
+            Need::{Anyone, Viewer, Watching},
             Routes,
         },
     },
