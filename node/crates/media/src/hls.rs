@@ -46,7 +46,7 @@ impl<'a> Member<'a> {
     }
 }
 
-/// What a main playlist adds for players that do not load it from the manifest's folder.
+/// Additions to a main playlist, for players that do not load it from the manifest's folder.
 #[derive(Debug, Default)]
 pub struct Additions<'a> {
     /// The path from the main playlist to the folders of the renditions.
