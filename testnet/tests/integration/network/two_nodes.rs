@@ -111,7 +111,7 @@ async fn video_plays_on_another_node_while_it_is_transcoded() {
     // Until the node receives the final manifest, it requests segments of a capture that is no longer in progress.
     let manifest: Cid = made["manifest"].as_str().unwrap().parse().unwrap();
     let block = a.bytes(&format!("/ipfs/{manifest}?format=raw")).await.unwrap();
-    let late = Hostile::start("who hears of it late", Conduct::default()).unwrap();
+    let late = Hostile::start("late peer", Conduct::default()).unwrap();
     let from = late.connect(&a.address().await.unwrap()).await.unwrap();
     let made_first = Manifest::decode(&block).unwrap().renditions.into_iter().find(|rung| rung.id == "v240");
     late.fetch(&from, made_first.unwrap().segments[0].cid, live.parse().unwrap()).await.unwrap();

@@ -125,7 +125,7 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let kept = barn.cli(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
 
-    let liar = Hostile::start("who says too much", Conduct::default()).unwrap();
+    let liar = Hostile::start("lying peer", Conduct::default()).unwrap();
     let group = let_in(&liar, attic).await;
     let from: NodeId = liar.connect(&barn.address().await.unwrap()).await.unwrap();
     liar.connect(&cellar.address().await.unwrap()).await.unwrap();
