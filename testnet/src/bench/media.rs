@@ -155,14 +155,15 @@ pub(super) async fn film(tools: &Toolset, dir: &Path, seconds: u32) -> Result<Pa
     fs::create_dir_all(&folder)?;
     let sample = shared_dir()?.join("media/bbb.mp4");
     fixture().await?;
-    let (one, all) = (dir.join("one.mp4"), folder.join("film.mp4"));
+    let all = folder.join("film.mp4");
     let text = |path: &Path| path.to_string_lossy().into_owned();
-    let (from, to) = (text(&sample), text(&one));
-    ffmpeg(tools, &["-v", "error", "-y", "-i", &from, "-c:v", "copy", "-c:a", "aac", "-ac", "2", &to])
-        .await?;
+    let (from, video, audio) = (text(&sample), text(&dir.join("one.mp4")), text(&dir.join("one.aac")));
+    // Each track loops on its own. Together they leave a gap in the audio at each loop, and a node encodes such audio.
+    let tracks = ["-map", "0:v", "-c", "copy", &video, "-map", "0:a", "-c:a", "aac", "-ac", "2", &audio];
+    ffmpeg(tools, &[["-v", "error", "-y", "-i", &from].as_slice(), &tracks].concat()).await?;
     let (length, whole) = (seconds.to_string(), text(&all));
-    let again = ["-v", "error", "-y", "-stream_loop", "-1", "-i", &to, "-c", "copy", "-t", &length, &whole];
-    ffmpeg(tools, &again).await?;
+    let loops = ["-v", "error", "-y", "-stream_loop", "-1", "-i", &video, "-stream_loop", "-1", "-i", &audio];
+    ffmpeg(tools, &[loops.as_slice(), &["-c", "copy", "-t", &length, &whole]].concat()).await?;
     Ok(all)
 }
 
