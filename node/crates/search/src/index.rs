@@ -7,13 +7,14 @@ use horahora_protocol::VideoId;
 use horahora_system::{opaque::Opaque, text};
 use parking_lot::Mutex;
 use tantivy::{
-    DocAddress, Index, IndexReader, IndexWriter, Order, ReloadPolicy, Searcher, TantivyDocument,
-    TantivyError, Term,
+    DocAddress, Index, IndexReader, IndexSettings, IndexWriter, Order, ReloadPolicy, Searcher,
+    TantivyDocument, TantivyError, Term,
     collector::{Count, TopDocs},
     query::{
         AllQuery, BooleanQuery, BoostQuery, ConstScoreQuery, Occur, Query as Clause, RangeQuery, TermSetQuery,
     },
     schema::{Field, Value as _},
+    store::Compressor,
 };
 
 use super::{
@@ -30,9 +31,12 @@ use super::{
 
 /// Memory for collecting documents before a segment is written. This is the minimum that tantivy allows.
 const ARENA_BYTES: usize = 15_000_000;
+/// Size of the blocks of stored IDs. tantivy copies a whole block to read one ID.
+const ID_BLOCK_BYTES: usize = 1024;
 /// Weights of matches in titles and tags. Creator names have a weight of 1.
 const TITLE_BOOST: f32 = 3.0;
 const TAGS_BOOST: f32 = 1.5;
+
 /// Handle to the index. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct SearchIndex {
@@ -56,7 +60,14 @@ impl SearchIndex {
     pub(super) fn open(dir: &Path) -> Result<Self, TantivyError> {
         std::fs::create_dir_all(dir)?;
         let (schema, fields) = schema();
-        let index = Index::open_or_create(IndexFiles::open(dir)?, schema)?;
+        // Only IDs are stored. With compression, each result would decompress a block of a thousand IDs.
+        let settings = IndexSettings {
+            docstore_compression: Compressor::None,
+            docstore_blocksize: ID_BLOCK_BYTES,
+            ..IndexSettings::default()
+        };
+        let index =
+            Index::builder().schema(schema).settings(settings).open_or_create(IndexFiles::open(dir)?)?;
         let writer = index.writer_with_num_threads(1, ARENA_BYTES)?;
         let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
         let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(writer)));

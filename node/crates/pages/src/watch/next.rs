@@ -51,6 +51,7 @@ async fn later_ones(state: &AppState, row: &VideoRow, viewer: Viewer) -> Result<
         published: (Some(published.0), None),
         sees: viewer.sees(),
         sort: Sort::Oldest,
+        only_total: true,
         ..Query::default()
     };
     let found = state.search.find(query, Page { skip: 0, limit: LATER }).await?;
