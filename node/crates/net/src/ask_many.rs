@@ -2,30 +2,85 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use futures::future::join_all;
+use futures::{
+    StreamExt,
+    future::join_all,
+    stream::{self, BoxStream},
+};
 use horahora_protocol::{
     NodeId,
     message::{Request, Response},
 };
-use tokio::time::timeout;
+use tokio::{
+    sync::{mpsc, oneshot},
+    time::{sleep, timeout},
+};
 
-use super::Net;
+use super::{
+    Net,
+    swarm::{Command, Lookup, MAX_PROVIDERS},
+};
+
+/// Numbers of requests that this node has sent since its start. Attempts to reach offline nodes count too.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RequestCounts {
+    /// Kademlia requests of finished searches for providers.
+    pub lookups: u64,
+    /// Kademlia requests of finished announcements.
+    pub announcements: u64,
+    /// Requests for the captures of a video.
+    pub captures: u64,
+    /// Number of searches for providers that are not counted yet, because they still run.
+    pub running: usize,
+}
 
 impl Net {
     /// Nodes that the DHT lists for any of these keys within the time limit. Connections to them are opened at once.
     pub async fn named(&self, keys: Vec<Vec<u8>>, wait: Duration) -> BTreeSet<NodeId> {
-        let looking = keys.into_iter().map(async |key| {
-            let mut nodes = Vec::new();
-            let mut providers = self.providers(key).await;
-            let look = async {
-                while let Some(node) = providers.recv().await {
-                    nodes.push(node);
-                }
-            };
-            let _ = timeout(wait, look).await;
-            nodes
-        });
-        join_all(looking).await.into_iter().flatten().collect()
+        self.listed(keys, wait).collect().await
+    }
+
+    /// The same nodes as they are found, once for each key. The time limit of a key begins with its query, which may
+    /// have to wait for others. Dropping the stream ends the queries.
+    pub(crate) fn listed(&self, keys: Vec<Vec<u8>>, wait: Duration) -> BoxStream<'_, NodeId> {
+        let in_time = move |mut found: mpsc::Receiver<NodeId>| {
+            stream::poll_fn(move |context| found.poll_recv(context)).take_until(sleep(wait))
+        };
+        let queries = keys.into_iter().map(|key| stream::once(self.providers(key)).flat_map(in_time).boxed());
+        stream::select_all(queries).boxed()
+    }
+
+    /// Waits until a query for the providers of a key has started.
+    async fn providers(&self, key: Vec<u8>) -> mpsc::Receiver<NodeId> {
+        let (found, providers) = mpsc::channel(MAX_PROVIDERS);
+        let (started, start) = oneshot::channel();
+        self.send(Command::Providers(Lookup { key, found, started })).await;
+        // Waiting only fails while the node shuts down.
+        let _ = start.await;
+        providers
+    }
+
+    /// Waits until a node is connected.
+    pub(crate) async fn connected(&self, node: NodeId) {
+        let mut peers = self.peers_changed();
+        let _ = peers.wait_for(move |peers| peers.contains_key(&node)).await;
+    }
+
+    /// Whether a node is connected and followed.
+    pub(crate) fn follows(&self, node: &NodeId) -> bool {
+        self.0.peers.borrow().get(node).is_some_and(|peer| peer.follow)
+    }
+
+    /// Closes the connections to a node. Either side can open new ones.
+    pub async fn disconnect(&self, node: &NodeId) {
+        self.send(Command::Disconnect(*node)).await;
+    }
+
+    /// Cost of this node's searches and announcements so far.
+    pub async fn request_counts(&self) -> RequestCounts {
+        let (reply, counts) = oneshot::channel();
+        self.send(Command::Count(reply)).await;
+        counts.await.unwrap_or_default()
     }
 
     /// Connected nodes that support Horahora's protocols.

@@ -1,6 +1,6 @@
 //! Protocols of the swarm and their settings. The measured settings are explained in docs/decisions.
 
-use std::time::Duration;
+use std::{num::NonZeroUsize, time::Duration};
 
 use anyhow::{Result, anyhow};
 use horahora_protocol::{limits, message};
@@ -55,6 +55,9 @@ const DHT_MESSAGE_BYTES: usize = 64 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum duration of a DHT query.
 const DHT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Number of parallel requests of a DHT query. A silent node occupies one for 10 s. With 30 % silent nodes and the
+/// library's default of 3, one query in 37 would stall at its first step.
+const DHT_PARALLEL: NonZeroUsize = NonZeroUsize::new(10).expect("10 is not zero");
 /// Lifetime of provider records. They are renewed earlier.
 pub(super) const RECORD_LIFE: Duration = Duration::from_secs(48 * 3600);
 /// Time after which unused connections are closed.
@@ -253,6 +256,9 @@ fn kademlia(peer_id: PeerId) -> kad::Behaviour<Providers> {
     let mut config = kad::Config::new(StreamProtocol::new(message::KADEMLIA));
     config
         .set_query_timeout(DHT_TIMEOUT)
+        .set_parallelism(DHT_PARALLEL)
+        // `swarm/dht` stores the records.
+        .set_record_filtering(kad::StoreInserts::FilterBoth)
         .set_max_packet_size(DHT_MESSAGE_BYTES)
         .set_provider_record_ttl(Some(RECORD_LIFE))
         .set_provider_publication_interval(None)

@@ -21,7 +21,7 @@ use libp2p::{
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{
-    AskError, Misbehaviour, Peer, PeerStore, Peers, Place,
+    AskError, Misbehaviour, Peer, PeerStore, Peers, Place, RequestCounts,
     behaviour::{Behaviour, BehaviourEvent, providers::ADDRESSES},
     news::News,
     node_id, peer_id,
@@ -39,6 +39,7 @@ mod topics;
 use ask::Requests;
 use circuits::Circuits;
 use dht::Queries;
+pub(super) use dht::{Lookup, MAX_PROVIDERS};
 pub(super) use dial::{named, reach};
 use home::RelayState;
 use lines::{Connection, Connections, through};
@@ -46,7 +47,7 @@ use topics::Topics;
 
 /// Interval at which the task checks which nodes to contact again. `dial` has the delays between attempts.
 const REDIAL: Duration = Duration::from_secs(5);
-/// Interval between checks for unneeded relayed connections.
+/// Interval between checks for unneeded relayed connections and DHT queries.
 const TEND: Duration = Duration::from_secs(1);
 
 /// Command from another module.
@@ -57,11 +58,13 @@ pub(super) enum Command {
     Publish(GroupId, Vec<u8>),
     Subscribe(Vec<GroupId>),
     Provide(Vec<u8>, oneshot::Sender<bool>),
-    Providers(Vec<u8>, mpsc::Sender<NodeId>),
+    Providers(Lookup),
+    Count(oneshot::Sender<RequestCounts>),
     Dial(NodeId),
     Call(NodeId),
     Want(Vec<NodeId>),
     Forget(NodeId),
+    Disconnect(NodeId),
     Block(PeerId),
     PassOn(Parcel),
 }
@@ -183,6 +186,7 @@ impl SwarmTask {
                     for line in self.lines.superseded(clock::now()) {
                         self.swarm.close_connection(line);
                     }
+                    self.queries.end_abandoned(&mut self.swarm);
                 }
             }
         }
@@ -190,7 +194,12 @@ impl SwarmTask {
 
     fn handle_command(&mut self, command: Command) {
         match command {
-            Command::Ask(peer, request, reply) => self.requests.ask(&mut self.swarm, peer, request, reply),
+            Command::Ask(peer, request, reply) => {
+                if matches!(request, Request::Captures { .. }) {
+                    self.queries.count_captures_request();
+                }
+                self.requests.ask(&mut self.swarm, peer, request, reply);
+            }
             Command::Answer(channel, response) => {
                 // The requesting node may have disconnected.
                 let _ = self.swarm.behaviour_mut().sync.send_response(channel, response);
@@ -203,7 +212,9 @@ impl SwarmTask {
             }
             Command::Subscribe(groups) => self.topics.subscribe(&mut self.swarm, &groups),
             Command::Provide(key, reply) => self.queries.provide(&mut self.swarm, &key, reply),
-            Command::Providers(key, found) => self.queries.find_providers(&mut self.swarm, &key, found),
+            Command::Providers(lookup) => self.queries.find_providers(&mut self.swarm, lookup),
+            Command::Count(reply) => _ = reply.send(self.queries.counts()),
+            Command::Disconnect(node) => _ = self.swarm.disconnect_peer_id(peer_id(&node)),
             Command::Forget(node) => {
                 self.near.remove(&peer_id(&node));
                 self.change_peer(&node, |peer| peer.follow = false);
@@ -292,6 +303,9 @@ impl SwarmTask {
             BehaviourEvent::Kad(kad::Event::OutboundQueryProgressed { id, result, stats, step }) => {
                 self.queries.on_progress(&mut self.swarm, id, result, &stats, step.last);
             }
+            BehaviourEvent::Kad(kad::Event::InboundRequest {
+                request: kad::InboundRequest::AddProvider { record: Some(record) },
+            }) => dht::store_provider(&mut self.swarm, &self.book, record),
             BehaviourEvent::Sync(event) => judge::handle_sync(self, event),
             BehaviourEvent::Ping(ping::Event { peer, connection, result: Err(failure) }) => {
                 self.close_unresponsive(peer, connection, &failure);

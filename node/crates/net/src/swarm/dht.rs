@@ -1,24 +1,45 @@
 //! DHT queries and their results.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use horahora_protocol::NodeId;
-use libp2p::{Swarm, kad};
+use libp2p::{
+    Swarm,
+    kad::{self, store::RecordStore},
+};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::{behaviour::Behaviour, node_id};
+use crate::{PeerStore, RequestCounts, behaviour::Behaviour, node_id};
 
-/// Maximum number of a key's providers to connect to.
-const PROVIDERS: usize = 20;
+/// Maximum number of a key's providers to connect to. One answer lists 20, and the answers of nodes can differ.
+pub(crate) const MAX_PROVIDERS: usize = 64;
 
 /// Maximum number of simultaneous DHT queries.
 const QUERIES: usize = 64;
+
+/// Search for the providers of a key.
+#[derive(Debug)]
+pub(crate) struct Lookup {
+    pub(crate) key: Vec<u8>,
+    /// Receives each provider once. The search ends when the receiver is dropped.
+    pub(crate) found: mpsc::Sender<NodeId>,
+    pub(crate) started: oneshot::Sender<()>,
+}
+
+#[derive(Debug)]
+struct RunningLookup {
+    found: mpsc::Sender<NodeId>,
+    providers: BTreeSet<NodeId>,
+}
 
 /// Running queries with the channels of their callers.
 #[derive(Debug, Default)]
 pub(super) struct Queries {
     providing: HashMap<kad::QueryId, oneshot::Sender<bool>>,
-    looking: HashMap<kad::QueryId, mpsc::Sender<NodeId>>,
+    looking: HashMap<kad::QueryId, RunningLookup>,
+    /// Searches beyond [`QUERIES`]. Each has a waiting caller, so the callers limit their number.
+    waiting: VecDeque<Lookup>,
+    counts: RequestCounts,
 }
 
 impl Queries {
@@ -34,16 +55,27 @@ impl Queries {
         }
     }
 
-    pub(super) fn find_providers(
-        &mut self,
-        swarm: &mut Swarm<Behaviour>,
-        key: &[u8],
-        tell: mpsc::Sender<NodeId>,
-    ) {
-        if self.looking.len() < QUERIES {
-            let query = swarm.behaviour_mut().kad.get_providers(kad::RecordKey::new(&key));
-            self.looking.insert(query, tell);
+    pub(super) fn find_providers(&mut self, swarm: &mut Swarm<Behaviour>, lookup: Lookup) {
+        self.waiting.push_back(lookup);
+        self.start_waiting(swarm);
+    }
+
+    /// Ends the searches that have no caller. They would keep their places until all silent nodes have timed out.
+    pub(super) fn end_abandoned(&mut self, swarm: &mut Swarm<Behaviour>) {
+        self.waiting.retain(|lookup| !lookup.found.is_closed());
+        for (id, _) in self.looking.iter().filter(|(_, lookup)| lookup.found.is_closed()) {
+            if let Some(mut query) = swarm.behaviour_mut().kad.query_mut(id) {
+                query.finish();
+            }
         }
+    }
+
+    pub(super) fn count_captures_request(&mut self) {
+        self.counts.captures += 1;
+    }
+
+    pub(super) fn counts(&self) -> RequestCounts {
+        RequestCounts { running: self.looking.len(), ..self.counts }
     }
 
     pub(super) fn on_progress(
@@ -56,28 +88,63 @@ impl Queries {
     ) {
         match result {
             kad::QueryResult::StartProviding(done) => {
+                self.counts.announcements += u64::from(stats.num_requests());
                 if let Some(reply) = self.providing.remove(&id) {
                     // If the routing table is empty, the library returns Ok although it contacted no node.
                     let _ = reply.send(done.is_ok() && stats.num_successes() > 0);
                 }
             }
             kad::QueryResult::GetProviders(Ok(kad::GetProvidersOk::FoundProviders { providers, .. })) => {
-                let Some(tell) = self.looking.get(&id) else { return };
-                for peer in providers.iter().take(PROVIDERS) {
-                    let Some(node) = node_id(peer) else { continue };
-                    let _ = tell.try_send(node);
-                    // Connect now, because the addresses are dropped at the end of the query.
-                    if !swarm.is_connected(peer) && peer != swarm.local_peer_id() {
-                        let _ = swarm.dial(*peer);
+                let Some(lookup) = self.looking.get_mut(&id) else { return };
+                for peer in providers {
+                    let Some(node) = node_id(&peer) else { continue };
+                    if lookup.providers.len() < MAX_PROVIDERS && lookup.providers.insert(node) {
+                        let _ = lookup.found.try_send(node);
+                    }
+                    // Connect now, because the addresses are dropped at the end of the query. A later answer may have
+                    // better ones.
+                    let is_wanted = lookup.providers.contains(&node) && peer != *swarm.local_peer_id();
+                    if is_wanted && !swarm.is_connected(&peer) {
+                        let _ = swarm.dial(peer);
                     }
                 }
             }
             kad::QueryResult::Bootstrap(_) if !last => end_small_refresh(swarm, &id),
             _ => {}
         }
-        if last {
-            self.looking.remove(&id);
+        if last && self.looking.remove(&id).is_some() {
+            self.counts.lookups += u64::from(stats.num_requests());
+            self.start_waiting(swarm);
         }
+    }
+
+    fn start_waiting(&mut self, swarm: &mut Swarm<Behaviour>) {
+        while self.looking.len() < QUERIES {
+            let Some(Lookup { key, found, started }) = self.waiting.pop_front() else { return };
+            if started.send(()).is_ok() {
+                let query = swarm.behaviour_mut().kad.get_providers(kad::RecordKey::new(&key));
+                self.looking.insert(query, RunningLookup { found, providers: BTreeSet::new() });
+            }
+        }
+    }
+}
+
+/// Stores the announcement of another node.
+///
+/// An announcement has only confirmed public addresses, so it has none on a local network or soon after a start. The
+/// library omits such a provider from its answers, unless the routing table had space for it.
+pub(super) fn store_provider(
+    swarm: &mut Swarm<Behaviour>,
+    book: &PeerStore,
+    mut record: kad::ProviderRecord,
+) {
+    if record.addresses.is_empty()
+        && let Some(known) = node_id(&record.provider).and_then(|node| book.get(&node))
+    {
+        record.addresses = known.addresses.iter().filter_map(|address| address.parse().ok()).collect();
+    }
+    if let Err(error) = swarm.behaviour_mut().kad.store_mut().add_provider(record) {
+        tracing::debug!("could not store the DHT record of another node: {error}");
     }
 }
 
