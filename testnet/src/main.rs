@@ -8,8 +8,9 @@ use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use horahora_testnet::{
     bench::{
-        ClaimsOptions, HistoryOptions, ListsOptions, MediaOptions, PageOptions, RestOptions, ServeOptions,
-        SideArguments, SyncOptions, claims, exchange, history, lists, media, page, rest, serve, side, sync,
+        ClaimsOptions, HistoryOptions, ListsOptions, LookupOptions, MediaOptions, PageOptions, RestOptions,
+        ServeOptions, SideArguments, SyncOptions, claims, exchange, history, lists, lookup, media, page,
+        rest, serve, side, sync,
     },
     chaos, chart,
     fixture::{Fixture, Media},
@@ -117,6 +118,8 @@ enum Bench {
     History(HistoryOptions),
     /// Memory for a Jellyfin app's list of all videos, compared with the size of the list
     Lists(ListsOptions),
+    /// Search for videos in a network with offline nodes, compared with a request to a connected node
+    Lookup(LookupOptions),
     /// Packaging and encoding of a video, compared with the plain commands
     Media(MediaOptions),
     /// Pages of a large archive, compared with an empty handler
@@ -208,6 +211,10 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
         Bench::Lists(options) => {
             let figures = lists(&options).await?;
             Report::new("lists", options.json, &figures, figures.to_string(), figures.panels())?
+        }
+        Bench::Lookup(options) => {
+            let figures = lookup(&options).await?;
+            Report::new("lookup", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Media(options) => {
             let figures = media(&options).await?;

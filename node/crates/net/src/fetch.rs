@@ -32,7 +32,7 @@ mod manifest;
 mod proofs;
 
 pub use arrivals::{Arrival, Arrivals};
-pub use elsewhere::find_captures;
+pub use elsewhere::{find_captures, find_captures_at};
 pub use proofs::{Piece, Proofs};
 
 /// Maximum duration of a transfer. A node that sends nothing is dropped much sooner, but on a slow connection many
@@ -145,6 +145,7 @@ struct Inner {
     holders: Mutex<Holders>,
     arrivals: Arrivals,
     proving: tokio::sync::Mutex<()>,
+    searches: governor::DefaultDirectRateLimiter,
 }
 
 /// Measured performance of a node.
@@ -177,6 +178,7 @@ impl Fetch {
             holders: Mutex::default(),
             arrivals: Arrivals::default(),
             proving: tokio::sync::Mutex::default(),
+            searches: elsewhere::search_limiter(),
         }))
     }
 

@@ -44,6 +44,7 @@ mod sync;
 mod traffic;
 
 pub use announce::start as announce;
+pub use ask_many::RequestCounts;
 pub use exchange::BlobFailure;
 pub use limits::Limits;
 pub use listen::{ListenError, PORT};
@@ -374,13 +375,6 @@ impl Net {
         let (reply, done) = oneshot::channel();
         self.send(Command::Provide(key, reply)).await;
         done.await.unwrap_or(false)
-    }
-
-    /// Nodes that the DHT lists for a key, as they are found.
-    pub async fn providers(&self, key: Vec<u8>) -> mpsc::Receiver<NodeId> {
-        let (tell, found) = mpsc::channel(64);
-        self.send(Command::Providers(key, tell)).await;
-        found
     }
 
     /// Records an offence of a peer, and blocks the peer if there are too many.
