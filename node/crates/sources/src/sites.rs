@@ -3,8 +3,14 @@
 use horahora_protocol::VideoId;
 use url::Url;
 
+mod text;
+
+pub use text::{all_ids, inside_wayback, link_in, niconico_list, of_id, of_text, pasted_links, possible_id};
+
 pub const YOUTUBE: &str = "youtube";
 pub const YOUTUBE_BYTES: usize = 11;
+/// yt-dlp's name for videos of YouTube in the Wayback Machine.
+pub const YOUTUBE_WEB_ARCHIVE: &str = "youtubewebarchive";
 pub const NICONICO: &str = "niconico";
 pub const BILIBILI: &str = "bilibili";
 /// yt-dlp's name for episodes of Bilibili's shows.
@@ -32,12 +38,18 @@ pub fn of_link(link: &str) -> Option<VideoId> {
         (YOUTUBE, if is_alone { second.to_owned() } else { value("v")? })
     } else if is_at("nico.ms") {
         (NICONICO, first.to_owned())
-    } else if is_at("nicovideo.jp") && first == "watch" {
+    } else if is_at("nicovideo.jp") && ["watch", "shorts"].contains(&first) {
         (NICONICO, second.to_owned())
-    } else if is_at("bilibili.com") && first == "video" {
-        let number = second.strip_prefix("av").and_then(|number| number.parse().ok());
+    } else if is_at("bilibili.com") || is_at("b23.tv") {
+        let name = match first {
+            "video" => second.to_owned(),
+            "festival" | "player.html" => value("bvid")?,
+            _ if is_at("b23.tv") => first.to_owned(),
+            _ => return None,
+        };
+        let number = name.strip_prefix("av").and_then(|number| number.parse().ok());
         let part = value("p").map(|part| format!("_p{part}")).unwrap_or_default();
-        (BILIBILI, number.map_or_else(|| second.to_owned(), bv_of) + &part)
+        (BILIBILI, number.map_or(name, bv_of) + &part)
     } else {
         return None;
     };
@@ -47,6 +59,34 @@ pub fn of_link(link: &str) -> Option<VideoId> {
         _ => !id.is_empty(),
     };
     VideoId::new(site, &id).ok().filter(|_| fits)
+}
+
+/// Returns the usual link of a video on YouTube, Niconico or Bilibili.
+#[must_use]
+pub fn link_of(video: &VideoId) -> Option<String> {
+    let id = video.site_id();
+    match video.site() {
+        YOUTUBE if is_youtube(id) => Some(format!("https://www.youtube.com/watch?v={id}")),
+        NICONICO if is_niconico(id) => Some(format!("https://www.nicovideo.jp/watch/{id}")),
+        BILIBILI => match id.split_once("_p") {
+            Some((bv, part)) if is_bv(bv) && is_number(part) => {
+                Some(format!("https://www.bilibili.com/video/{bv}?p={part}"))
+            }
+            _ => is_bv(id).then(|| format!("https://www.bilibili.com/video/{id}")),
+        },
+        _ => None,
+    }
+}
+
+/// Whether a text has the format of the id of a video on Niconico. Those of live streams start with `lv`.
+fn is_niconico(text: &str) -> bool {
+    let number = text.trim_start_matches(|letter: char| letter.is_ascii_lowercase());
+    matches!(text.len() - number.len(), 0 | 2) && is_number(number) && !text.starts_with("lv")
+}
+
+/// Whether a text is a number that fits into the 51 bits of Bilibili's ids.
+fn is_number(text: &str) -> bool {
+    (1..=15).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_digit())
 }
 
 /// The characters of Bilibili's ids, sorted by their values. Source: bilibili-API-collect, "bvid_desc".
@@ -71,6 +111,18 @@ pub fn bv_of(number: u64) -> String {
     id.swap(3, 9);
     id.swap(4, 7);
     String::from_utf8_lossy(&id).into_owned()
+}
+
+/// The reverse of [`bv_of`].
+fn av_of(bv: &str) -> Option<u64> {
+    let mut id: [u8; 12] = bv.as_bytes().try_into().ok()?;
+    id.swap(3, 9);
+    id.swap(4, 7);
+    let mut number = 0_u64;
+    for letter in &id[3..] {
+        number = number * 58 + BV_LETTERS.iter().position(|known| known == letter)? as u64;
+    }
+    Some((number & (BV_TOP - 1)) ^ BV_MASK)
 }
 
 #[cfg(test)]
