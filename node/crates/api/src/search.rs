@@ -25,7 +25,16 @@ pub(crate) async fn list(
 ) -> Result<Json<Found>, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
     asked.check_group(&state.visibility, viewer)?;
-    let found = state.search.find(asked.query(viewer), asked.window()).await?;
+    let named = state.video_links.resolve(viewer, &asked.text).await?;
+    let found = match named.as_ref().and_then(|named| named.row.as_ref()) {
+        Some(row) if asked.filters() == 0 => horahora_search::Found {
+            ids: if asked.page == 1 { vec![row.id.clone()] } else { Vec::new() },
+            total: 1,
+            sites: [(row.id.site().to_owned(), 1)].into(),
+            lengths: Length::ALL.map(|(_, length)| u64::from(length.includes(row.duration_ms))),
+        },
+        _ => state.search.find(asked.query(viewer), asked.window()).await?,
+    };
     let rows = state.videos.found_rows(viewer, &found)?;
     let lengths = Length::ALL.iter().zip(found.lengths).map(|((name, _), count)| ((*name).to_owned(), count));
     Ok(Json(Found {
@@ -33,6 +42,7 @@ pub(crate) async fn list(
         total: found.total,
         sites: found.sites,
         lengths: lengths.collect(),
+        video: named.map(|named| named.id.to_string()),
     }))
 }
 

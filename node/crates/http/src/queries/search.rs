@@ -3,6 +3,7 @@
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_protocol::group::GroupId;
 use horahora_search::{Length, Page, Query, Sort, query};
+use horahora_sources::{link_of, sites::of_text};
 use url::form_urlencoded;
 
 use crate::{error::ApiError, params::LARGEST_PAGE};
@@ -40,7 +41,9 @@ impl SearchQuery {
             match &*name {
                 _ if value.is_empty() => {}
                 "q" if value.chars().count() > MAX_QUERY_CHARS => {
-                    return Err(bad("q", "at most 256 letters"));
+                    // Links from apps can have long tracking parameters.
+                    let link = of_text(value).as_ref().and_then(link_of);
+                    query.text = link.ok_or_else(|| bad("q", "at most 256 letters"))?;
                 }
                 "q" => value.clone_into(&mut query.text),
                 "site" if query.sites.len() >= SITES => {}
