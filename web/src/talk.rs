@@ -1,5 +1,7 @@
 //! The comments and votes below a video.
 
+use std::collections::HashMap;
+
 /// The comments and votes of a video, and what the viewer can do.
 #[derive(Debug, Clone, Default)]
 pub struct Talk {
@@ -30,6 +32,8 @@ pub struct Talk {
     pub danmaku_off: bool,
     /// `12 views, 3 of them on this node`
     pub views: Option<String>,
+    /// Addresses of archived videos and lists, by their ID or link in the description or in a comment.
+    pub mentions: HashMap<String, String>,
 }
 
 /// Archived comments from the original site.
@@ -69,19 +73,57 @@ pub(crate) struct Piece<'a> {
     pub(crate) at: Option<u64>,
     /// Whether the text is the address of a web page.
     pub(crate) link: bool,
+    /// Address of the archived video or list that the text names.
+    pub(crate) archived: Option<&'a str>,
 }
 
-impl Comment {
-    pub(crate) fn pieces(&self) -> Vec<Piece<'_>> {
-        pieces(&self.text)
+impl Talk {
+    /// Splits a text at its links, its times and its mentions.
+    pub(crate) fn pieces<'a>(&'a self, text: &'a str) -> Vec<Piece<'a>> {
+        if self.mentions.is_empty() {
+            return pieces(text);
+        }
+        let linked =
+            |piece: Piece<'a>| Piece { archived: self.mentions.get(piece.text).map(String::as_str), ..piece };
+        pieces(text).into_iter().flat_map(words).map(linked).collect()
     }
 }
 
+/// The links and words of a text that can name a video or a list.
+#[must_use]
+pub fn possible_mentions(text: &str) -> Vec<&str> {
+    let all = pieces(text).into_iter().flat_map(words).map(|piece| piece.text);
+    all.filter(|text| text.starts_with(is_in_id)).collect()
+}
+
+/// Splits plain text before and after each word that can be an ID, such as `sm9` or `mylist/777`.
+fn words(piece: Piece<'_>) -> Vec<Piece<'_>> {
+    if piece.link || piece.at.is_some() {
+        return vec![piece];
+    }
+    let (mut all, mut rest) = (Vec::new(), piece.text);
+    while !rest.is_empty() {
+        let is_word = rest.starts_with(is_in_id);
+        let start =
+            ["mylist/", "series/"].into_iter().find(|list| rest.starts_with(*list)).map_or(0, str::len);
+        let end = rest[start..]
+            .find(|letter: char| is_in_id(letter) != is_word)
+            .map_or(rest.len(), |at| start + at);
+        all.push(Piece { text: &rest[..end], ..piece });
+        rest = &rest[end..];
+    }
+    all
+}
+
+fn is_in_id(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '_' | '０'..='９' | 'Ａ'..='Ｚ' | 'ａ'..='ｚ')
+}
+
 /// Splits a text at its links and at its times, such as `1:38` or `1:02:03`.
-pub(crate) fn pieces(text: &str) -> Vec<Piece<'_>> {
+fn pieces(text: &str) -> Vec<Piece<'_>> {
     let (mut all, mut from) = (Vec::new(), 0);
     let mut at = 0;
-    let plain = |text| Piece { text, at: None, link: false };
+    let plain = |text| Piece { text, at: None, link: false, archived: None };
     while at < text.len() {
         let rest = &text[at..];
         if let Some(link) = link(rest).filter(|_| !text[..at].ends_with(|c: char| c.is_ascii_alphanumeric()))
@@ -89,7 +131,7 @@ pub(crate) fn pieces(text: &str) -> Vec<Piece<'_>> {
             if from < at {
                 all.push(plain(&text[from..at]));
             }
-            all.push(Piece { text: link, at: None, link: true });
+            all.push(Piece { text: link, at: None, link: true, archived: None });
             at += link.len();
             from = at;
             continue;
@@ -102,7 +144,7 @@ pub(crate) fn pieces(text: &str) -> Vec<Piece<'_>> {
             if from < at {
                 all.push(plain(&text[from..at]));
             }
-            all.push(Piece { text: &rest[..long], at: Some(seconds), link: false });
+            all.push(Piece { text: &rest[..long], at: Some(seconds), link: false, archived: None });
             from = at + long;
         }
         at += long.max(rest.chars().next().map_or(1, char::len_utf8));
@@ -135,6 +177,16 @@ fn moment(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn mentions_link_to_the_archive() {
+        let text = "前作→sm9/sm90、mylist/777 xsm9 1:38";
+        assert_eq!(possible_mentions(text), ["sm9", "sm90", "mylist/777", "xsm9", "1:38"]);
+        let talk = Talk { mentions: [("sm9".to_owned(), "/watch/9".to_owned())].into(), ..Talk::default() };
+        let pieces = talk.pieces(text);
+        assert_eq!(pieces.iter().map(|piece| piece.text).collect::<String>(), text);
+        assert_eq!(pieces.iter().filter_map(|piece| piece.archived).collect::<Vec<_>>(), ["/watch/9"]);
+    }
 
     #[test]
     fn times_are_found_in_comments() {

@@ -26,6 +26,7 @@ use crate::{
     following::checks_text,
     group_mark,
     jobs::job_views,
+    named_video,
     quiet_hours::rest_lede,
     redirect,
     request_options::{self, OptionsForm},
@@ -52,12 +53,21 @@ pub(crate) struct ArchiveQuery {
 
 /// `GET /archive`. Links from the search box, bookmarks and other apps are filled in.
 pub(crate) async fn archive(
-    Visit { state, headers, .. }: Visit,
+    Visit { state, headers, viewer }: Visit,
     Query(view): Query<ArchiveQuery>,
 ) -> PageResult {
-    let (url, error) = view.shared.link();
+    let (mut url, mut error) = view.shared.link();
+    let mut named = named_video::note(&state, viewer, &url).await?;
+    if let Some(named) = &mut named {
+        // The form replaces the note's button. An id that only the catalogue recognises is no error.
+        let link = named.link.take();
+        if error.take_if(|_| named.href.is_some()).is_some() {
+            url = link.unwrap_or_default();
+        }
+    }
     let ask = ArchiveForm { url, group: view.group, ..ArchiveForm::default() };
     let mut page = archive_page(&state, &headers, ask, None).await?;
+    page.named = named;
     page.error = error.map(|error| error.said());
     let render = if view.fragment.is_some() { horahora_web::archive_live } else { horahora_web::archive };
     show(render(&page))
@@ -153,6 +163,7 @@ async fn archive_page(
             request_options::of("new", &apply::requests::default_options())
         },
         url: ask.url,
+        named: None,
         error,
         requests: requests
             .iter()

@@ -17,7 +17,7 @@ use crate::{
     PageResult,
     extract::Visit,
     following::follow_button,
-    redirect,
+    named_video, redirect,
     search::summary::{group_term, lede, terms},
     show,
 };
@@ -31,7 +31,12 @@ const TAGS: usize = 6;
 pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw): RawQuery) -> PageResult {
     let query = SearchQuery::read(raw.as_deref())?;
     query.check_group(&state.visibility, viewer)?;
-    // The search box also accepts links. They lead to the archive page.
+    let named = named_video::note(&state, viewer, &query.text).await?;
+    let playable = named.as_ref().filter(|named| named.is_playable && query.filters() == 0);
+    if let Some(href) = playable.and_then(|named| named.href.as_deref()) {
+        return redirect(href);
+    }
+    // Other links lead to the archive page.
     if let Some(text) = link_in(&query.text) {
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
         return redirect(&format!("/archive?url={url}"));
@@ -53,6 +58,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw):
     frame.query.clone_from(&query.text);
     let page = SearchPage {
         frame,
+        named,
         lede: lede(&query, &found, took),
         terms: terms(&query, by.as_deref()).into_iter().chain(group_term(&state, &query)).collect(),
         group: query.group.clone().unwrap_or_default(),

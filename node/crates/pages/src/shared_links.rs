@@ -2,7 +2,8 @@
 
 use axum::http::HeaderMap;
 use horahora_http::{auth::client::base, error::ApiError};
-use horahora_system::source_url::{check_link, pasted};
+use horahora_sources::sites::pasted_links;
+use horahora_system::source_url::check_link;
 use horahora_web::OtherApps;
 use serde::Deserialize;
 use url::Url;
@@ -24,7 +25,7 @@ impl SharedLink {
     pub(super) fn link(self) -> (String, Option<ApiError>) {
         let mut failed = None;
         for part in [self.url, self.text, self.title].into_iter().filter(|part| !part.trim().is_empty()) {
-            let links = pasted(&part).and_then(|links| {
+            let links = pasted_links(&part).and_then(|links| {
                 links.iter().try_for_each(|link| check_link(link).map(drop))?;
                 Ok(links)
             });
@@ -68,6 +69,7 @@ mod tests {
         let sm9 = ("https://www.nicovideo.jp/watch/sm9".to_owned(), None);
         assert_eq!(link(&sm9.0, "", "新・豪血寺一族"), sm9);
         assert_eq!(link("", &format!("新・豪血寺一族\n{} #sm9", sm9.0), "title"), sm9);
+        assert_eq!(link("", "sm9", ""), sm9);
         assert_eq!(link("", "a title", &sm9.0), sm9);
         assert_eq!(
             link("nicovideo.jp/watch/sm9", "", ""),

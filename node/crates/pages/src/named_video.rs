@@ -1,0 +1,39 @@
+//! The note about the video that a link or an id names, on the search page and the archive page.
+
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{error::ApiError, services::video_links::Named, state::AppState};
+use horahora_sources::link_of;
+use horahora_storage::tables::VideoRow;
+use horahora_web::NamedVideo;
+
+use crate::watch_path;
+
+/// Returns the note for a text, or None if the text names no video.
+pub(crate) async fn note(
+    state: &AppState,
+    viewer: Viewer,
+    text: &str,
+) -> Result<Option<NamedVideo>, ApiError> {
+    let Some(Named { id, row }) = state.video_links.resolve(viewer, text).await? else { return Ok(None) };
+    let is_playable = match &row {
+        Some(row) => is_playable(state, viewer, row).await?,
+        None => false,
+    };
+    Ok(Some(NamedVideo {
+        id: id.to_string(),
+        title: row.as_ref().map(|row| row.title.clone()).unwrap_or_default(),
+        href: row.as_ref().map(watch_path),
+        is_playable,
+        find: format!("/find/{}", id.in_path()),
+        link: link_of(&id),
+    }))
+}
+
+async fn is_playable(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<bool, ApiError> {
+    if row.manifest.is_none() || state.videos.deleted(&row.id)?.is_some() {
+        return Ok(false);
+    }
+    let row = state.videos.available_version(viewer, row.clone()).await?;
+    let (_, manifest) = state.videos.capture(&row).await?;
+    Ok(manifest.is_some_and(|(_, manifest)| !manifest.renditions.is_empty()))
+}

@@ -1,0 +1,64 @@
+//! A link or an ID leads to its video, but only for those who may see the video.
+
+use horahora_testnet::cluster::{Node, fixture};
+use serde_json::{Value, json};
+use url::form_urlencoded;
+
+use crate::support::imports::{import_folder, write_audio_folder};
+
+fn encoded(text: &str) -> String {
+    form_urlencoded::byte_serialize(text.as_bytes()).collect()
+}
+
+/// The path at which a visitor arrives, and the page.
+async fn visit(node: &Node, path: &str) -> (String, String) {
+    let response = reqwest::get(node.url(path)).await.unwrap();
+    (response.url().path().to_owned(), response.text().await.unwrap())
+}
+
+async fn search(node: &Node, text: &str) -> Value {
+    node.get(&format!("/api/v1/search?q={}", encoded(text))).await.unwrap()
+}
+
+#[tokio::test]
+async fn links_and_ids_lead_to_their_video() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let archived = node.cli(&["archive", "sm9", "--wait"]).await.unwrap();
+    assert!(archived.status.success(), "{}", String::from_utf8_lossy(&archived.stderr));
+    let (link, watch) = ("https://www.nicovideo.jp/watch/sm9", "/watch/niconico%3Asm9");
+    let wayback = format!("https://web.archive.org/web/2010/{link}");
+    for text in ["sm9", " ｓｍ９ ", "niconico:sm9", "nico.ms/sm9", link, wayback.as_str()] {
+        assert_eq!(search(&node, text).await["items"][0]["id"], "niconico:sm9", "{text}");
+        assert_eq!(visit(&node, &format!("/search?q={}", encoded(text))).await.0, watch, "{text}");
+        let (_, page) = visit(&node, &format!("/archive?url={}", encoded(text))).await;
+        assert!(page.contains("This video is archived"), "{text}: {page}");
+    }
+    assert_eq!(node.cli_json(&["why", link]).await.unwrap()["held"], "whole");
+    assert_eq!(node.cli_json(&["verify", "sm9"]).await.unwrap()["problems"], json!([]));
+    // The description of every made-up video mentions sm9.
+    let (_, page) = visit(&node, watch).await;
+    assert!(page.contains(&format!("<a href=\"{watch}\">sm9</a>")), "{page}");
+    // Only yt-dlp reads the links of other sites.
+    let other = format!("{}/fixtube/watch/fx1", fixture.site());
+    assert_eq!(search(&node, &other).await["video"], "fixtube:fx1");
+    assert_eq!((fixture.served("sm9"), fixture.served("fx1")), (1, 0));
+}
+
+#[tokio::test]
+async fn private_videos_look_like_unknown_ones() {
+    fixture().await.unwrap();
+    let node = Node::start(&["--encoders", "0"]).await.unwrap();
+    let unknown = search(&node, "sm3").await;
+    assert_eq!((&unknown["video"], &unknown["total"]), (&json!("niconico:sm3"), &json!(0)));
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm3", "秘密のピアノ", &["音MAD"])]).await;
+    node.cli_json(&["group", "create", "夜", "--private"]).await.unwrap();
+    import_folder(&node, dir.path(), Some("夜")).await;
+    assert_eq!(node.get_as_admin("/api/v1/search?q=sm3").await.unwrap()["total"], 1);
+    assert_eq!(search(&node, "sm3").await, unknown);
+    for path in ["/search?q=sm3", "/search?q=nico.ms/sm3", "/archive?text=sm3"] {
+        let (_, page) = visit(&node, path).await;
+        assert!(page.contains("/find/niconico%3Asm3") && !page.contains("秘密"), "{path}: {page}");
+    }
+}
