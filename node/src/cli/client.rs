@@ -6,12 +6,13 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use futures::TryStreamExt;
 use horahora_app::config::SERVICE_DIR;
-use horahora_protocol::NodeKey;
+use horahora_protocol::{NodeKey, VideoId};
+use horahora_sources::sites;
 use horahora_system::identity;
 use serde_json::Value;
 use tokio_util::io::ReaderStream;
 
-use super::Global;
+use super::{Global, show::in_query};
 use crate::node::ADDRESS_FILE;
 
 /// Timeout for connecting. Requests have none: verifying takes as long as reading all stored data.
@@ -88,6 +89,24 @@ impl Client {
 
     pub(super) async fn get(&self, path: &str) -> Result<Value> {
         self.send(self.http.get(self.url(path))).await
+    }
+
+    /// The video that a link or an ID names. The node finds it, unless the text is a full ID.
+    pub(super) async fn video_id(&self, text: &str) -> Result<VideoId> {
+        if let Some(id) = full_id(text) {
+            return Ok(id);
+        }
+        let found = self.get(&format!("/api/v1/search?limit=1&q={}", in_query(text))).await?;
+        offline_video_id(found["video"].as_str().unwrap_or(text))
+    }
+
+    /// The videos that several links or IDs name.
+    pub(super) async fn video_ids(&self, texts: &[String]) -> Result<Vec<VideoId>> {
+        let mut ids = Vec::new();
+        for text in texts {
+            ids.push(self.video_id(text).await?);
+        }
+        Ok(ids)
     }
 
     /// Fetches all pages of a list.
@@ -172,6 +191,18 @@ impl Client {
             response.json().await.context("the response is not JSON; check the URL given with --api")?;
         if status.is_success() { Ok(body) } else { Err(Refused::of(&body).into()) }
     }
+}
+
+/// The video that a link or an ID names, as far as the text alone shows it.
+pub(super) fn offline_video_id(text: &str) -> Result<VideoId> {
+    full_id(text).or_else(|| sites::of_text(text)).with_context(|| {
+        format!("could not find a video for {text}; use its link, or an ID such as sm9 or niconico:sm9")
+    })
+}
+
+/// Reads `site:id`. A link has the same form, with its scheme as the site.
+fn full_id(text: &str) -> Option<VideoId> {
+    text.trim().parse().ok().filter(|_| !text.contains("://"))
 }
 
 /// The command that starts the node of a data folder.

@@ -63,8 +63,9 @@ pub(super) async fn audit(global: &Global, node: &str) -> Result<ExitCode> {
 }
 
 pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
-    let id: horahora_protocol::VideoId = video.parse()?;
-    let video = Client::new(global)?.get(&format!("/api/v1/videos/{}", id.in_path())).await?;
+    let client = Client::new(global)?;
+    let id = client.video_id(video).await?;
+    let video = client.get(&format!("/api/v1/videos/{}", id.in_path())).await?;
     let (why, held, holders) = (&video["why"], &video["held"], &video["holders"]);
     if global.json {
         print(json!({ "why": why, "held": held, "holders": holders }));
@@ -79,7 +80,7 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
 
 pub(super) async fn keep(global: &Global, video: &str, let_go: bool, wait: bool) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let id: horahora_protocol::VideoId = video.parse()?;
+    let id = client.video_id(video).await?;
     let path = format!("/api/v1/videos/{}", id.in_path());
     if let_go {
         client.delete(&format!("{path}/keep")).await?;

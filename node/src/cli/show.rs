@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::{
     Global, POLL_INTERVAL,
-    client::{Client, node_key},
+    client::{Client, node_key, offline_video_id},
     counted, print,
 };
 
@@ -124,6 +124,10 @@ pub(super) async fn search(global: &Global, text: &str) -> Result<ExitCode> {
     videos.iter().for_each(print_video);
     let (shown, total) = (videos.len() as u64, found["total"].as_u64().unwrap_or(0));
     print(match total {
+        0 if found["video"].is_string() => {
+            let id = self::text(&found["video"]);
+            format!("This node does not have {id}. `horahora who {id}` looks for copies on other nodes.")
+        }
         0 => "Nothing found. The title, tags or creator's name must contain all keywords.".to_owned(),
         _ if total > shown => {
             format!("{total} found, showing the first {shown}. Add a keyword to narrow the search.")
@@ -228,6 +232,10 @@ pub(super) async fn login(global: &Global) -> Result<ExitCode> {
 pub(super) async fn verify(global: &Global, video: Option<&str>, options: RunOptions) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let report = if client.is_named && client.answers().await {
+        let video = match video {
+            Some(video) => Some(client.video_id(video).await?),
+            None => None,
+        };
         let response = client.post("/api/v1/verify", &json!({ "video": video })).await?;
         serde_json::from_value(response)?
     } else {
@@ -258,7 +266,7 @@ pub(super) async fn verify(global: &Global, video: Option<&str>, options: RunOpt
 async fn verify_directly(global: &Global, video: Option<&str>, options: RunOptions) -> Result<check::Report> {
     let dir = global.data_dir();
     let key = Arc::new(node_key(&dir)?);
-    let video = video.map(str::parse).transpose()?;
+    let video = video.map(offline_video_id).transpose()?;
     let store = Store::open(&dir.join("db"))?;
     let bucket = Config::load(&dir, options)?.bucket;
     horahora_replication::own_disk::check_videos(&dir, Some(&store), bucket.is_some())?;
