@@ -39,10 +39,11 @@ async fn links_and_ids_lead_to_their_video() {
     // The description of every made-up video mentions sm9.
     let (_, page) = visit(&node, watch).await;
     assert!(page.contains(&format!("<a href=\"{watch}\">sm9</a>")), "{page}");
-    // Only yt-dlp reads the links of other sites.
+    // Videos of other sites are found by the link of their request.
     let other = format!("{}/fixtube/watch/fx1", fixture.site());
-    assert_eq!(search(&node, &other).await["video"], "fixtube:fx1");
-    assert_eq!((fixture.served("sm9"), fixture.served("fx1")), (1, 0));
+    node.archive(&other).await.unwrap();
+    assert_eq!(search(&node, &other).await["items"][0]["id"], "fixtube:fx1");
+    assert_eq!((fixture.served("sm9"), fixture.served("fx1")), (1, 1));
 }
 
 #[tokio::test]
