@@ -170,18 +170,18 @@ enum Command {
     },
     /// List the nodes that have a copy of a video
     Who {
-        /// Video ID, for example niconico:sm9
+        /// Link or ID of the video, for example sm9
         video: String,
     },
     /// Explain why this node does or does not store a video
     Why {
-        /// Video ID, for example niconico:sm9
+        /// Link or ID of the video, for example sm9
         video: String,
     },
     /// Keep a full copy of a video on this node
     #[command(visible_alias = "pin")]
     Keep {
-        /// Video ID, for example niconico:sm9
+        /// Link or ID of the video, for example sm9
         video: String,
         /// Stop keeping the copy
         #[arg(long)]
@@ -192,7 +192,7 @@ enum Command {
     },
     /// Stop keeping the copy of a video on this node (same as `keep --let-go`)
     Unpin {
-        /// Video ID, for example niconico:sm9
+        /// Link or ID of the video, for example sm9
         video: String,
     },
     /// Re-encode archived videos

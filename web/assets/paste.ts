@@ -9,6 +9,8 @@ const PAUSE_MS = 250;
 interface Inspected {
   kind: string;
   says: string;
+  id?: string | null;
+  archived: boolean;
 }
 
 interface Refusal {
@@ -43,14 +45,20 @@ export function startPaste(): void {
 /** Shows what the link leads to: first a guess from the link itself, then the information from the site. */
 async function look(form: HTMLFormElement, field: HTMLInputElement, said: HTMLElement, steps = ["&offline=true", ""]): Promise<void> {
   const url = field.value.trim();
-  // The node also finds links in a longer text, and links without https://.
-  if (!/:\/\/.|\w\.\w+\/./.test(url)) return;
+  // The node also finds links in a longer text, links without https://, and IDs.
+  if (!/:\/\/.|\w\.\w+\/.|^(\w+:)?((sm|so|nm|av)\d+|bv1\w{9,})$/i.test(url)) return;
   try {
     for (const asked of steps) {
       const answer = await fetch(`/api/v1/inspect?url=${encodeURIComponent(url)}${asked}`, { headers: LANGUAGE });
       if (!answer.ok || field.value.trim() !== url || form.classList.contains("err")) return;
       const found = (await answer.json()) as Inspected;
       say(form, field, said, found.says, false);
+      if (found.archived && found.id) {
+        const link = document.createElement("a");
+        link.href = `/watch/${encodeURIComponent(found.id)}`;
+        link.textContent = found.says;
+        said.replaceChildren(link);
+      }
       // Only a list needs information from the site.
       if (found.kind !== "playlist") return;
     }

@@ -3,7 +3,7 @@
 use askama::Template;
 
 use crate::{
-    Frame, JobRow, Lede, StateView, Text, UploadForm,
+    Frame, JobRow, Lede, NamedVideo, StateView, Text, UploadForm,
     bar::{self, Part},
     tr,
 };
@@ -16,6 +16,8 @@ pub struct ArchivePage {
     pub is_paused: bool,
     /// The link in the form: from another page or app, or from before an error.
     pub url: String,
+    /// The video that the link names.
+    pub named: Option<NamedVideo>,
     /// Path of this page with the link in the form, to return to after the login.
     pub here: String,
     pub apps: OtherApps,

@@ -27,6 +27,7 @@ mod map;
 mod measures;
 mod message;
 mod moderate;
+mod named_video;
 mod nodes;
 mod people;
 mod qr;
@@ -73,6 +74,7 @@ pub use logs::{LogPage, LogRow, logs};
 pub use measures::{MeasureForm, MeasureView, MeasuresPage, ModerationList, measures};
 pub use message::{MessagePage, message};
 pub use moderate::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, moderate};
+pub use named_video::NamedVideo;
 pub use nodes::{Direction, MoveRow, NodeRow, NodesPage, nodes, nodes_live};
 pub use people::{InvitationRow, Invited, PeoplePage, PersonRow, people};
 pub use reports::{Desk, ReportView, ReportsPage, reports};
@@ -86,7 +88,7 @@ pub use setup::{SetupForm, SetupPage, setup};
 pub use sharing::{AudienceView, SharingPage, sharing};
 pub use sites::{SiteRow, SitesPage, sites};
 pub use state::StateView;
-pub use talk::{Comment, Origin, Talk};
+pub use talk::{Comment, Origin, Talk, possible_mentions};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use upload::{
     UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,

@@ -2,12 +2,14 @@
 
 use askama::Template;
 
-use crate::{Card, Choice, Follow, Frame, Lede};
+use crate::{Card, Choice, Follow, Frame, Lede, NamedVideo};
 
 #[derive(Debug, Clone, Default)]
 pub struct SearchPage {
     pub frame: Frame,
     pub lede: Lede,
+    /// The video that the text of the search names.
+    pub named: Option<NamedVideo>,
     /// The terms of the search.
     pub terms: Vec<Term>,
     pub sites: Vec<Check>,

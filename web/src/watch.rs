@@ -4,9 +4,7 @@ use askama::Template;
 
 use crate::{
     Card, Deleted, Follow, Frame, GroupMark, HolderRow, Keep, ListChoice, Own, PlayList, StateView, Talk,
-    Text, holders,
-    talk::{Piece, pieces},
-    text, thumbnail, tr,
+    Text, holders, talk::Piece, text, thumbnail, tr,
 };
 
 /// A description with more characters or lines is long.
@@ -253,7 +251,7 @@ impl WatchPage {
     }
 
     pub(crate) fn description_pieces(&self) -> Vec<Piece<'_>> {
-        pieces(&self.description)
+        self.talk.pieces(&self.description)
     }
 
     /// Whether the page first shows only the beginning of the description.

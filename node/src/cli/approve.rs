@@ -10,7 +10,7 @@ use super::{Global, client::Client, groups, print};
 
 #[derive(Debug, Args)]
 pub(super) struct Approve {
-    /// Video IDs, for example niconico:sm9. Without videos, creators or tags, the command lists what waits for approval
+    /// Links or IDs of videos, for example sm9. Without videos, creators or tags, the command lists what waits for approval
     videos: Vec<String>,
     /// All videos by this creator, now and later, for example niconico/4242
     #[arg(long, value_name = "SITE/ID")]
@@ -56,10 +56,11 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
         (_, true) => "open",
         _ => "approved",
     };
+    let videos = client.video_ids(&args.videos).await?;
     let body = json!({
         "group": group,
         "ruling": ruling,
-        "videos": args.videos,
+        "videos": videos,
         "creators": creators,
         "tags": args.tag,
         "reason": args.reason,

@@ -35,7 +35,7 @@ const EXAMPLES: usize = 3;
 
 #[derive(Debug, Args)]
 pub(super) struct Archive {
-    /// URLs of videos, playlists or channels
+    /// URLs of videos, playlists or channels, or video IDs such as sm9
     #[arg(required_unless_present = "from")]
     urls: Vec<String>,
     /// File with links: plain text, bookmarks, yt-dlp's download archive, or subscriptions of YouTube, NewPipe, FreeTube or a

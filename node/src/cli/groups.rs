@@ -436,7 +436,7 @@ pub(super) async fn for_videos(client: &Client, named: Option<&str>) -> Result<S
 
 pub(super) async fn who(global: &Global, video: &str) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let id: horahora_protocol::VideoId = video.parse()?;
+    let id = client.video_id(video).await?;
     let holders = client.get(&format!("/api/v1/videos/{}/who", id.in_path())).await?;
     if global.json {
         print(&holders);

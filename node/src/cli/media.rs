@@ -31,7 +31,7 @@ pub(super) async fn media(global: &Global, command: MediaCommand) -> Result<Exit
         let known = client.all("/api/v1/videos").await?;
         known.iter().filter(|video| video["state"] == "done").filter_map(id).collect()
     } else {
-        videos.iter().map(|video| video.parse()).collect::<Result<Vec<VideoId>, _>>()?
+        client.video_ids(&videos).await?
     };
     let mut asked = Vec::new();
     let is_from_other_node = |refused: &Refused| refused.code == "not-captured-here";

@@ -4,7 +4,6 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
-use horahora_protocol::VideoId;
 use serde_json::json;
 
 use super::{Global, client::Client, groups, number_of_videos, print, safety::print_videos};
@@ -38,7 +37,7 @@ impl Destination {
 #[derive(Debug, Args)]
 pub(super) struct Sharing {
     /// Show who sees this video. With --private, withdraw it from the public; with --public or --group, publish it
-    video: Option<VideoId>,
+    video: Option<String>,
     #[command(flatten)]
     destination: Destination,
     /// Withdraw all videos from the public, and keep new ones private; or only uploads and other personal videos
@@ -50,7 +49,8 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     let client = Client::new(global)?;
     let Destination { group, private, public } = &args.destination;
     let is_change = group.is_some() || *private || *public;
-    let response = match (&args.video, &args.withdraw) {
+    let video = client.video_ids(args.video.as_slice()).await?.pop();
+    let response = match (&video, &args.withdraw) {
         (Some(video), _) if is_change => {
             let body = json!({ "group": args.destination.resolve(&client).await? });
             client.post(&format!("/api/v1/videos/{}/visibility", video.in_path()), &body).await?

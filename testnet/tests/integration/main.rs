@@ -112,6 +112,7 @@ mod users {
     mod comments;
     mod group_rules;
     mod library;
+    mod links_and_ids;
     mod lists;
     mod moderation;
     mod search;

@@ -801,6 +801,7 @@ type-Found = Search results.
     .lengths = Number of matching videos by length: `short`, `middle`, `long`.
     .sites = Number of matching videos by site.
     .total = Number of matching videos.
+    .video = ID of the video that `q` names, if `q` is a link or an ID. Without filters, a known video is the only result.
 type-FoundVideo = A video found in a folder.
     .archived = Whether the archive already has this video.
     .beside = Files with the video's metadata, thumbnail, subtitles and danmaku, relative to the folder.

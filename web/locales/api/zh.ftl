@@ -789,6 +789,7 @@ type-Found = 搜索结果。
     .lengths = 各时长符合条件的视频数量：`short`、`middle`、`long`。
     .sites = 各网站符合条件的视频数量。
     .total = 符合条件的视频数量。
+    .video = `q` 是链接或 ID 时，对应视频的 ID。没有筛选条件时，已知的视频是唯一的结果。
 type-FoundVideo = 在文件夹中找到的视频。
     .archived = 该视频是否已归档。
     .beside = 视频的元数据、封面、字幕和弹幕文件，路径相对于该文件夹。

@@ -5,13 +5,13 @@ use axum::{
     extract::{Query, State},
     http::StatusCode,
 };
+use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{size, time},
-    state::{AppState, Shared},
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
-use horahora_sources::{Kind, LinkInfo};
-use horahora_system::source_url::pasted_one;
+use horahora_sources::{Kind, LinkInfo, sites};
 use horahora_web::tr;
 use serde::Deserialize;
 
@@ -28,22 +28,23 @@ pub(crate) struct InspectQuery {
 
 pub(crate) async fn inspect(
     State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
     Query(InspectQuery { url, offline }): Query<InspectQuery>,
 ) -> Result<Json<Inspected>, ApiError> {
-    let url = pasted_one(&url)?;
+    let url = sites::pasted_links(&url)?.into_iter().next().unwrap_or_default();
     let found = state.requests.inspect(&url, offline).await?;
     let not_ready = || {
         let message = "yt-dlp is being installed. Try again in a minute.";
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", message)
     };
     let found = found.ok_or_else(not_ready)?;
-    inspected(&state, url, found).map(Json)
+    inspected(&state, viewer, url, found).map(Json)
 }
 
-fn inspected(state: &AppState, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
+fn inspected(state: &AppState, viewer: Viewer, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
     let video = found.id.as_ref().and_then(|id| id.parse().ok());
     let here = match video.filter(|_| found.kind == Kind::Video) {
-        Some(video) => state.catalogue.video(&video)?.filter(|row| row.manifest.is_some()),
+        Some(video) => state.video_links.known(viewer, &video)?.filter(|row| row.manifest.is_some()),
         None => None,
     };
     let (first, estimate) = (first_of(state, &found)?, estimate(state, &url, &found));
@@ -52,7 +53,7 @@ fn inspected(state: &AppState, url: String, found: LinkInfo) -> Result<Inspected
         url,
         extractor: found.extractor,
         kind: found.kind,
-        id: found.id,
+        id: here.as_ref().map(|row| row.id.to_string()).or(found.id),
         title: found.title,
         count: found.count,
         archived: here.is_some(),

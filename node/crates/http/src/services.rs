@@ -23,4 +23,5 @@ pub mod remedy;
 pub mod reports;
 pub mod settings;
 pub mod user_uploads;
+pub mod video_links;
 pub mod videos;

@@ -42,6 +42,7 @@ mod logs;
 mod measures;
 pub mod messages;
 mod moderate;
+mod named_video;
 mod nodes;
 mod outlook;
 mod people;

@@ -57,6 +57,7 @@ use crate::{
 mod copies;
 mod files;
 mod first;
+mod mentions;
 mod missing_parts;
 mod next;
 mod risk;
@@ -97,6 +98,7 @@ pub(crate) async fn watch(
         let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
         page.talk.origin = origin(&state, &row, manifest, true).await?;
     }
+    mentions::add(&state, viewer, &mut page)?;
     let render = if view.fragment.is_some() { horahora_web::watch_live } else { horahora_web::watch };
     show(render(&page))
 }

@@ -176,6 +176,13 @@ impl Length {
     pub const ALL: [(&'static str, Self); 3] =
         [("short", Self::Short), ("middle", Self::Middle), ("long", Self::Long)];
 
+    /// Whether a video of this duration has this length.
+    #[must_use]
+    pub fn includes(self, duration_ms: u64) -> bool {
+        let (from, until) = self.bounds_ms();
+        from.is_none_or(|from| from <= duration_ms) && until.is_none_or(|until| duration_ms < until)
+    }
+
     fn bounds_ms(self) -> (Option<u64>, Option<u64>) {
         const FOUR: u64 = 4 * 60_000;
         const TWENTY: u64 = 20 * 60_000;

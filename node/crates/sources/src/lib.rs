@@ -49,7 +49,7 @@ pub use horahora_system::source_url::{SourceError, check_link, check_source};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
 pub use pace::{Closed, SiteUsage, SiteView};
 pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
-pub use sites::of_link;
+pub use sites::{link_of, of_link};
 pub use stored::{to_path, to_text};
 pub use ytdlp::{Lister, PartOptions, inspect, is_arranged, is_too_old, video_id};
 

@@ -57,6 +57,8 @@ pub const JOBS: Table<JobRow> = Table::named("jobs");
 pub const OPEN_JOBS: Table<JobKey> = Table::named("open_jobs");
 /// Videos under their id. Only the catalogue's transaction writes them.
 pub const VIDEOS: Table<VideoRow, false> = Table::named("videos");
+/// Videos that were archived before their site was known. The key is their id on the site.
+pub const UPLOAD_NAMES: Table<VideoId> = Table::named("upload_names");
 /// Videos, newest first, under `age ‖ id`.
 pub const VIDEOS_BY_AGE: Table<VideoId> = Table::named("videos_by_age");
 /// Captures under their CID.

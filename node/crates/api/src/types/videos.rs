@@ -17,6 +17,9 @@ pub(crate) struct Found {
     pub(crate) total: u64,
     pub(crate) sites: BTreeMap<String, u64>,
     pub(crate) lengths: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String)]
+    pub(crate) video: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

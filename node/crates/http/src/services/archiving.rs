@@ -10,12 +10,8 @@ use horahora_archive::{
 };
 use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, Timestamp, group::GroupId, request::Options};
-use horahora_sources::COOKIES_BYTES;
-use horahora_system::{
-    clock, read_text, secrets,
-    settings::written,
-    source_url::{SourceError, pasted},
-};
+use horahora_sources::{COOKIES_BYTES, sites::pasted_links};
+use horahora_system::{clock, read_text, secrets, settings::written, source_url::SourceError};
 use horahora_web::tr;
 use serde_json::Value;
 use url::Url;
@@ -66,7 +62,7 @@ impl Archiving {
         group: Option<GroupId>,
         change_options: impl Fn(Options) -> Result<Options, ApiError>,
     ) -> Result<Cid, ApiError> {
-        let links = pasted(text)?;
+        let links = pasted_links(text)?;
         let (mut requested, mut refused) = (Vec::new(), None);
         for link in &links {
             match self.requests.submit(link, group, &change_options).await {

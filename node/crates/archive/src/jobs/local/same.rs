@@ -12,8 +12,8 @@ use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Item, of_link};
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
-    tables::{CAPTURES, CaptureRow, Failure, SUMMARIES, VIDEOS},
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, Failure, SUMMARIES, UPLOAD_NAMES, VIDEOS},
 };
 use tokio::task::spawn_blocking;
 
@@ -22,8 +22,6 @@ use crate::jobs::{Deps, availability::Availability, local_io};
 
 /// Number of videos per database read.
 const PAGE: usize = 1_000;
-/// Videos that were archived before their site was known. The key is their id on the site.
-const NAMES: Table<VideoId> = Table::named("upload_names");
 
 /// The captures of all archived originals, by the first chunk of the file.
 #[derive(Default)]
@@ -87,7 +85,9 @@ impl Matcher {
 
     /// Returns the id of a video that was archived before its site was known.
     fn earlier_name(&self, id: &VideoId) -> Result<Option<VideoId>, StoreError> {
-        let Some(known) = self.deps.store.get(&NAMES, id.as_str().as_bytes())? else { return Ok(None) };
+        let Some(known) = self.deps.store.get(&UPLOAD_NAMES, id.as_str().as_bytes())? else {
+            return Ok(None);
+        };
         let row = self.deps.catalogue.video(&known)?.filter(|row| row.manifest.is_some());
         let is_archived = row.map_or(Ok(false), |row| self.availability.is_lost(&row).map(|lost| !lost))?;
         Ok(is_archived.then_some(known))
@@ -173,6 +173,6 @@ impl Matcher {
 /// Adds to the batch that the video `archived` has another id on its site.
 pub(in crate::jobs) fn note_name(archived: &VideoId, on_site: Option<&VideoId>, batch: &mut Batch) {
     if let Some(id) = on_site.filter(|id| *id != archived && archived.site() == UPLOAD) {
-        batch.put(&NAMES, id.as_str().as_bytes(), archived);
+        batch.put(&UPLOAD_NAMES, id.as_str().as_bytes(), archived);
     }
 }
