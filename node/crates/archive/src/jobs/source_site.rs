@@ -3,7 +3,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply, events::Step};
+use horahora_ledger::{
+    apply,
+    catalogue::site_states::{self, SiteState},
+    events::Step,
+};
 use horahora_protocol::{
     Cid, VideoId,
     entry::{Body, Origin},
@@ -103,7 +107,12 @@ impl SourceSite {
         let body = Body::Origin(origin.clone());
         let publish = self.deps.feeds.publish(&groups, body, |entry, tx| {
             let Some(entry) = entry else { return };
-            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &origin, tx);
+            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &origin, tx).and_then(|()| {
+                groups.iter().try_for_each(|group| {
+                    let state = SiteState { at: entry.at, group: *group, is_gone: gone };
+                    site_states::record(&self.deps.store, &origin.video, state, tx)
+                })
+            });
         });
         publish.await.map_err(local_io)?;
         learned.map_err(local_io)
