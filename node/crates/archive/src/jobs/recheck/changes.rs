@@ -169,7 +169,12 @@ impl Archived {
         let is_taller =
             short_side(now).zip(short_side(then).or(made)).is_some_and(|(now, then)| now > then + 8);
         let (length, before) = (offered.meta.duration_ms, manifest.meta.duration_ms);
-        let is_cut = length > 0 && before > 0 && length.abs_diff(before) > SAME_MS.max(before / 100);
+        // Two lengths from the site are comparable, so even a short cut in a long video counts.
+        let is_from_site = then["duration"]
+            .as_f64()
+            .is_some_and(|seconds| ((seconds * 1000.0) as u64).abs_diff(before) <= 1);
+        let tolerance_ms = if is_from_site { SAME_MS } else { SAME_MS.max(before / 100) };
+        let is_cut = length > 0 && before > 0 && length.abs_diff(before) > tolerance_ms;
         let has = |info: &Value, field: &str, text: &str| {
             info[field].as_str().is_some_and(|value| value.contains(text))
         };
