@@ -58,6 +58,7 @@ mod copies;
 mod files;
 mod first;
 mod mentions;
+mod history;
 mod missing_parts;
 mod next;
 mod risk;
@@ -191,6 +192,7 @@ pub(super) async fn watch_page(
             Some(manifest) => facts(state, row, manifest, &maker, viewer)?,
             None => Vec::new(),
         },
+        history: history::history(state, viewer, row, manifest).await?,
         look: !state.catalogue.captures.own(row)?.is_empty() && row.url.starts_with("http"),
         downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
         groups: groups
