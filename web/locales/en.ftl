@@ -128,6 +128,27 @@ browse-archive = Browse the archive
 
 ## Watch
 
+changes-heading = History
+changes-count = Changes on the original site: { $n }
+changes-dates = Each date shows when a node noticed the change. The change itself may be older.
+changes-incomplete = Changes may be missing, because this node lacks earlier details of the video. Reload the page while the node that archived it is online.
+changes-noticed = Noticed on { $date }
+changes-title = Title changed
+changes-description = Description changed
+changes-tags = Tags changed
+changes-thumbnail = Thumbnail changed
+changes-length = Length changed
+changes-removed = Removed from the original site
+changes-returned = Back on the original site
+changes-before = Before
+changes-after = After
+changes-tags-added = Added
+changes-tags-removed = Removed
+changes-play = Play this version ({ $length })
+changes-no-copy = { $length }. No known node has a copy of this version.
+changes-image = Thumbnail
+changes-left-out = Older changes that only the API lists: { $n }
+
 watch-other-copy = This is another copy of the video.
 watch-best-copy = Play the best copy
 watch-thanks = <b>Thank you for your report.</b> The moderators of this node will read it. You can see their answer on your account page.

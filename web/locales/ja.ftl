@@ -128,6 +128,27 @@ browse-archive = アーカイブを見る
 
 ## Watch
 
+changes-heading = 変更履歴
+changes-count = 元サイトでの変更: { $n } 件
+changes-dates = 日付はノードが変更を検出した日です。実際の変更はそれより前の場合があります。
+changes-incomplete = この動画の以前の情報がこのノードにないため、一部の変更が表示されていない可能性があります。アーカイブしたノードがオンラインのときに再読み込みしてください。
+changes-noticed = { $date } に検出
+changes-title = タイトルの変更
+changes-description = 説明文の変更
+changes-tags = タグの変更
+changes-thumbnail = サムネイルの変更
+changes-length = 動画の長さの変更
+changes-removed = 元サイトで視聴できなくなりました
+changes-returned = 元サイトで再び公開されました
+changes-before = 変更前
+changes-after = 変更後
+changes-tags-added = 追加
+changes-tags-removed = 削除
+changes-play = このバージョンを再生（{ $length }）
+changes-no-copy = { $length }。このバージョンのコピーを持つノードは見つかりません。
+changes-image = サムネイル
+changes-left-out = これより古い { $n } 件の変更は API で取得できます。
+
 watch-other-copy = この動画の別のコピーを再生しています。
 watch-best-copy = 最も画質の良いコピーを再生
 watch-thanks = <b>ありがとうございます。</b>通報はこのノードのモデレーターに届きました。回答はアカウントページに表示されます。

@@ -128,6 +128,27 @@ browse-archive = 浏览全部视频
 
 ## Watch
 
+changes-heading = 变更历史
+changes-count = 源站上的变更：{ $n } 项
+changes-dates = 日期是节点发现变更的时间，实际变更可能更早。
+changes-incomplete = 本节点缺少此视频以前的信息，变更可能不完整。请在归档它的节点在线时刷新页面。
+changes-noticed = 发现于 { $date }
+changes-title = 标题已修改
+changes-description = 简介已修改
+changes-tags = 标签已修改
+changes-thumbnail = 封面已更换
+changes-length = 时长已改变
+changes-removed = 源站视频已失效
+changes-returned = 源站视频已恢复
+changes-before = 修改前
+changes-after = 修改后
+changes-tags-added = 新增
+changes-tags-removed = 移除
+changes-play = 播放此版本（{ $length }）
+changes-no-copy = { $length }。已知节点都没有此版本的副本。
+changes-image = 封面
+changes-left-out = 更早的 { $n } 项变更可通过 API 查看。
+
 watch-other-copy = 正在播放此视频的另一个副本。
 watch-best-copy = 播放最佳副本
 watch-thanks = <b>感谢反馈。</b>本节点的审核员会看到你的举报，答复会显示在你的账号页面。

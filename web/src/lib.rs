@@ -44,6 +44,7 @@ mod talk;
 mod text;
 mod thumbnail;
 mod upload;
+mod video_history;
 mod watch;
 
 pub use account::{AccountPage, LoginPage, SessionRow, SignUpPage, TokenRow, account, login, sign_up};
@@ -93,6 +94,7 @@ pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use upload::{
     UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,
 };
+pub use video_history::{ChangeView, HistoryView, TextPart, text_difference};
 pub use watch::{
     Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,
     WatchPage, embed, watch, watch_live,

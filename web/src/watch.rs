@@ -61,6 +61,8 @@ pub struct WatchPage {
     /// Whether this node keeps a copy. None if this node archived the video itself.
     pub keep: Option<Keep>,
     pub facts: Vec<Fact>,
+    /// The changes on the original site, if there are any.
+    pub history: Option<crate::HistoryView>,
     /// Whether this node can check the original site for changes.
     pub look: bool,
     pub downloads: Vec<Download>,

@@ -19,6 +19,7 @@ mod archiving {
     mod site_access;
     mod site_failures;
     mod sources;
+    mod video_history;
     mod youtube;
     mod youtube_lists;
     mod youtube_parts;

@@ -33,4 +33,5 @@ mod sharing;
 mod sites;
 mod types;
 mod uploads;
+mod video_history;
 mod videos;

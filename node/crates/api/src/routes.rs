@@ -43,9 +43,10 @@ use crate::{
         requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest},
         safety::{ArchiveSafety, Audience, HandoverProgress, PublicContent, Withdrawal, Withdrawn},
         talk::{AllDanmaku, Comments, Upload, UserReport, Voted},
+        video_history::VideoChanges,
         videos::{Creator, Found, Imported, Video, VideoInFull},
     },
-    uploads, videos,
+    uploads, video_history, videos,
 };
 
 /// A tag with its operations, and the keys of its title and description in the locale files.
@@ -250,6 +251,7 @@ fn videos() -> Vec<Op> {
             .fails(409, "last-copy, video-wanted, busy"),
         post("/api/v1/videos/{video}/keep", Admin, videos::keep).gives::<Id>(202),
         delete("/api/v1/videos/{video}/keep", Admin, videos::let_go).gives::<Id>(200),
+        get("/api/v1/videos/{video}/history", Watching, video_history::history).gives::<VideoChanges>(200),
         post("/api/v1/videos/{video}/look", Moderator, videos::look)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),

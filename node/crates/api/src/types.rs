@@ -20,6 +20,7 @@ pub(crate) mod progress;
 pub(crate) mod requests;
 pub(crate) mod safety;
 pub(crate) mod talk;
+pub(crate) mod video_history;
 pub(crate) mod videos;
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -24,4 +24,5 @@ pub mod reports;
 pub mod settings;
 pub mod user_uploads;
 pub mod video_links;
+pub mod video_history;
 pub mod videos;

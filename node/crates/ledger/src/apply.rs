@@ -20,6 +20,7 @@ use super::{
     catalogue::{
         Captures, Catalogue, Transaction,
         creators::{describe, introduce},
+        site_states::{self, SiteState},
         tags,
     },
     events::Event,
@@ -78,6 +79,8 @@ impl Catalogue {
             }
             Body::Origin(stamp) if view.group.counts(&entry.node) => {
                 self.apply_origin((at, entry.node), stamp, tx)?;
+                let state = SiteState { at: entry.at, group: entry.group, is_gone: stamp.gone };
+                site_states::record(&self.store, &stamp.video, state, tx)?;
             }
             Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
                 let admin = view.group.role(&entry.node) == Some(Role::Admin);

@@ -30,6 +30,7 @@ mod captures;
 pub(super) mod creators;
 mod holdings;
 mod manifests;
+pub mod site_states;
 pub mod tags;
 mod transaction;
 mod versions;
@@ -97,6 +98,7 @@ impl Catalogue {
             me,
             new_manifests,
         };
+        site_states::index_stored_entries(&catalogue.store, &catalogue.groups)?;
         catalogue.holdings.recount()?;
         for (key, row) in catalogue.store.readable(&CAPTURES)? {
             let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) else { continue };

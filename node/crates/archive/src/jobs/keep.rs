@@ -7,7 +7,10 @@ use horahora_ledger::{
     events::{Event, Step},
 };
 use horahora_net::fetch::{FetchError, Source};
-use horahora_protocol::{Cid, VideoId, manifest::Manifest};
+use horahora_protocol::{
+    Cid, VideoId,
+    manifest::{Blob, Manifest},
+};
 use horahora_storage::tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, MIRRORED};
 
 use super::{
@@ -18,6 +21,9 @@ use super::{
     rows::video_row,
 };
 use crate::gc::GarbageCollector;
+
+/// Maximum number of earlier revisions to fetch of another node's capture, because its author can publish any number.
+const MAX_EARLIER_REVISIONS: usize = 128;
 
 /// Runs keep jobs.
 #[derive(Debug)]
@@ -103,7 +109,7 @@ impl KeepJob {
     }
 
     /// Fetches earlier revisions of a capture that this node made itself and then lost. Missing ones are skipped if no
-    /// node has them.
+    /// node has them. Of other nodes' captures it fetches the history: earlier manifests and their thumbnails.
     async fn fetch_earlier_revisions(
         &self,
         text: &str,
@@ -112,15 +118,22 @@ impl KeepJob {
         video: &VideoId,
     ) -> Result<(), Failure> {
         let made: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &manifest.capture.to_bytes())?;
-        let Some(made) = made.filter(|made| made.by.is_none()) else { return Ok(()) };
-        for cid in made.revisions.into_iter().filter(|cid| *cid != last) {
+        let Some(made) = made.filter(|made| made.by.is_none() || !manifest.looks.is_empty()) else {
+            return Ok(());
+        };
+        let maker = made.by;
+        let limit = if maker.is_some() { MAX_EARLIER_REVISIONS } else { usize::MAX };
+        for cid in made.revisions.into_iter().filter(|cid| *cid != last).take(limit) {
             let earlier = match self.deps.fetch.manifest(cid).await {
                 Ok(earlier) => earlier,
                 Err(error @ (FetchError::Disk(_) | FetchError::Full)) => return Err(failure(error)),
+                // The copy is complete, so it must not wait for an author that is offline.
+                Err(_) if maker.is_some() => break,
                 Err(_) => continue,
             };
-            let source = Source { manifest: Some(cid), ..Source::default() };
-            match self.fetcher.fetch_all(text, source, earlier.blobs(), || self.is_wanted(video)).await {
+            let source = Source { manifest: Some(cid), capture: None, maker };
+            let blobs = if maker.is_some() { small_images(&earlier) } else { earlier.blobs() };
+            match self.fetcher.fetch_all(text, source, blobs, || self.is_wanted(video)).await {
                 Err(failure) if failure.code != Code::NoHolder => return Err(failure),
                 _ => {}
             }
@@ -136,4 +149,12 @@ impl KeepJob {
         let is_own = !self.deps.catalogue.captures.own(&video_row(&self.deps.store, video)?)?.is_empty();
         Ok(is_own && store.get(&DROPPED, key)?.is_none())
     }
+}
+
+/// The thumbnail and the poster, unless they are large. The reported size of a capture does not include earlier ones.
+fn small_images(manifest: &Manifest) -> Vec<Blob> {
+    let images = manifest.thumbnail.iter().chain(&manifest.poster);
+    let mut blobs: Vec<_> = images.filter(|file| file.chunks.len() == 1).map(|file| file.chunks[0]).collect();
+    blobs.dedup();
+    blobs
 }

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 75] = [
+pub(super) const TREES: [(&str, Origin); 76] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -96,6 +96,7 @@ pub(super) const TREES: [(&str, Origin); 75] = [
     ("listings", Machine),
     ("listing_changes", Machine),
     ("role_changes", Machine),
+    ("site_states", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
