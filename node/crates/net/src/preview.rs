@@ -1,12 +1,14 @@
-//! Gives the figures of a group to a node that has a ticket for it, and asks other nodes for them.
+//! Gives the figures of a group to a node that has a ticket or a follow link for it, and asks other nodes for them.
 
-use std::{sync::Arc, time::Duration};
+use std::{future::ready, sync::Arc, time::Duration};
 
 use anyhow::{Result, anyhow};
 use futures::{AsyncWriteExt, StreamExt};
 use horahora_protocol::{
     NodeId,
-    preview::{GroupPreview, PREVIEW, PreviewRequest},
+    group::GroupId,
+    message::Message,
+    preview::{GroupPreview, PREVIEW, PUBLIC_PREVIEW, PreviewRequest, PublicPreview, PublicPreviewRequest},
 };
 use horahora_system::tasks::Tasks;
 use libp2p::StreamProtocol;
@@ -16,6 +18,7 @@ use tokio::time::timeout;
 use super::{codec, node_id, peer_id};
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(PREVIEW);
+const PUBLIC_PROTOCOL: StreamProtocol = StreamProtocol::new(PUBLIC_PREVIEW);
 /// Time limit for one request with its response.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 /// Maximum number of requests that are answered at once.
@@ -41,18 +44,49 @@ impl Previews {
         respond: impl Fn(&NodeId, &[u8]) -> Option<GroupPreview> + Send + Sync + 'static,
         tasks: &Tasks,
     ) -> Result<()> {
+        let respond = move |node: NodeId, request: PreviewRequest| ready(respond(&node, &request.invite));
+        self.accept(PROTOCOL, respond, tasks)
+    }
+
+    /// Starts to answer requests for public groups.
+    ///
+    /// # Errors
+    /// If the protocol is already being served.
+    pub fn serve_public<F: Future<Output = Option<PublicPreview>> + Send + 'static>(
+        &self,
+        respond: impl Fn(GroupId) -> F + Send + Sync + 'static,
+        tasks: &Tasks,
+    ) -> Result<()> {
+        self.accept(
+            PUBLIC_PROTOCOL,
+            move |_: NodeId, request: PublicPreviewRequest| respond(request.group),
+            tasks,
+        )
+    }
+
+    fn accept<Q, A, F>(
+        &self,
+        protocol: StreamProtocol,
+        respond: impl Fn(NodeId, Q) -> F + Send + Sync + 'static,
+        tasks: &Tasks,
+    ) -> Result<()>
+    where
+        Q: Message + Send + 'static,
+        A: Message + Send + Sync + 'static,
+        F: Future<Output = Option<A>> + Send + 'static,
+    {
         let incoming = self
             .0
             .clone()
-            .accept(PROTOCOL)
+            .accept(protocol)
             .map_err(|error| anyhow!("could not serve previews of groups: {error}"))?;
         let respond = Arc::new(respond);
         let serve = incoming.for_each_concurrent(MAX_STREAMS, move |(peer, mut stream)| {
             let respond = Arc::clone(&respond);
             async move {
                 let exchange = async {
-                    let request: PreviewRequest = codec::read(&mut stream).await.ok()?;
-                    let preview = respond(&node_id(&peer)?, &request.invite)?;
+                    let request: Q = codec::read(&mut stream).await.ok()?;
+                    let preview = respond(node_id(&peer)?, request).await?;
                     codec::write(&mut stream, &preview).await.ok()?;
                     stream.close().await.ok()
                 };
@@ -65,8 +99,24 @@ impl Previews {
 
     /// Asks a node for the figures. Released nodes do not know the protocol.
     pub(super) async fn ask(&self, node: &NodeId, request: &PreviewRequest) -> Option<GroupPreview> {
+        self.request(node, PROTOCOL, request).await
+    }
+
+    /// Requests the preview of a public group. A response about another group is discarded.
+    pub(super) async fn ask_public(&self, node: &NodeId, group: GroupId) -> Option<PublicPreview> {
+        let preview: PublicPreview =
+            self.request(node, PUBLIC_PROTOCOL, &PublicPreviewRequest { group }).await?;
+        (preview.group == group).then_some(preview)
+    }
+
+    async fn request<Q: Message + Sync, A: Message>(
+        &self,
+        node: &NodeId,
+        protocol: StreamProtocol,
+        request: &Q,
+    ) -> Option<A> {
         let exchange = async {
-            let mut stream = self.0.clone().open_stream(peer_id(node), PROTOCOL).await.ok()?;
+            let mut stream = self.0.clone().open_stream(peer_id(node), protocol).await.ok()?;
             codec::write(&mut stream, request).await.ok()?;
             stream.flush().await.ok()?;
             codec::read(&mut stream).await.ok()

@@ -5,7 +5,7 @@
 //! uses gossipsub. For private groups it is sent directly to each connected member.
 //!
 //! `publish` announces changes, `heads` compares feeds, `pull` fetches entries and records, `answer` handles requests, and
-//! `join` redeems tickets.
+//! `join` redeems tickets. `follow_links` handles the follow links of public groups.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,6 +42,7 @@ use super::{
 
 mod answer;
 mod claims;
+mod follow_links;
 mod heads;
 mod holdings;
 mod join;
@@ -49,6 +50,7 @@ pub(crate) mod peer_backups;
 mod publish;
 mod pull;
 
+pub use follow_links::{AddressScope, NoPreview, follow_group, nodes_for_link, preview_link};
 pub use join::{Joining, find_holders, join_group, preview_group};
 
 use publish::{KnownHeads, RelayedRecord};
@@ -136,6 +138,8 @@ impl FeedSync {
         tasks.keep("sync", async move { events.event_loop(net_events).await });
         tasks.keep("gossip", async move { publish::publish_loop(&publisher).await });
         tasks.keep("join", async move { join::keep_joining(&joining).await });
+        let following = sync.clone();
+        tasks.keep("follow", async move { follow_links::keep_following(&following).await });
         sync
     }
 

@@ -157,7 +157,15 @@ async fn reach(sync: &FeedSync, ticket: &Ticket) -> Result<Vec<NodeId>, Membersh
             named.entry(node).or_default().push(address.clone());
         }
     }
-    for (node, addresses) in &named {
+    let mut reached = connect(sync, &named).await;
+    reached.sort_by_key(|node| *node != issuer);
+    Ok(reached)
+}
+
+/// Connects to nodes at these addresses, and waits for the first one. Returns the reachable ones.
+pub(super) async fn connect(sync: &FeedSync, named: &BTreeMap<NodeId, Vec<String>>) -> Vec<NodeId> {
+    let net = &sync.deps().net;
+    for (node, addresses) in named {
         net.book().at(node, addresses);
         net.send(Command::Call(*node)).await;
     }
@@ -166,9 +174,7 @@ async fn reach(sync: &FeedSync, ticket: &Ticket) -> Result<Vec<NodeId>, Membersh
     let any = peers.wait_for(|peers| named.keys().any(|node| speaks(peers, node)));
     let _ = timeout(REACH, any).await;
     let connected = net.peers();
-    let mut reached: Vec<_> = named.into_keys().filter(|node| speaks(&connected, node)).collect();
-    reached.sort_by_key(|node| *node != issuer);
-    Ok(reached)
+    named.keys().copied().filter(|node| speaks(&connected, node)).collect()
 }
 
 /// Nodes that have a video, including this one. Asks connected nodes and those listed in the DHT.

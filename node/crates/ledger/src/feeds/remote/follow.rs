@@ -2,12 +2,13 @@
 
 use horahora_protocol::{
     Cid, Codec, NodeId,
+    follow_link::FollowLink,
     group::{Genesis, GroupId},
     limits,
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{Block, CHANGES, ENTRIES, FEEDS, GROUPS, GroupRow, OWN_FEEDS},
+    tables::{Block, CHANGES, ENTRIES, FEEDS, FOLLOW_LINKS, GROUPS, GroupRow, OWN_FEEDS},
 };
 use horahora_system::clock;
 
@@ -46,11 +47,39 @@ pub async fn follow(feeds: &Feeds, genesis: &[u8], via: NodeId) -> Result<bool, 
     Ok(true)
 }
 
+/// Follows the group of a link. Returns false if this node has too many groups.
+///
+/// A group that this node has for another reason stays as it is.
+pub async fn follow_link(feeds: &Feeds, link: &FollowLink) -> Result<bool, StoreError> {
+    let group = link.group();
+    let key = group.to_bytes();
+    let is_linked = feeds.store.get(&FOLLOW_LINKS, &key)?.is_some();
+    if !is_linked && feeds.groups.get(&group).is_some() {
+        return Ok(true);
+    }
+    // The link is stored first, because it keeps the members of the group from being trusted.
+    feeds.store.put(&FOLLOW_LINKS, &key, &link.to_string())?;
+    follow(feeds, link.genesis(), link.founder()).await?;
+    let is_followed = feeds.groups.get(&group).is_some();
+    if !is_followed {
+        feeds.store.remove(&FOLLOW_LINKS, &key)?;
+    }
+    feeds.store.durable().await?;
+    Ok(is_followed)
+}
+
+/// The links through which this node follows groups.
+pub fn followed_links(feeds: &Feeds) -> Result<Vec<FollowLink>, StoreError> {
+    let rows = feeds.store.scan(&FOLLOW_LINKS, b"", None, usize::MAX)?;
+    Ok(rows.into_iter().filter_map(|(_, code)| code.parse().ok()).collect())
+}
+
 /// Stops following the groups founded by a node, and removes their data except for videos stored here. Groups that
-/// this node is in are kept.
+/// this node is in or follows through a link are kept.
 pub async fn unfollow(feeds: &Feeds, founder: &NodeId) -> Result<(), StoreError> {
     for (group, _) in followed(feeds)?.into_iter().filter(|(_, row)| row.founder == *founder) {
-        if feeds.groups.role(&group).is_none() {
+        let is_linked = feeds.store.get(&FOLLOW_LINKS, &group.to_bytes())?.is_some();
+        if !is_linked && feeds.groups.role(&group).is_none() {
             drop_group(feeds, &group).await?;
         }
     }
@@ -63,6 +92,7 @@ pub async fn drop_group(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError
     let mut batch = Batch::default();
     let prefix = group.to_bytes();
     batch.remove(&GROUPS, &prefix);
+    batch.remove(&FOLLOW_LINKS, &prefix);
     batch.remove(&OWN_FEEDS, &prefix);
     for (key, _) in feeds.store.scan(&FEEDS, &prefix, None, usize::MAX)? {
         batch.remove(&FEEDS, &key);
