@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::{
     Global,
     client::Client,
+    follow_links,
     handover::{Handover, confirm_join, depart, print_preview},
     number_of_videos, print,
     show::{items, size_of, text},
@@ -62,6 +63,22 @@ pub(super) enum GroupCommand {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Print the follow link of a public group, which can be posted anywhere
+    Link {
+        /// Group name or ID [default: the only group]
+        group: Option<String>,
+    },
+    /// Follow a public group through its follow link
+    Follow {
+        /// The link that `horahora group link` printed
+        link: String,
+        /// Only show the group's size and newest videos
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not ask before following
+        #[arg(long, short)]
+        yes: bool,
+    },
     /// List the members of a group
     Members {
         /// Group name or ID [default: the only group]
@@ -106,7 +123,8 @@ pub(super) enum GroupCommand {
         #[command(flatten)]
         handover: Handover,
     },
-    /// Remove a group from the list (only if this node is not a member)
+    /// Stop following a group and remove it from the list (only if this node is not a member)
+    #[command(visible_alias = "unfollow")]
     Forget {
         /// Group name or ID
         group: String,
@@ -216,6 +234,14 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?
         }
         GroupCommand::Join { ticket, yes, .. } => join(&client, ticket, global.json, *yes).await?,
+        GroupCommand::Link { group } => {
+            let group = find(&client, group.as_deref()).await?;
+            client.post(&format!("/api/v1/groups/{group}/link"), &json!({})).await?
+        }
+        GroupCommand::Follow { link, dry_run: true, .. } => follow_links::preview(&client, link).await?,
+        GroupCommand::Follow { link, yes, .. } => {
+            follow_links::follow(&client, link, global.json, *yes).await?
+        }
         GroupCommand::Members { group } => {
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/members")).await?
@@ -294,6 +320,9 @@ fn print_answer(command: &GroupCommand, response: &Value) {
         GroupCommand::Join { dry_run: true, .. } => print_preview(response),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
         GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&response["name"]))),
+        GroupCommand::Link { .. } => follow_links::print_link(response),
+        GroupCommand::Follow { dry_run: true, .. } => follow_links::print_group(response),
+        GroupCommand::Follow { .. } => follow_links::print_followed(response),
         GroupCommand::Members { .. } => {
             for node in response.as_array().into_iter().flatten() {
                 let away = if node["connected"] == true { "online" } else { "offline" };

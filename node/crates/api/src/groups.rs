@@ -3,19 +3,23 @@
 use axum::{
     Json,
     extract::{Path, Query, State},
-    http::StatusCode,
+    http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
 use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_http::{
+    auth::client::base,
     error::ApiError,
-    services::memberships::{Admission, TicketPreview},
+    services::{
+        follow_links::{FollowPreview, MadeFollowLink},
+        memberships::{Admission, TicketPreview},
+    },
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_ledger::{events::Event, feeds::membership, groups::View};
 use horahora_net::find_holders;
-use horahora_protocol::{NodeId, group::Role, message::Copies};
+use horahora_protocol::{NodeId, follow_link::FollowLink, group::Role, message::Copies};
 use serde::Deserialize;
 
 use crate::{
@@ -23,7 +27,7 @@ use crate::{
     node::video_id,
     types::{
         Nothing,
-        bodies::{NewGroup, NewRole, NewTicket, Ticket},
+        bodies::{GroupLink, NewGroup, NewRole, NewTicket, Ticket},
         groups::{
             Brought, Fetches, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Outlook, Policy,
             Spare, Waits,
@@ -136,6 +140,29 @@ pub(crate) async fn preview(
     body: Body<Ticket>,
 ) -> Result<Json<TicketPreview>, ApiError> {
     Ok(Json(state.memberships.preview(&body.read("bad-ticket")?.ticket).await?))
+}
+
+pub(crate) async fn link(
+    State(state): Shared,
+    Path(group): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<MadeFollowLink>, ApiError> {
+    let view = state.memberships.group(&group)?;
+    Ok(Json(state.follow_links.create(&view, &base(&headers))?))
+}
+
+pub(crate) async fn preview_link(
+    State(state): Shared,
+    body: Body<GroupLink>,
+) -> Result<Json<FollowPreview>, ApiError> {
+    let link: FollowLink = body.read("bad-follow-link")?.link.parse()?;
+    Ok(Json(state.follow_links.preview(&link).await?))
+}
+
+pub(crate) async fn follow(State(state): Shared, body: Body<GroupLink>) -> Result<Json<MadeGroup>, ApiError> {
+    let link: FollowLink = body.read("bad-follow-link")?.link.parse()?;
+    state.follow_links.follow(&link).await?;
+    Ok(Json(MadeGroup { id: link.group().to_string(), name: link.name().to_owned() }))
 }
 
 /// Removes a group that this node is not in.

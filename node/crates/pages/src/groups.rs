@@ -23,6 +23,7 @@ use horahora_ledger::{
 use horahora_protocol::{
     Cid,
     approval::Rules,
+    follow_link::FollowLink,
     group::{Role, Ticket, fold::Gone},
 };
 use horahora_search::{Page, Query};
@@ -93,12 +94,12 @@ pub(crate) struct JoinForm {
 
 /// `POST /groups/join`
 pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<JoinForm>) -> PageResult {
-    let error = match form.preview {
-        Some(_) => match preview(&state, &headers, &form.ticket).await {
+    let error = match form.preview.is_some() || FollowLink::find(&form.ticket).is_some() {
+        true => match preview(&state, &headers, &form.ticket).await {
             Ok(page) => return Ok(page.into_response()),
             Err(error) => error,
         },
-        None => match state.memberships.join(&form.ticket).await {
+        false => match state.memberships.join(&form.ticket).await {
             Ok(Admission::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
             Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
             Err(error) => error,
@@ -350,7 +351,7 @@ async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<Gro
 
 /// Groups that this node follows, is joining or is no longer in.
 pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
-    let mut rows = Vec::new();
+    let (mut rows, peers) = (Vec::new(), state.net.peers());
     for view in
         state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_none())
     {
@@ -365,7 +366,11 @@ pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<Foll
             },
             None => tr("followed-joining"),
         };
-        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what: what.into() });
+        let mut what = String::from(what);
+        if view.group.public && !view.group.members.keys().any(|node| peers.contains_key(node)) {
+            what = format!("{what} {}", tr("followed-offline"));
+        }
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what });
     }
     Ok(rows)
 }

@@ -5,15 +5,19 @@ use horahora_http::{
     error::ApiError,
     state::{AppState, frame::page_frame},
 };
+use horahora_protocol::follow_link::FollowLink;
 use horahora_system::disk::size;
 use horahora_web::{JoinPage, tr};
 
-/// Asks the group for its figures, and renders them.
+/// Asks the group for its figures, and renders them. Ticket fields also accept follow links.
 pub(super) async fn preview(
     state: &AppState,
     headers: &HeaderMap,
     ticket: &str,
 ) -> Result<Html<String>, ApiError> {
+    if FollowLink::find(ticket).is_some() {
+        return crate::follow_links::preview(state, headers, ticket).await;
+    }
     let preview = state.memberships.preview(ticket).await?;
     let mut page = JoinPage {
         frame: page_frame(state, headers),

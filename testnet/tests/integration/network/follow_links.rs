@@ -1,0 +1,84 @@
+//! Follow links show a public group, and follow only that group.
+
+use horahora_testnet::cluster::Node;
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, group_of_two},
+    imports::{import_folder, write_audio_folder},
+};
+
+/// Imports a video into the group, and waits until it is playable.
+async fn import(node: &Node, id: &str, title: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[(id, title, &[])]).await;
+    import_folder(node, dir.path(), Some(GROUP)).await;
+    until_listed(node, id).await;
+}
+
+async fn until_listed(node: &Node, id: &str) {
+    let path = format!("/api/v1/videos/niconico%3A{id}");
+    let is_listed = async || Ok(node.get_as_admin(&path).await?["manifest"].is_string());
+    node.until("the video is listed", is_listed).await.unwrap();
+}
+
+async fn group_count(node: &Node) -> usize {
+    node.get_as_admin("/api/v1/groups").await.unwrap().as_array().unwrap().len()
+}
+
+#[tokio::test]
+async fn link_shows_and_follows_one_group() {
+    let mut members = group_of_two().await;
+    import(&members[0], "sm1", "Shown video").await;
+    import(&members[0], "sm2", "Removed video").await;
+    let measure = json!({ "kind": "video", "id": "niconico:sm2", "action": "take-down", "reason": "A test" });
+    assert!(members[0].post("/api/v1/measures", &measure).await.unwrap().status().is_success());
+    let made = members[0].cli_json(&["group", "link", GROUP]).await.unwrap();
+    assert_eq!((&made["reach"], &made["page_is_public"]), (&json!("computer"), &json!(false)), "{made}");
+    let link = made["link"].as_str().unwrap();
+    let wrapped = format!("Look: {}\n{} Have fun", &link[..100], &link[100..]);
+
+    // Only the member that took the video down can give the preview.
+    members[1].stop().await.unwrap();
+    let mut reader = Node::start(&[]).await.unwrap();
+    let has_preview = async || {
+        let preview = reader.cli_json(&["group", "follow", "--dry-run", &wrapped]).await?;
+        let newest = &preview["group"]["newest"];
+        Ok(preview["group"]["videos"] == 1 && newest[0]["title"] == "Shown video" && newest[1].is_null())
+    };
+    reader.until("the preview has only the shown video", has_preview).await.unwrap();
+    let page = Browser::admin(&reader).await.form("/groups/join", &[("ticket", wrapped.as_str())]).await;
+    assert!(page.text().await.unwrap().contains("Shown video"));
+    let refused = Browser::visitor(&reader).form("/groups/follow", &[("link", link)]).await;
+    assert!(!refused.status().is_server_error());
+    assert_eq!(group_count(&reader).await, 1, "previews and visitors follow nothing");
+
+    reader.cli_json(&["group", "follow", link]).await.unwrap();
+    until_listed(&reader, "sm1").await;
+    assert_eq!(group_count(&reader).await, 2, "the members' own groups are not followed");
+
+    reader.stop().await.unwrap();
+    reader.cli_json(&["rebuild"]).await.unwrap();
+    members[0].stop().await.unwrap();
+    members[1].restart().await.unwrap();
+    reader.restart().await.unwrap();
+    import(&members[1], "sm3", "Later video").await;
+    until_listed(&reader, "sm3").await;
+    assert_eq!(group_count(&reader).await, 2);
+
+    reader.cli_json(&["group", "unfollow", GROUP]).await.unwrap();
+    reader.restart().await.unwrap();
+    assert_eq!(group_count(&reader).await, 1);
+}
+
+#[tokio::test]
+async fn private_group_has_no_link() {
+    let node = Node::start(&[]).await.unwrap();
+    let group = node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let path = format!("/api/v1/groups/{}/link", group["id"].as_str().unwrap());
+    let response = node.post(&path, &json!({})).await.unwrap();
+    assert_eq!(response.status(), StatusCode::CONFLICT);
+    assert_eq!(response.json::<Value>().await.unwrap()["code"], "group-is-private");
+}
