@@ -23,6 +23,7 @@ mod client;
 mod config_file;
 mod failure;
 mod folder;
+mod follow_links;
 mod groups;
 mod handover;
 mod import;

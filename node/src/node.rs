@@ -233,6 +233,16 @@ fn start_sharing(deps: &SyncDeps, jobs: &Jobs, requests: &Requests, is_new: bool
     Ok(sharing)
 }
 
+/// Gives the previews of public groups to nodes that have a follow link.
+fn serve_public_previews(state: &AppState, tasks: &Tasks) -> Result<()> {
+    let follow_links = state.follow_links.clone();
+    let respond = move |group| {
+        let follow_links = follow_links.clone();
+        async move { follow_links.own_preview(group).await.ok().flatten() }
+    };
+    state.net.previews().serve_public(respond, tasks)
+}
+
 /// Loads the node's key. Only a data folder without a node gets a new one.
 fn own_key(dir: &Path, store: &Store) -> Result<NodeKey> {
     let file = dir.join("identity.key");
@@ -304,6 +314,7 @@ async fn run_until_exit(
     announce: impl FnOnce(&str, &str),
 ) -> Result<ExitAction> {
     watch_network(&state, tasks);
+    serve_public_previews(&state, tasks)?;
     state.scrub.start(tasks);
     restarts::start(&state, tasks);
     retry_after_new_settings(&state, tasks);

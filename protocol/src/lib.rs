@@ -17,6 +17,7 @@ pub mod community;
 pub mod copying;
 pub mod entry;
 pub mod feed;
+pub mod follow_link;
 pub mod group;
 pub mod growing;
 pub mod handover;

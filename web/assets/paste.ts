@@ -46,7 +46,7 @@ export function startPaste(): void {
 async function look(form: HTMLFormElement, field: HTMLInputElement, said: HTMLElement, steps = ["&offline=true", ""]): Promise<void> {
   const url = field.value.trim();
   // The node also finds links in a longer text, links without https://, and IDs.
-  if (!/:\/\/.|\w\.\w+\/.|^(\w+:)?((sm|so|nm|av)\d+|bv1\w{9,})$/i.test(url)) return;
+  if (!/:\/\/.|\w\.\w+\/.|^(\w+:)?((sm|so|nm|av)\d+|bv1\w{9,})$/i.test(url) || isFollowLink(url)) return;
   try {
     for (const asked of steps) {
       const answer = await fetch(`/api/v1/inspect?url=${encodeURIComponent(url)}${asked}`, { headers: LANGUAGE });
@@ -67,9 +67,15 @@ async function look(form: HTMLFormElement, field: HTMLInputElement, said: HTMLEl
   }
 }
 
+function isFollowLink(text: string): boolean {
+  return /hhfollow1\d{4}/.test(text.replace(/[^A-Za-z0-9]/g, ""));
+}
+
 async function send(form: HTMLFormElement, field: HTMLInputElement, button: HTMLButtonElement, said: HTMLElement): Promise<void> {
   const url = field.value.trim();
   if (url === "" || button.getAttribute("aria-busy") === "true") return;
+  // The node responds with the page of the group.
+  if (isFollowLink(url)) return form.submit();
   button.setAttribute("aria-busy", "true");
   try {
     const answer = await fetch("/api/v1/requests", {

@@ -101,15 +101,22 @@ pub(super) fn print_preview(preview: &Value) {
     ));
 }
 
-/// Asks whether to join. Programs are not asked.
 pub(super) fn confirm_join() -> Result<()> {
-    if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
-        return Ok(());
+    if confirm("Join this group?")? {
+        Ok(())
+    } else {
+        bail!("the group was not joined; the ticket is still valid")
     }
-    write!(std::io::stdout(), "Join this group? [Y/n] ")?;
+}
+
+/// Asks a question whose default is yes. Programs are not asked.
+pub(super) fn confirm(question: &str) -> Result<bool> {
+    if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
+        return Ok(true);
+    }
+    write!(std::io::stdout(), "{question} [Y/n] ")?;
     std::io::stdout().flush()?;
     let mut reply = String::new();
-    let is_yes = std::io::stdin().read_line(&mut reply)? > 0
-        && matches!(reply.trim().to_lowercase().as_str(), "" | "y" | "yes");
-    if is_yes { Ok(()) } else { bail!("the group was not joined; the ticket is still valid") }
+    Ok(std::io::stdin().read_line(&mut reply)? > 0
+        && matches!(reply.trim().to_lowercase().as_str(), "" | "y" | "yes"))
 }

@@ -65,6 +65,7 @@ mod media {
 mod network {
     mod claims;
     mod claims_sim;
+    mod follow_links;
     mod groups;
     mod lan;
     mod malicious_peers;

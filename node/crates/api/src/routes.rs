@@ -9,8 +9,15 @@ use horahora_http::{
     },
     oembed::{self, Embedded},
     services::{
-        approvals::Judgement, cleaner::Deletion, decisions::NewMeasure, logins::NewToken,
-        memberships::TicketPreview, publishing::NewAudience, reports::Reported, settings::PageText,
+        approvals::Judgement,
+        cleaner::Deletion,
+        decisions::NewMeasure,
+        follow_links::{FollowPreview, MadeFollowLink},
+        logins::NewToken,
+        memberships::TicketPreview,
+        publishing::NewAudience,
+        reports::Reported,
+        settings::PageText,
     },
 };
 use horahora_protocol::car::MEDIA_TYPE as CAR;
@@ -675,9 +682,29 @@ fn groups() -> Vec<Op> {
             .gives::<Nothing>(200)
             .fails(409, "still-a-member"),
     ];
+    all.extend(follow_links());
     all.extend(one_group());
     all.extend(safety_and_sharing());
     all
+}
+
+/// Follow links of public groups.
+fn follow_links() -> Vec<Op> {
+    vec![
+        post("/api/v1/groups/{group}/link", Admin, groups::link)
+            .gives::<MadeFollowLink>(200)
+            .fails(409, "group-is-private, no-member-address"),
+        post("/api/v1/groups/follow/preview", Admin, groups::preview_link)
+            .checks::<bodies::GroupLink>()
+            .gives::<FollowPreview>(200)
+            .fails(400, "bad-follow-link")
+            .fails(409, "group-is-private"),
+        post("/api/v1/groups/follow", Admin, groups::follow)
+            .checks::<bodies::GroupLink>()
+            .gives::<MadeGroup>(200)
+            .fails(400, "bad-follow-link, too-many-groups")
+            .fails(409, "group-is-private"),
+    ]
 }
 
 /// Members, tickets and rules of one group.

@@ -9,6 +9,7 @@ pub mod comments;
 pub mod copies;
 pub mod creators;
 pub mod decisions;
+pub mod follow_links;
 pub mod following;
 pub mod health;
 pub(crate) mod hidden_blobs;

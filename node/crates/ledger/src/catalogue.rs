@@ -10,8 +10,8 @@ use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError, Table},
     tables::{
-        CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PROFILES, State,
-        TALLIES, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
+        CAPTURES, CaptureRow, ELSEWHERE, FOLLOW_LINKS, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PEERS,
+        PROFILES, State, TALLIES, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key,
     },
 };
 use tokio::sync::broadcast;
@@ -227,10 +227,18 @@ impl Catalogue {
         Ok(self.captures.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))
     }
 
-    /// Whether a node is a member of a group that this node has joined or follows.
+    /// Whether a node is a member of a group that this node has joined or follows. A follow link alone gives no trust,
+    /// because anybody can post one.
     #[must_use]
     pub fn trusts(&self, node: &NodeId) -> bool {
-        self.groups.any(|view| view.group.counts(node))
+        let me = self.me();
+        let has_no_link =
+            |view: &View| matches!(self.store.get(&FOLLOW_LINKS, &view.id.to_bytes()), Ok(None));
+        let is_followed =
+            || matches!(self.store.get(&PEERS, node.public_key()), Ok(Some(row)) if row.followed);
+        self.groups.any(|view| {
+            view.group.counts(node) && (view.group.role(&me).is_some() || has_no_link(view) || is_followed())
+        })
     }
 
     pub(super) fn put_video(&self, tx: &mut Transaction, video: &VideoRow, new: bool) {

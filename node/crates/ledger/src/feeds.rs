@@ -28,7 +28,9 @@ mod remote;
 
 pub use key_use::KeyUse;
 pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
-pub use remote::{AcceptError, apply_fork, drop_group, follow, reapply, unfollow};
+pub use remote::{
+    AcceptError, apply_fork, drop_group, follow, follow_link, followed_links, reapply, unfollow,
+};
 
 use horahora_storage::{
     blobs::{BlobError, Blobs},

@@ -53,6 +53,7 @@ pub use peer_store::PeerStore;
 pub use misbehaviour::{Misbehaviour, Offence};
 pub use serve::{BlobProvider, PendingRemoval};
 pub use sync::peer_backups::forget as forget_peer_backups;
+pub use sync::{AddressScope, NoPreview, follow_group, nodes_for_link, preview_link};
 pub use sync::{Deps as SyncDeps, FeedSync, Joining, find_holders, join_group, preview_group};
 pub use traffic::{Flow, Traffic};
 

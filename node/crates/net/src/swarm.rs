@@ -62,6 +62,8 @@ pub(super) enum Command {
     Count(oneshot::Sender<RequestCounts>),
     Dial(NodeId),
     Call(NodeId),
+    /// Ends the attempts that `Call` began.
+    EndCall(NodeId),
     Want(Vec<NodeId>),
     Forget(NodeId),
     Disconnect(NodeId),
@@ -230,6 +232,7 @@ impl SwarmTask {
                 self.called.insert(node);
                 self.dial_missing();
             }
+            Command::EndCall(node) => _ = self.called.remove(&node),
             Command::Want(fellows) => {
                 let fellows: BTreeSet<_> = fellows.into_iter().collect();
                 if fellows != self.fellows {

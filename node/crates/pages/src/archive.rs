@@ -2,7 +2,11 @@
 
 use std::{str::FromStr, sync::Arc};
 
-use axum::{Form, extract::Query, http::HeaderMap};
+use axum::{
+    Form,
+    extract::{Query, RawQuery},
+    http::HeaderMap,
+};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests;
@@ -55,7 +59,11 @@ pub(crate) struct ArchiveQuery {
 pub(crate) async fn archive(
     Visit { state, headers, viewer }: Visit,
     Query(view): Query<ArchiveQuery>,
+    RawQuery(raw): RawQuery,
 ) -> PageResult {
+    if let Some(path) = crate::follow_links::path_for_query(raw.as_deref()) {
+        return redirect(&path);
+    }
     let (mut url, mut error) = view.shared.link();
     let mut named = named_video::note(&state, viewer, &url).await?;
     if let Some(named) = &mut named {
@@ -86,6 +94,9 @@ pub(crate) struct ArchiveForm {
 
 /// `POST /archive`: the form for browsers without JavaScript.
 pub(crate) async fn request(Visit { state, headers, .. }: Visit, Form(ask): Form<ArchiveForm>) -> PageResult {
+    if let Some(path) = crate::follow_links::path_for_text(&ask.url) {
+        return redirect(&path);
+    }
     match take(&state, &ask).await {
         Ok(()) => redirect("/archive"),
         Err(error) => {

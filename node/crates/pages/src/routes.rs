@@ -7,9 +7,10 @@ use horahora_http::auth::rights::{
 };
 
 use crate::{
-    about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, following, groups,
-    handover, health, home, library, lists, logs, measures, moderate, nodes, people, quiet_hours, reports,
-    requests, safety, search, selection, settings, setup, share, sharing, sites, tokens, uploads, watch,
+    about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, follow_links,
+    following, groups, handover, health, home, library, lists, logs, measures, moderate, nodes, people,
+    quiet_hours, reports, requests, safety, search, selection, settings, setup, share, sharing, sites,
+    tokens, uploads, watch,
 };
 
 /// All pages.
@@ -95,6 +96,11 @@ fn nodes_and_groups() -> Routes {
         .get("/groups/join", Watching, groups::to_page)
         .post("/groups/join", Admin, groups::join)
         .post("/groups/joins/forget", Admin, groups::forget_join)
+        // The page explains a follow link to people without a node. It contacts other nodes only for admins.
+        .get("/groups/follow", Anyone, follow_links::open)
+        .post("/groups/follow", Admin, follow_links::follow)
+        .get("/groups/{group}/link", Watching, groups::to_page)
+        .post("/groups/{group}/link", Admin, follow_links::create)
         .get("/groups/invite", Watching, groups::to_page)
         .post("/groups/invite", Admin, groups::invite)
         .get("/groups/{group}/role", Watching, groups::to_page)

@@ -29,6 +29,9 @@ const TAGS: usize = 6;
 
 /// `GET /search`
 pub(crate) async fn page(Visit { state, headers, viewer }: Visit, RawQuery(raw): RawQuery) -> PageResult {
+    if let Some(path) = crate::follow_links::path_for_query(raw.as_deref()) {
+        return redirect(&path);
+    }
     let query = SearchQuery::read(raw.as_deref())?;
     query.check_group(&state.visibility, viewer)?;
     let named = named_video::note(&state, viewer, &query.text).await?;

@@ -18,6 +18,7 @@ use horahora_http::{
     state::{AppState, frame::page_frame},
 };
 use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
+use horahora_protocol::follow_link::FollowLink;
 use horahora_system::{
     disk::size,
     settings::{Publish, written::gigabytes},
@@ -113,7 +114,7 @@ fn wrong_field(code: &str, form: &SetupForm) -> &'static str {
     match code {
         "bad-person-name" | "name-taken" => "person",
         "bad-password" => "password",
-        "bad-ticket" | "ticket-expired" => "ticket",
+        "bad-ticket" | "ticket-expired" | "bad-follow-link" | "group-is-private" => "ticket",
         "bad-setting" if !form.total.trim().is_empty() && gigabytes(&form.total).is_err() => "total",
         "bad-setting" => "keep_free",
         _ => "",
@@ -144,7 +145,10 @@ fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm) -> SetupPa
 async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> PageResult {
     let choice = typed.group.as_str();
     // A mistyped ticket can be corrected in the form, but only before the account exists.
-    if choice == "ticket" {
+    let is_link = choice == "ticket" && FollowLink::find(&typed.ticket).is_some();
+    if is_link {
+        typed.ticket.parse::<FollowLink>()?;
+    } else if choice == "ticket" {
         membership::read_ticket(&typed.ticket)?;
     }
     let copies = if choice == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
@@ -166,7 +170,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
     let mut logged_in = headers.clone();
     let session = cookie.split(';').next().unwrap_or_default();
     logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
-    if choice == "ticket" && !typed.preview.is_empty() {
+    if is_link || (choice == "ticket" && !typed.preview.is_empty()) {
         let page = preview(state, &logged_in, &typed.ticket).await?;
         let restart = (!state.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
         return Ok(([(header::SET_COOKIE, cookie)], restart, page).into_response());

@@ -67,6 +67,8 @@ pub const CAPTURES: Table<CaptureRow> = Table::named("captures");
 pub const SEGMENTS: Table<SegmentRow> = Table::named("segments");
 /// Groups that this node is in or follows, under their ids. Its own first group is in [`OWN_FEED`].
 pub const GROUPS: Table<GroupRow> = Table::named("groups");
+/// Codes of the follow links through which this node follows groups, under the IDs of the groups.
+pub const FOLLOW_LINKS: Table<String> = Table::named("follow_links");
 /// Heads of the feeds of other nodes, under `group ‖ node ‖ incarnation`.
 pub const FEEDS: Table<Head> = Table::named("feeds");
 /// Names of nodes according to their feeds, under their public keys.

@@ -297,6 +297,11 @@ pub(crate) struct Ticket {
 }
 
 #[derive(Deserialize, ToSchema)]
+pub(crate) struct GroupLink {
+    pub(crate) link: String,
+}
+
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRole {
     #[schema(value_type = Role)]
     pub(crate) role: group::Role,

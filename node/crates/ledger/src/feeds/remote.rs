@@ -37,7 +37,7 @@ mod forks;
 mod reapply;
 mod revert;
 
-pub use follow::{drop_group, follow, unfollow};
+pub use follow::{drop_group, follow, follow_link, followed_links, unfollow};
 pub use forks::apply_fork;
 pub use reapply::reapply;
 pub(super) use revert::apply_facts;

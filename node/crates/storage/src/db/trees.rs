@@ -97,6 +97,7 @@ pub(super) const TREES: [(&str, Origin); 76] = [
     ("listing_changes", Machine),
     ("role_changes", Machine),
     ("site_states", Feeds),
+    ("follow_links", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
