@@ -35,6 +35,7 @@ use crate::{
     audience::Audience,
     deletion::{Cause, Clearance, DeleteError, Gate},
     gc::{self, GarbageError},
+    lookup::{CopyLookup, FoundCopy},
     safety::Safety,
 };
 
@@ -67,6 +68,7 @@ mod publish;
 mod queue;
 mod recheck;
 mod recheck_times;
+mod recovery;
 mod redo;
 mod rendition;
 mod revisions;
@@ -95,6 +97,7 @@ pub use import::preview::{Preview, PreviewedVideo, Standing};
 pub use kind::{EXTRAS, REDO};
 pub use pins::keep_job;
 pub use priority::PriorityClass;
+pub use recovery::{RecoverError, RecoverySource};
 pub use worker::{FETCHERS, LISTERS};
 
 pub(crate) use source_checks::check_key;
@@ -161,6 +164,10 @@ pub struct Deps {
 impl Deps {
     fn me(&self) -> NodeId {
         self.key.node_id()
+    }
+
+    fn takes_automatically(&self, copy: &FoundCopy) -> bool {
+        self.adopt == Adopt::Any || (self.adopt != Adopt::Never && copy.is_trusted)
     }
 }
 
@@ -306,6 +313,37 @@ impl Jobs {
     /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
     pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
         download_again(&self.0.deps, &self.0.shared.queue, video, is_requested)
+    }
+
+    /// The search for copies on other nodes.
+    #[must_use]
+    pub fn lookup(&self) -> &CopyLookup {
+        &self.0.shared.lookup
+    }
+
+    /// Whether the setting `adopt` allows taking a copy without a user's decision.
+    #[must_use]
+    pub fn takes_automatically(&self, copy: &FoundCopy) -> bool {
+        self.0.deps.takes_automatically(copy)
+    }
+
+    /// Whether a group of this node wants a video, so that it can be recovered.
+    #[must_use]
+    pub fn is_requested(&self, video: &VideoRow) -> bool {
+        self.0.shared.recoveries.is_requested(video)
+    }
+
+    /// Captures a requested video from this source. If that fails, the video returns to its earlier state.
+    ///
+    /// # Errors
+    /// See [`RecoverError`].
+    pub fn recover(&self, video: &VideoId, source: RecoverySource) -> Result<(), RecoverError> {
+        self.0.shared.recoveries.start(video, source)
+    }
+
+    /// Returns the reason why the last recovery of a video failed.
+    pub fn recovery_problem(&self, video: &VideoId) -> Result<Option<String>, StoreError> {
+        self.0.shared.recoveries.problem(video)
     }
 
     /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being

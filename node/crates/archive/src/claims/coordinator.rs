@@ -163,7 +163,8 @@ impl Coordinator {
 
     /// Adds an open job to each group that wants it, unless the result exists already.
     fn add_job(&mut self, job: &JobRow) -> Result<(), StoreError> {
-        if self.deps.jobs.group_jobs().check_reported_result(job)? {
+        let group_jobs = self.deps.jobs.group_jobs();
+        if group_jobs.check_reported_result(job)? || group_jobs.start_recovery(job)? {
             return Ok(());
         }
         let now = clock::steady();

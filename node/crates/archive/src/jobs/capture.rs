@@ -5,22 +5,30 @@ use std::sync::Arc;
 use horahora_ledger::apply;
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure, JobRow, SHARED_VIDEOS};
-use horahora_system::settings::Adopt;
 
 use super::{
-    Deps, archiver::Archiver, import::attempt::CopyImporter, local::car_copies::end_car_copy, local_io,
+    Deps,
+    archiver::Archiver,
+    availability::Availability,
+    import::attempt::CopyImporter,
+    local::car_copies::end_car_copy,
+    local_io,
     parts::Shared,
+    recovery::{Recoveries, Recovery, RecoverySource, recovery_of},
 };
+use crate::lookup::is_withheld;
 
 mod peer_copy;
 
-use peer_copy::PeerCopier;
+use peer_copy::{PeerCopier, Trust, no_copy};
 
 /// Runs capture jobs.
 #[derive(Debug)]
 pub(super) struct CaptureJob {
     deps: Arc<Deps>,
     archiver: Arc<Archiver>,
+    availability: Arc<Availability>,
+    recoveries: Arc<Recoveries>,
     importer: CopyImporter,
     peer_copier: PeerCopier,
 }
@@ -29,31 +37,63 @@ impl CaptureJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let importer = CopyImporter::new(deps, shared);
         let peer_copier = PeerCopier::new(deps, shared);
-        Self { deps: deps.clone(), archiver: shared.archiver.clone(), importer, peer_copier }
+        let Shared { archiver, availability, recoveries, .. } = shared.clone();
+        Self { deps: deps.clone(), archiver, availability, recoveries, importer, peer_copier }
     }
 
     /// Gets a video: from other nodes if the settings allow it, otherwise from its site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         let key = video.as_str().as_bytes();
         if let Some(manifest) = self.deps.store.get(&SHARED_VIDEOS, key)? {
-            self.peer_copier.copy_from_peer(video, job, self.deps.catalogue.me(), manifest).await?;
+            self.peer_copier
+                .copy_from_peer(video, job, self.deps.catalogue.me(), manifest, Trust::Trusted)
+                .await?;
             return end_car_copy(&self.deps.store, video, manifest).map_err(local_io);
+        }
+        if let Some(recovery) = recovery_of(&self.deps.store, job)? {
+            return self.recover(video, job, recovery).await;
         }
         if apply::requests::is_local(&job.url) {
             return self.importer.import(video, job).await;
         }
-        if self.peer_copier.use_existing_copy(video, job, false).await? {
+        let refusal = self.recoveries.take_refusal(video);
+        if self.peer_copier.needs_no_capture(video)? {
             return Ok(());
         }
-        match self.archiver.capture(video, job).await {
-            // As long as the site has the video, copies of untrusted nodes are not used.
-            Err(failure) if matches!(failure.code, Code::Gone | Code::Legal) => {
-                let adopted = self.deps.adopt == Adopt::Any
-                    && self.peer_copier.use_existing_copy(video, job, true).await?;
-                if adopted { Ok(()) } else { self.importer.import_instead(video, job, failure) }
+        let failure = match refusal {
+            Some(failure) => failure,
+            None if self.peer_copier.use_existing_copy(video, job).await? => return Ok(()),
+            None => match self.archiver.capture(video, job).await {
+                Ok(()) => return Ok(()),
+                Err(failure) => failure,
+            },
+        };
+        // As long as the site gives the video, unverified copies are not used.
+        if is_withheld(failure.code) && self.peer_copier.use_found_copy(video, job).await? {
+            return Ok(());
+        }
+        self.importer.import_instead(video, job, failure)
+    }
+
+    async fn recover(&self, video: &VideoId, job: &JobRow, recovery: Recovery) -> Result<(), Failure> {
+        let recovered = match recovery.source {
+            RecoverySource::Automatic => match self.peer_copier.use_found_copy(video, job).await {
+                Ok(true) => Ok(()),
+                Ok(false) => Err(no_copy()),
+                Err(failure) => Err(failure),
+            },
+            RecoverySource::Node { node, manifest } => {
+                self.peer_copier.use_chosen_copy(video, job, node, manifest).await
             }
-            Err(failure) => self.importer.import_instead(video, job, failure),
-            Ok(()) => Ok(()),
+            RecoverySource::OriginalSite => self.archiver.capture(video, job).await,
+        };
+        match recovered {
+            Ok(()) => self.recoveries.finish(video, job).await,
+            Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => Err(failure),
+            Err(failure) => {
+                let failure = self.recoveries.fail(video, recovery, &failure)?;
+                if self.availability.is_stored(video)? { Ok(()) } else { Err(failure) }
+            }
         }
     }
 }

@@ -17,6 +17,7 @@ use super::{
     Deps,
     priority::{PriorityClass, class_of, class_of_rung},
     queue::Queue,
+    recovery::{RecoverySource, recovery_of},
     rows::capture_id,
     scheduler::Scheduler,
 };
@@ -88,6 +89,17 @@ impl GroupJobs {
         }
         let name = job.key.text();
         if job.not_before <= clock::now() && self.scheduler.assign(name) {
+            self.queue.wake();
+        }
+        Ok(true)
+    }
+
+    /// Starts a job that recovers a video, which needs no claim. Returns whether the job is of this kind.
+    pub(crate) fn start_recovery(&self, job: &JobRow) -> Result<bool, StoreError> {
+        let Some(recovery) = recovery_of(&self.deps.store, job)? else { return Ok(false) };
+        let uses_site = recovery.source == RecoverySource::OriginalSite;
+        let start = if uses_site { self.scheduler.earliest_start(job) } else { job.not_before };
+        if start <= clock::now() && self.scheduler.assign(job.key.text()) {
             self.queue.wake();
         }
         Ok(true)

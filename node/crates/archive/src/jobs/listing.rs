@@ -26,9 +26,11 @@ use super::{
     local::same::Matcher,
     local_io,
     parts::Shared,
+    recovery::Recoveries,
     rows::is_listed,
     source_site::{Missed, SourceSite},
 };
+use crate::lookup::is_withheld;
 
 pub(super) mod approval_details;
 mod quick_check;
@@ -53,6 +55,7 @@ pub(super) struct ListingJob {
     source_site: Arc<SourceSite>,
     selection: Arc<Selection>,
     approval_details: Arc<ApprovalDetails>,
+    recoveries: Arc<Recoveries>,
     quick_check: QuickCheck,
     folder_listing: FolderListing,
 }
@@ -69,6 +72,7 @@ impl ListingJob {
             source_site,
             selection,
             approval_details,
+            recoveries: shared.recoveries.clone(),
             quick_check,
             folder_listing,
         }
@@ -93,7 +97,11 @@ impl ListingJob {
         } else if let Some(video) = self.named_in_link(&row).await? {
             self.list_single(&key, &row, n, video).await
         } else {
-            self.list_source(&key, &row, n, job).await
+            self.recoveries.forget_refusal(&row.url);
+            match self.list_source(&key, &row, n, job).await {
+                Err(failure) if is_withheld(failure.code) => self.list_withheld(&key, &row, n, failure).await,
+                listed => listed,
+            }
         };
         listed.map_err(|failure| if row.is_list() { failure.of_list() } else { failure })
     }
@@ -113,16 +121,42 @@ impl ListingJob {
         let link = self.deps.ingest.inspect(&row.url).await?;
         // Clips and embedded lists have links of the same form.
         let is_video = link.is_some_and(|link| link.kind == Kind::Video && link.id == Some(id.to_string()));
-        Ok(is_video.then(|| Item {
-            url: format!("https://www.youtube.com/watch?v={}", id.site_id()),
-            id,
-            earlier: Vec::new(),
-            title: None,
-            published: None,
-            duration_s: None,
-            creator: None,
-            tags: Vec::new(),
-        }))
+        let url = format!("https://www.youtube.com/watch?v={}", id.site_id());
+        Ok(is_video.then(|| without_details(id, url)))
+    }
+
+    /// Lists the video of a link that its site refuses. This node may store it, or its capture job may find a copy.
+    async fn list_withheld(
+        &self,
+        key: &[u8],
+        row: &RequestRow,
+        n: u32,
+        failure: Failure,
+    ) -> Result<(), Failure> {
+        let Some(id) = self.id_in_link(row).await else { return Err(failure) };
+        let mut video = without_details(id, row.url.clone());
+        self.matcher.use_known_id(&mut video)?;
+        // An earlier listing found other ids, such as the parts of the video.
+        if row.count > 0 && !is_listed(&self.deps.catalogue, &row.id, &video.id) {
+            return Err(failure);
+        }
+        self.recoveries.note_refusal(&video.id, &row.url, failure);
+        self.list_single(key, row, n, video).await
+    }
+
+    /// Returns the single video that a link names, without a request to the site.
+    async fn id_in_link(&self, row: &RequestRow) -> Option<VideoId> {
+        if row.is_list() {
+            return None;
+        }
+        let link = self.deps.ingest.inspect(&row.url).await.ok().flatten()?;
+        if link.kind != Kind::Video {
+            return None;
+        }
+        let id = of_link(&row.url).or_else(|| link.id.as_ref()?.parse().ok())?;
+        // A page of an unknown site may have been anything, unless it was archived as a video.
+        let is_known = self.deps.catalogue.video(&id).is_ok_and(|video| video.is_some());
+        (link.extractor.as_deref() != Some("generic") || is_known).then_some(id)
     }
 
     async fn list_single(
@@ -230,5 +264,18 @@ impl ListingJob {
             batch.remove(&LEFT_OUT, &request.to_bytes());
         }
         self.deps.store.write(batch).map_err(local_io)
+    }
+}
+
+fn without_details(id: VideoId, url: String) -> Item {
+    Item {
+        url,
+        id,
+        earlier: Vec::new(),
+        title: None,
+        published: None,
+        duration_s: None,
+        creator: None,
+        tags: Vec::new(),
     }
 }

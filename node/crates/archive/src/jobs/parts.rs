@@ -21,6 +21,7 @@ use super::{
     publish::Publisher,
     queue::Queue,
     recheck::schedule::RecheckSchedule,
+    recovery::Recoveries,
     revisions::Revisions,
     scheduler::Scheduler,
     source_checks::SourceChecks,
@@ -28,7 +29,7 @@ use super::{
     work_folder::WorkFolders,
     worker::Workers,
 };
-use crate::gc::GarbageCollector;
+use crate::{gc::GarbageCollector, lookup::CopyLookup};
 
 /// The parts behind [`Jobs`](super::Jobs).
 #[derive(Debug)]
@@ -89,6 +90,8 @@ pub(super) struct Shared {
     pub(super) local_files: Arc<LocalFiles>,
     pub(super) archiver: Arc<Archiver>,
     pub(super) fetcher: Arc<BlobFetcher>,
+    pub(super) lookup: Arc<CopyLookup>,
+    pub(super) recoveries: Arc<Recoveries>,
 }
 
 impl Shared {
@@ -128,6 +131,8 @@ impl Shared {
             &listed,
         ));
         let fetcher = Arc::new(BlobFetcher::new(deps));
+        let lookup = Arc::new(CopyLookup::new(deps.catalogue.clone(), deps.fetch.clone()));
+        let recoveries = Arc::new(Recoveries::new(deps, &queue));
         Self {
             scheduler,
             garbage,
@@ -150,6 +155,8 @@ impl Shared {
             local_files,
             archiver,
             fetcher,
+            lookup,
+            recoveries,
         }
     }
 }

@@ -7,18 +7,32 @@ use horahora_media::ladder::Plan;
 use horahora_net::fetch::{Source, find_captures};
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, manifest::Manifest};
 use horahora_storage::tables::{CAPTURES, Code, Failure, JobRow};
-use horahora_system::settings::Adopt;
+use horahora_system::{secrets, settings::Adopt};
 
-use crate::jobs::{
-    Deps,
-    availability::Availability,
-    fetch_blobs::{BlobFetcher, failure},
-    local_io,
-    parts::Shared,
-    publish::Publisher,
-    rows::{capture_id, video_row},
-    work_folder::WorkFolders,
+use crate::{
+    jobs::{
+        Deps,
+        availability::Availability,
+        fetch_blobs::{BlobFetcher, failure},
+        local_io,
+        parts::Shared,
+        publish::Publisher,
+        rows::{capture_id, video_row},
+        work_folder::WorkFolders,
+    },
+    lookup::{CopyLookup, FoundCopy, Reach, is_unverified, mark_unverified},
 };
+
+/// The treatment of another node's copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trust {
+    /// The site may still give the video, so a copy that is marked as unverified is rejected.
+    VerifiedOnly,
+    /// The copy is taken as it is.
+    Trusted,
+    /// The copy is marked as unverified.
+    Stranger,
+}
 
 /// Makes another node's capture a capture of this node.
 #[derive(Debug)]
@@ -28,53 +42,100 @@ pub(super) struct PeerCopier {
     availability: Arc<Availability>,
     fetcher: Arc<BlobFetcher>,
     publisher: Arc<Publisher>,
+    lookup: Arc<CopyLookup>,
 }
 
 impl PeerCopier {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, availability, fetcher, publisher, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, availability, fetcher, publisher }
+        let Shared { folders, availability, fetcher, publisher, lookup, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, availability, fetcher, publisher, lookup }
     }
 
-    /// Tries to do without a download. Returns true if a capture from outside the groups was mirrored, or if none is
-    /// needed. `anybody` also allows nodes that this one does not trust.
-    pub(super) async fn use_existing_copy(
-        &self,
-        video: &VideoId,
-        job: &JobRow,
-        anybody: bool,
-    ) -> Result<bool, Failure> {
+    /// Whether the video is only for this node's own group, and other nodes have it. It can be watched and kept from there.
+    pub(super) fn needs_no_capture(&self, video: &VideoId) -> Result<bool, Failure> {
         let row = video_row(&self.deps.store, video)?;
-        // If the video is only for this node's own group, the existing copies are enough: it can be watched and kept from
-        // there.
+        Ok(row.groups == [self.deps.feeds.home()]
+            && !self.deps.catalogue.captures.of_others(&row)?.is_empty()
+            && !self.availability.is_lost(&row)?)
+    }
+
+    /// Tries to do without a download. Returns true if a capture from outside the groups was mirrored.
+    pub(super) async fn use_existing_copy(&self, video: &VideoId, job: &JobRow) -> Result<bool, Failure> {
+        let row = video_row(&self.deps.store, video)?;
         let mut found = self.deps.catalogue.captures.of_others(&row)?;
-        let lost = self.availability.is_lost(&row)?;
-        if !found.is_empty() && row.groups == [self.deps.feeds.home()] && !lost {
-            return Ok(true);
-        }
         let private = row.groups.iter().any(|group| !self.deps.catalogue.groups().is_public(group));
         if self.deps.adopt == Adopt::Never || private || self.has_begun(job)? {
             return Ok(false);
         }
         self.deps.events.progress(&job.key.text(), 0.0, Step::FindExistingCopy);
         let reported = find_captures(&self.deps.fetch, video).await.into_iter();
-        found.extend(reported.filter(|(node, _)| anybody || self.deps.catalogue.trusts(node)));
+        found.extend(reported.filter(|(node, _)| self.deps.catalogue.trusts(node)));
         for (node, manifest) in found {
             // The groups have this capture already, and may have found it invalid.
             if self.deps.catalogue.is_in_groups(&manifest, &row.groups)? {
                 continue;
             }
-            match self.copy_from_peer(video, job, node, manifest).await {
-                Ok(()) => return Ok(true),
-                Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => {
-                    return Err(failure);
-                }
-                Err(failure) => {
-                    tracing::info!(%video, %node, "could not mirror the copy of another node: {}", failure.reason);
-                }
+            if self.try_copy(video, job, node, manifest, Trust::VerifiedOnly).await? {
+                return Ok(true);
             }
         }
         Ok(false)
+    }
+
+    /// Looks for a video that its site does not give, and takes the best copy that the setting `adopt` allows. The other
+    /// copies are offered to users.
+    pub(super) async fn use_found_copy(&self, video: &VideoId, job: &JobRow) -> Result<bool, Failure> {
+        if self.deps.adopt == Adopt::Never {
+            return Ok(false);
+        }
+        self.deps.events.progress(&job.key.text(), 0.0, Step::FindExistingCopy);
+        let row = video_row(&self.deps.store, video)?;
+        let lookup = self.lookup.run(video, Reach::Automatic).await?;
+        if self.has_begun(job)? {
+            return Ok(false);
+        }
+        for copy in lookup.copies {
+            if self.deps.takes_automatically(&copy)
+                && !self.deps.catalogue.is_in_groups(&copy.manifest, &row.groups)?
+                && self.try_copy(video, job, copy.node, copy.manifest, trust_of(&copy)).await?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Takes a copy of the last lookup, unless moderation has forbidden it since.
+    pub(super) async fn use_chosen_copy(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+        node: NodeId,
+        manifest: Cid,
+    ) -> Result<(), Failure> {
+        let copies = self.lookup.last(video)?.map(|lookup| lookup.copies).unwrap_or_default();
+        let copy = copies.iter().find(|copy| copy.node == node && copy.manifest == manifest);
+        let trust = copy.map(trust_of).ok_or_else(no_copy)?;
+        self.copy_from_peer(video, job, node, manifest, trust).await
+    }
+
+    /// Returns false if the other node or its copy is the reason for a failure.
+    async fn try_copy(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+        node: NodeId,
+        manifest: Cid,
+        trust: Trust,
+    ) -> Result<bool, Failure> {
+        match self.copy_from_peer(video, job, node, manifest, trust).await {
+            Ok(()) => Ok(true),
+            Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => Err(failure),
+            Err(failure) => {
+                tracing::info!(%video, %node, "could not mirror the copy of another node: {}", failure.reason);
+                Ok(false)
+            }
+        }
     }
 
     /// Whether this job has already started to process the site's own files. It then continues with them.
@@ -90,6 +151,7 @@ impl PeerCopier {
         job: &JobRow,
         node: NodeId,
         cid: Cid,
+        trust: Trust,
     ) -> Result<(), Failure> {
         let text = job.key.text();
         let source = Source { manifest: Some(cid), capture: None, maker: Some(node) };
@@ -103,6 +165,9 @@ impl PeerCopier {
                 "The copy on the other node is incomplete or of a different video.",
             ));
         }
+        if trust == Trust::VerifiedOnly && is_unverified(&theirs) {
+            return Err(no_copy());
+        }
         let (capture, start) = capture_id(self.deps.me(), job);
         let (_, journal) = self.folders.open(&capture)?;
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
@@ -111,7 +176,12 @@ impl PeerCopier {
         // A clip that becomes a separate video comes from a capture of this node.
         let origin = self.deps.store.get(&CAPTURES, &theirs.capture.to_bytes())?;
         let is_clip = origin.is_some_and(|origin| origin.by.is_none() && origin.video != *video);
-        let ours = Manifest { capture, previous: None, adopted: (!is_clip).then_some(cid), ..theirs };
+        let mut ours = Manifest { capture, previous: None, adopted: (!is_clip).then_some(cid), ..theirs };
+        if trust == Trust::Stranger {
+            mark_unverified(&mut ours);
+            // Later checks for changes must not follow a link that a stranger chose.
+            ours.source_url = secrets::hide(&job.url).into_owned();
+        }
         let draft = self.publisher.begin(ours)?;
         self.deps.events.progress(&text, 0.98, Step::Publish);
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
@@ -119,4 +189,12 @@ impl PeerCopier {
         let complete = Plan { first: Vec::new(), later: Vec::new() };
         self.publisher.publish_first(draft, &complete, &journal, job).await
     }
+}
+
+pub(super) fn no_copy() -> Failure {
+    Failure::new(Code::NoHolder, "No reachable node has a usable copy of this video.")
+}
+
+fn trust_of(copy: &FoundCopy) -> Trust {
+    if copy.is_trusted { Trust::Trusted } else { Trust::Stranger }
 }

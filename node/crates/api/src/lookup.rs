@@ -1,0 +1,69 @@
+//! Lookups for copies on other nodes, and the recovery of a video from one of them.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_archive::lookup::Lookup;
+use horahora_http::{
+    error::ApiError,
+    services::finding::video_id,
+    state::{AppState, Shared},
+};
+use horahora_protocol::VideoId;
+
+use crate::types::lookup::{CopyLookup, FoundCopy, NewRecovery};
+
+pub(crate) async fn last(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<CopyLookup>, ApiError> {
+    let video = video_id(&id)?;
+    let lookup = state.finding.last(state.auth.viewer(&headers), &video)?;
+    Ok(Json(response(&state, &video, lookup.as_ref())?))
+}
+
+pub(crate) async fn run(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<CopyLookup>, ApiError> {
+    let video = video_id(&id)?;
+    let lookup = state.finding.look_up(state.auth.viewer(&headers), &video).await?;
+    Ok(Json(response(&state, &video, Some(&lookup))?))
+}
+
+pub(crate) async fn recover(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(body): Json<NewRecovery>,
+) -> Result<(StatusCode, Json<CopyLookup>), ApiError> {
+    let (video, viewer) = (video_id(&id)?, state.auth.viewer(&headers));
+    state.finding.keep(viewer, &video, body.manifest.as_deref())?;
+    let lookup = state.finding.last(viewer, &video)?;
+    Ok((StatusCode::ACCEPTED, Json(response(&state, &video, lookup.as_ref())?)))
+}
+
+fn response(state: &AppState, video: &VideoId, lookup: Option<&Lookup>) -> Result<CopyLookup, ApiError> {
+    let problem = state.jobs.recovery_problem(video)?;
+    let Some(lookup) = lookup else { return Ok(CopyLookup { problem, ..CopyLookup::default() }) };
+    let copies = lookup.copies.iter().map(|copy| FoundCopy {
+        node: copy.node.to_string(),
+        manifest: copy.manifest.to_string(),
+        title: copy.title.clone(),
+        creator: copy.creator.clone(),
+        duration_s: copy.duration_ms as f64 / 1000.0,
+        bytes: copy.bytes,
+        unverified: copy.is_unverified(),
+        independent_nodes: lookup.independent_nodes(copy),
+    });
+    Ok(CopyLookup {
+        at: Some(lookup.at.0),
+        asked_everyone: lookup.asked_everyone,
+        copies: copies.collect(),
+        problem,
+    })
+}

@@ -1,0 +1,197 @@
+//! Restarts the capture of a video that its site does not give, with a chosen source.
+//!
+//! A recovery runs on this node without a claim. The group has usually closed the job, and only this node has the choice.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_ledger::catalogue::Transaction;
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
+use horahora_storage::{
+    db::{Store, StoreError, Table},
+    tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobKey, JobRow, State, VideoRow},
+};
+use horahora_system::{clock, secrets};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::{
+    Deps,
+    files::last_manifest,
+    queue::Queue,
+    rows::{capture_id, job_for, video_row},
+};
+use crate::lookup::{is_unverified, is_withheld};
+
+/// The running or failed recovery of each video.
+const RECOVERIES: Table<Recovery> = Table::named("recoveries");
+/// Time for which a site's refusal of a listing also counts for the capture.
+const REFUSAL_MS: u64 = 10 * 60_000;
+
+/// The place from which a video is recovered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecoverySource {
+    /// The best copy that the setting `adopt` allows. The site is not asked.
+    Automatic,
+    /// One copy from the last lookup.
+    Node { node: NodeId, manifest: Cid },
+    /// The original site, to replace an unverified copy.
+    OriginalSite,
+}
+
+/// The reason why a recovery cannot start.
+#[derive(Debug, Error)]
+pub enum RecoverError {
+    #[error("Nobody has requested this video on this node. Archive its link first.")]
+    NotRequested,
+    #[error("This video was deleted or taken down on this node.")]
+    Removed,
+    #[error("This video is being archived now. Try again when that has ended.")]
+    Busy,
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Recovery {
+    pub(super) source: RecoverySource,
+    /// Creation time of the job. Later jobs with the same name are ordinary captures.
+    job: Timestamp,
+    /// The site's refusal, which the video shows again if the recovery fails.
+    refusal: Option<(Code, String)>,
+    /// The reason why the recovery failed.
+    problem: Option<String>,
+}
+
+#[derive(Debug)]
+struct Refusal {
+    url: String,
+    at: Timestamp,
+    failure: Failure,
+}
+
+/// Stores what the next capture job of a video does instead of a download.
+#[derive(Debug)]
+pub(super) struct Recoveries {
+    deps: Arc<Deps>,
+    queue: Arc<Queue>,
+    refusals: Mutex<BTreeMap<VideoId, Refusal>>,
+}
+
+/// Returns the recovery that a job carries out.
+pub(super) fn recovery_of(store: &Store, job: &JobRow) -> Result<Option<Recovery>, StoreError> {
+    let JobKey::Capture { video } = &job.key else { return Ok(None) };
+    let recovery = store.get(&RECOVERIES, video.as_str().as_bytes())?;
+    Ok(recovery.filter(|recovery| recovery.job == job.created && recovery.problem.is_none()))
+}
+
+impl Recoveries {
+    pub(super) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>) -> Self {
+        Self { deps: deps.clone(), queue: queue.clone(), refusals: Mutex::default() }
+    }
+
+    pub(super) fn is_requested(&self, video: &VideoRow) -> bool {
+        let (joined, local) = (self.deps.catalogue.groups().joined(), self.deps.audience.local());
+        video.groups.iter().any(|group| joined.contains(group) || *group == local)
+    }
+
+    pub(super) fn start(&self, video: &VideoId, source: RecoverySource) -> Result<(), RecoverError> {
+        let (store, key) = (&self.deps.store, video.as_str().as_bytes());
+        let mut tx = Transaction::begin(store);
+        let row = self.deps.catalogue.video(video)?.filter(|row| self.is_requested(row));
+        let row = row.ok_or(RecoverError::NotRequested)?;
+        let stays_deleted = source == RecoverySource::Automatic && store.get(&DROPPED, key)?.is_some();
+        if stays_deleted || self.deps.catalogue.measures().is_taken_down(video)? {
+            return Err(RecoverError::Removed);
+        }
+        let name = JobKey::Capture { video: video.clone() };
+        let job = match self.queue.get(&name)? {
+            Some(job) if job.state == State::Running => return Err(RecoverError::Busy),
+            Some(job) if !job.state.ended() => {
+                let not_before = Timestamp::default();
+                JobRow { state: State::Queued, code: None, reason: None, attempts: 0, not_before, ..job }
+            }
+            // A new creation time makes this a separate capture.
+            _ => job_for(name, &row, clock::now()),
+        };
+        let refusal = row.code.filter(|code| is_withheld(*code)).zip(row.reason);
+        tx.put(&RECOVERIES, key, &Recovery { source, job: job.created, refusal, problem: None });
+        tx.remove(&DROPPED, key);
+        self.queue.put_job(&mut tx, job)?;
+        tx.commit()?;
+        self.queue.wake();
+        Ok(())
+    }
+
+    /// Returns the reason why the last recovery of a video failed.
+    pub(super) fn problem(&self, video: &VideoId) -> Result<Option<String>, StoreError> {
+        Ok(self.deps.store.get(&RECOVERIES, video.as_str().as_bytes())?.and_then(|row| row.problem))
+    }
+
+    /// Ends a recovery that failed, and returns the failure for its job. It is not retried, so that a node that never
+    /// delivers cannot occupy the job.
+    pub(super) fn fail(
+        &self,
+        video: &VideoId,
+        recovery: Recovery,
+        failure: &Failure,
+    ) -> Result<Failure, StoreError> {
+        let problem = Some(secrets::hide(&failure.reason).into_owned());
+        let failed = Recovery { problem, ..recovery };
+        self.deps.store.put(&RECOVERIES, video.as_str().as_bytes(), &failed)?;
+        Ok(failed.refusal.map_or_else(|| failure.clone(), |(code, reason)| Failure::new(code, reason)))
+    }
+
+    /// Ends a recovery that succeeded. Earlier unverified copies give way to the new capture, whatever their quality.
+    pub(super) async fn finish(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+        let (store, catalogue) = (&self.deps.store, &self.deps.catalogue);
+        store.remove(&RECOVERIES, video.as_str().as_bytes())?;
+        let new = capture_id(self.deps.me(), job).0;
+        let own = catalogue.captures.own(&video_row(store, video)?)?;
+        if !own.iter().any(|(capture, _)| *capture == new) {
+            return Ok(());
+        }
+        for (capture, row) in own {
+            if capture != new
+                && last_manifest(&self.deps.blobs, &row).await.is_ok_and(|manifest| is_unverified(&manifest))
+            {
+                self.dispute(video, &capture)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Records that the site has just refused a link, so that the capture job does not ask again.
+    pub(super) fn note_refusal(&self, video: &VideoId, url: &str, failure: Failure) {
+        let refusal = Refusal { url: url.to_owned(), at: clock::steady(), failure };
+        self.refusals.lock().insert(video.clone(), refusal);
+    }
+
+    /// Deletes the refusal of a link that is listed again, and those that have expired.
+    pub(super) fn forget_refusal(&self, url: &str) {
+        self.refusals.lock().retain(|_, refusal| refusal.url != url && refusal.is_recent());
+    }
+
+    pub(super) fn take_refusal(&self, video: &VideoId) -> Option<Failure> {
+        self.refusals.lock().remove(video).filter(Refusal::is_recent).map(|refusal| refusal.failure)
+    }
+
+    fn dispute(&self, video: &VideoId, capture: &Cid) -> Result<(), Failure> {
+        let store = &self.deps.store;
+        let mut tx = Transaction::begin(store);
+        let Some(row) = store.get(&CAPTURES, &capture.to_bytes())? else { return Ok(()) };
+        tx.put(&CAPTURES, &capture.to_bytes(), &CaptureRow { disputed: true, ..row });
+        let mut video = video_row(store, video)?;
+        self.deps.catalogue.captures.show(&mut video, &mut tx)?;
+        tx.put_video(&video);
+        tx.commit()?;
+        self.deps.catalogue.notify_pages(&video);
+        Ok(())
+    }
+}
+
+impl Refusal {
+    fn is_recent(&self) -> bool {
+        clock::steady().ms_since(self.at) < REFUSAL_MS
+    }
+}

@@ -1,0 +1,127 @@
+//! Lookups for videos that this node cannot play, and the recovery of found copies.
+
+use axum::http::StatusCode;
+use horahora_app::services::visibility::{Viewer, VisibilityRules};
+use horahora_archive::{
+    jobs::{Jobs, RecoverError, RecoverySource},
+    lookup::{FoundCopy, Lookup, Reach, is_unverified},
+};
+use horahora_ledger::catalogue::Catalogue;
+use horahora_net::fetch::Fetch;
+use horahora_protocol::VideoId;
+use horahora_storage::tables::VideoRow;
+use horahora_web::tr;
+
+use crate::{error::ApiError, media::address, services::videos::unknown_video, state::NodeParts};
+
+/// Finds copies on other nodes, and keeps them.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    catalogue: Catalogue,
+    fetch: Fetch,
+    jobs: Jobs,
+    visibility: VisibilityRules,
+}
+
+impl Finding {
+    pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            fetch: parts.fetch.clone(),
+            jobs: parts.jobs.clone(),
+            visibility: visibility.clone(),
+        }
+    }
+
+    /// The last lookup of a video, if the viewer may see it. No node is asked.
+    pub fn last(&self, viewer: Viewer, video: &VideoId) -> Result<Option<Lookup>, ApiError> {
+        if self.is_open_to(viewer, video)? { Ok(self.jobs.lookup().last(video)?) } else { Ok(None) }
+    }
+
+    /// Asks all connected nodes and the DHT for a video. A trusted node's copy of a requested video is then taken.
+    pub async fn look_up(&self, viewer: Viewer, video: &VideoId) -> Result<Lookup, ApiError> {
+        if !self.is_open_to(viewer, video)? {
+            return Err(unknown_video());
+        }
+        let lookup = self.jobs.lookup().run(video, Reach::Everyone).await?;
+        if lookup.copies.iter().any(|copy| self.jobs.takes_automatically(copy))
+            && !self.jobs.is_held(video)?
+        {
+            // The result is also useful if the video is not requested, or is being archived.
+            if let Err(RecoverError::Store(error)) = self.jobs.recover(video, RecoverySource::Automatic) {
+                return Err(error.into());
+            }
+        }
+        Ok(lookup)
+    }
+
+    /// The copy of the last lookup that has this manifest. A connected node is preferred.
+    pub fn copy(&self, viewer: Viewer, video: &VideoId, manifest: &str) -> Result<FoundCopy, ApiError> {
+        let manifest = address(manifest)?;
+        let copies = self.last(viewer, video)?.map(|lookup| lookup.copies).unwrap_or_default();
+        let same = copies.into_iter().filter(|copy| copy.manifest == manifest);
+        same.min_by_key(|copy| !self.fetch.is_connected(&copy.node)).ok_or_else(|| {
+            ApiError::not_found(
+                "unknown-copy",
+                "The last lookup did not find this copy. Look for copies again.",
+            )
+            .with_text(tr("find-unknown-copy"))
+        })
+    }
+
+    /// Starts to archive the found copy that has this manifest. Without a manifest, the original site is tried again.
+    pub fn keep(&self, viewer: Viewer, video: &VideoId, manifest: Option<&str>) -> Result<(), ApiError> {
+        let source = match manifest {
+            Some(manifest) => {
+                let copy = self.copy(viewer, video, manifest)?;
+                RecoverySource::Node { node: copy.node, manifest: copy.manifest }
+            }
+            None => RecoverySource::OriginalSite,
+        };
+        self.recover(viewer, video, source)
+    }
+
+    /// Starts to archive a requested video from this source.
+    pub fn recover(&self, viewer: Viewer, video: &VideoId, source: RecoverySource) -> Result<(), ApiError> {
+        if !self.is_open_to(viewer, video)? {
+            return Err(unknown_video());
+        }
+        self.jobs.recover(video, source).map_err(|error| {
+            let message = error.to_string();
+            let (code, text) = match error {
+                RecoverError::NotRequested => ("not-requested", tr("find-not-requested")),
+                RecoverError::Removed => ("video-removed", tr("find-removed")),
+                RecoverError::Busy => ("busy", tr("find-busy")),
+                RecoverError::Store(error) => return ApiError::from(error),
+            };
+            ApiError::new(StatusCode::CONFLICT, code, message).with_text(text)
+        })
+    }
+
+    /// Whether the shown capture of a video is a stranger's copy.
+    pub async fn is_unverified(&self, video: &VideoRow) -> bool {
+        let Some(manifest) = video.manifest else { return false };
+        self.fetch.manifest(manifest).await.is_ok_and(|manifest| is_unverified(&manifest))
+    }
+
+    /// A lookup shows that somebody wants a video, and its copies show the video. Both follow the rules of the video.
+    fn is_open_to(&self, viewer: Viewer, video: &VideoId) -> Result<bool, ApiError> {
+        Ok(match self.catalogue.video(video)? {
+            Some(row) => {
+                self.visibility.shows(viewer, &row)? && !self.catalogue.measures().is_taken_down(video)?
+            }
+            None => viewer.is_insider(),
+        })
+    }
+}
+
+/// The id of a video in a path. The video may be unknown.
+pub fn video_id(text: &str) -> Result<VideoId, ApiError> {
+    text.parse().map_err(|_| unknown_video())
+}
+
+/// Path of the page that looks for a video.
+#[must_use]
+pub fn find_path(video: &VideoId) -> String {
+    format!("/find/{}", video.in_path())
+}

@@ -1,0 +1,94 @@
+//! The link of a deleted video leads to a copy on this node or on another one.
+
+use horahora_testnet::cluster::{Node, fixture};
+use serde_json::{Value, json};
+
+use crate::support::sites::node_with_options;
+
+const URL: &str = "https://www.nicovideo.jp/watch/sm9";
+const VIDEO: &str = "/api/v1/videos/niconico%3Asm9";
+const FIND: &str = "/find/niconico%3Asm9";
+
+/// Looks for the video until a copy is found, because the other node may still be connecting.
+async fn found_copy(node: &Node) -> Value {
+    let path = format!("{VIDEO}/lookup");
+    let found = async || {
+        let lookup: Value = node.post(&path, &json!({})).await?.json().await?;
+        Ok(!lookup["copies"][0].is_null())
+    };
+    node.until("a copy is found", found).await.unwrap();
+    node.get_as_admin(&path).await.unwrap()["copies"][0].clone()
+}
+
+#[tokio::test]
+async fn dead_link_is_done_on_the_node_with_the_video_and_on_its_follower() {
+    let fixture = fixture().await.unwrap();
+    let holder = Node::at(&fixture).await.unwrap();
+    let made = holder.archive(URL).await.unwrap().remove(0);
+    fixture.set_error("sm9", Some("removed"));
+    let follower = node_with_options(&fixture, &["--peer", &holder.address().await.unwrap()]).await;
+    follower.lists(&made).await.unwrap();
+    for (node, url) in [(&holder, "https://sp.nicovideo.jp/watch/sm9"), (&follower, URL)] {
+        let id = node.request(url).await.unwrap();
+        let request = node.settled(&id, &["done", "gone"]).await.unwrap();
+        assert_eq!(request["state"], "done", "{request}");
+        assert_eq!(request["videos"], json!(["niconico:sm9"]));
+    }
+    // A private group gets its own capture from the followed node.
+    let group =
+        follower.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
+    follower.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
+    let copied =
+        async || Ok(follower.get_as_admin(VIDEO).await?["captures"].as_array().map_or(0, Vec::len) == 2);
+    follower.until("the group has a capture", copied).await.unwrap();
+    assert_eq!(follower.get_as_admin(VIDEO).await.unwrap()["unverified"], false);
+}
+
+#[tokio::test]
+async fn copy_of_a_stranger_is_offered_and_stays_unverified() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    // The stranger follows the node, which connects them without trust in the other direction.
+    let stranger = node_with_options(&fixture, &["--peer", &node.address().await.unwrap()]).await;
+    stranger.archive(URL).await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let id = node.request(URL).await.unwrap();
+    let request = node.settled(&id, &["done", "gone"]).await.unwrap();
+    assert_eq!(request["code"], "gone", "{request}");
+
+    let copy = found_copy(&node).await;
+    assert_eq!(copy["unverified"], true, "{copy}");
+    let manifest = copy["manifest"].as_str().unwrap();
+    let mpd = format!("{FIND}/{manifest}/manifest.mpd");
+    assert!(node.get_as_admin(VIDEO).await.unwrap()["manifest"].is_null());
+    let play = || node.http_request(reqwest::Method::GET, &mpd);
+    assert!(play().send().await.unwrap().status().is_client_error(), "visitors cannot watch the copy");
+    assert_eq!(play().bearer_auth(node.token()).send().await.unwrap().status(), 200);
+
+    let kept = node.cli(&["keep", "niconico:sm9", "--wait"]).await.unwrap();
+    assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
+    let video = node.get_as_admin(VIDEO).await.unwrap();
+    assert_eq!(video["unverified"], true, "{video}");
+    assert!(node.play_through(&video).await.unwrap() > 0);
+
+    // The original replaces the copy when the site has the video again.
+    fixture.set_error("sm9", None);
+    assert_eq!(node.post(&format!("{VIDEO}/recover"), &json!({})).await.unwrap().status(), 202);
+    let replaced = async || Ok(node.get_as_admin(VIDEO).await?["unverified"] == false);
+    node.until("the original is shown", replaced).await.unwrap();
+}
+
+#[tokio::test]
+async fn strangers_are_not_asked_for_the_video_of_a_private_group() {
+    let fixture = fixture().await.unwrap();
+    let node = node_with_options(&fixture, &["--adopt", "any"]).await;
+    fixture.set_error("sm9", Some("removed"));
+    let group = node.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
+    node.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
+    let ended = async || Ok(node.get_as_admin(VIDEO).await.is_ok_and(|video| video["state"] == "gone"));
+    node.until("the capture has ended", ended).await.unwrap();
+    let lookup = node.get_as_admin(&format!("{VIDEO}/lookup")).await.unwrap();
+    assert!(lookup["at"].is_u64() && lookup["asked_everyone"] == false, "{lookup}");
+    let page = node.bytes(FIND).await.unwrap();
+    assert!(!String::from_utf8_lossy(&page).contains("No copy was found"), "visitors see no private lookup");
+}
