@@ -30,6 +30,7 @@ mod import;
 mod maintenance;
 mod media;
 mod others;
+mod recover;
 mod requests;
 mod run;
 mod safety;

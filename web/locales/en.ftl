@@ -539,6 +539,39 @@ request-skipped = { $n ->
     [one] 1 video was skipped: a rule excludes it, or it is already archived.
    *[other] { $n } videos were skipped: a rule excludes them, or they are already archived.
 }
+find-title = Copies on other nodes
+find-look = Look for a copy
+find-offer = { $n ->
+    [one] 1 node has it: watch or keep a copy
+   *[other] { $n } nodes have it: watch or keep a copy
+}
+find-some = { $n ->
+    [one] 1 node has a copy. Last lookup: { $when }.
+   *[other] { $n } nodes have a copy. Last lookup: { $when }.
+}
+find-none = No copy was found. Nodes that are offline may have one, so try again later. Last lookup: { $when }.
+find-none-private = No copy was found in the groups of this video. Other nodes were not asked. Last lookup: { $when }.
+find-not-here = This node cannot play this video.
+find-working = This video is being archived.
+find-progress = Show the progress
+find-watch = Watch
+find-keep = Keep a copy
+find-archive = Archive this video
+find-try-site = Try the original site again
+find-problem = Could not get the video.
+find-trusted = Trusted
+find-unverified = Unverified
+find-unverified-why = This copy comes from an unknown node. It may be a different or altered video, so watch it first.
+find-independent = { $n } nodes report separate downloads with identical original files. This is no proof: one person can run several nodes.
+find-watch-title = Unverified copy: { $title }
+find-private = Only private groups want this video.
+find-reveals = A lookup shows the video's ID and this node's address to other nodes, including unknown ones. It can take a minute.
+find-ask-admin = Only users who may archive videos can look for copies. Log in, or ask the node's admin.
+find-not-requested = Nobody has requested this video on this node. Archive its link first.
+find-removed = This video was deleted or taken down on this node.
+find-busy = This video is being archived now. Try again when that has ended.
+find-unknown-copy = The last lookup did not find this copy. Look for copies again.
+watch-unverified = Unverified copy: this video comes from an unknown node, not from the original site. It may differ from the original.
 step-upload = Upload the file if you have it
 step-cookies = Add cookies
 step-proxy = Set a proxy
@@ -2106,6 +2139,7 @@ setting-wrong-choice = Choose one of the options.
 
 # Downloads and other jobs
 
+reason-no-usable-copy = No reachable node has a usable copy of this video.
 reason-copy-incomplete = The copy on the other node is incomplete or of a different video.
 reason-file-changed = The file changed while it was read. The node retries automatically.
 reason-over-limit = Skipped: the video is larger than the size limit of its request.

@@ -83,6 +83,8 @@ pub struct GroupMark {
 /// A request with the state of its videos.
 #[derive(Debug, Clone, Default)]
 pub struct RequestRow {
+    /// Link to the copies on other nodes.
+    pub find: Option<NextStep>,
     pub id: String,
     pub title: String,
     pub href: Option<String>,

@@ -41,6 +41,10 @@ pub struct WatchPage {
     pub player: Option<Player>,
     pub creator: Option<String>,
     pub creator_url: Option<String>,
+    /// Whether the video is a stranger's copy.
+    pub unverified: bool,
+    /// The page that looks for copies on other nodes.
+    pub find: Option<String>,
     /// Length of the missing end, if the source is damaged: `2.6 s`.
     pub missing: Option<String>,
     /// Since when the video is no longer on the original site.

@@ -105,7 +105,10 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
                 Ok((request, lines)) => {
                     missing.extend(lines);
                     let [state, reason, code] = ["state", "reason", "code"].map(|key| text(&request[key]));
-                    errors.extend((state != "done").then(|| format!("{state}: {reason} ({code})")));
+                    if state != "done" {
+                        let offer = super::recover::offer(&client, &request).await;
+                        errors.push(format!("{state}: {reason} ({code}){offer}"));
+                    }
                 }
                 Err(error) => errors.push(format!("{error:#}")),
             }

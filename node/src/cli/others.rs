@@ -87,6 +87,7 @@ pub(super) async fn keep(global: &Global, video: &str, let_go: bool, wait: bool)
         print("This node no longer keeps the copy. The data stays until disk space runs low.");
         return Ok(ExitCode::SUCCESS);
     }
+    super::recover::recover_if_missing(&client, &id, &path).await?;
     client.post(&format!("{path}/keep"), &json!({})).await?;
     loop {
         let video: Value = client.get(&path).await?;

@@ -10,6 +10,7 @@ mod archiving {
     mod archive;
     mod bilibili;
     mod copy_from_peers;
+    mod dead_links;
     mod follow;
     mod group_listing;
     mod pause;

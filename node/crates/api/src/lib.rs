@@ -15,6 +15,7 @@ mod inspect;
 mod jobs;
 mod library;
 mod lists;
+mod lookup;
 mod measures;
 mod metrics;
 mod node;

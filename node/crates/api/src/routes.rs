@@ -25,7 +25,7 @@ use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
     account, approvals, car, cleanup, comments, events, groups, handover, health, imports, inspect, jobs,
-    library, lists, measures, metrics, node, nodes,
+    library, lists, lookup, measures, metrics, node, nodes,
     openapi::{
         self,
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
@@ -41,6 +41,7 @@ use crate::{
             NodeInfo, Nodes, Outlook, Policy, Rules, Waits,
         },
         imports::ImportPreview,
+        lookup::{CopyLookup, NewRecovery},
         measures::{Freed, Health, LeftWith, Log, Measures, Replies, Scrubbed, Threshold, Weight, Word},
         people::{
             Account, Action, Changed, Export, Followed, House, HousePage, Invitation, List, LoginLink,
@@ -270,6 +271,14 @@ fn videos() -> Vec<Op> {
         get("/api/v1/videos/{video}/who", Trusted, groups::who)
             .gives_list::<Has>()
             .fails(400, "bad-video-id"),
+        get("/api/v1/videos/{video}/lookup", Trusted, lookup::last).gives::<CopyLookup>(200),
+        post("/api/v1/videos/{video}/lookup", Trusted, lookup::run).gives::<CopyLookup>(200),
+        post("/api/v1/videos/{video}/recover", Trusted, lookup::recover)
+            .takes::<NewRecovery>()
+            .gives::<CopyLookup>(202)
+            .fails(400, "bad-cid")
+            .fails(404, "unknown-copy")
+            .fails(409, "not-requested, video-removed, busy"),
         get("/api/v1/creators/{site}/{id}", Watching, search::creator)
             .paged()
             .gives::<Creator>(200)

@@ -14,6 +14,7 @@ pub(crate) mod bodies;
 pub(crate) mod cleanup;
 pub(crate) mod groups;
 pub(crate) mod imports;
+pub(crate) mod lookup;
 pub(crate) mod measures;
 pub(crate) mod people;
 pub(crate) mod progress;

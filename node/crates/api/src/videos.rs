@@ -81,6 +81,7 @@ pub(crate) async fn video(
         why: state.copies.why_here(&row)?.to_string(),
         holders: holders_for(&state, &row, manifest.as_deref()).await?,
         kept: state.jobs.kept(&row.id)?.map(|row| job_response(&state, &row)),
+        unverified: manifest.as_deref().is_some_and(horahora_archive::lookup::is_unverified),
         missing_parts: missing_parts(Missing::of(&state, &row)?),
     };
     Ok(Json(VideoInFull { video, more, content: told.map(content) }))

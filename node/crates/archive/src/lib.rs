@@ -6,6 +6,7 @@ pub mod claims;
 pub mod deletion;
 pub mod gc;
 pub mod jobs;
+pub mod lookup;
 pub mod requests;
 pub mod safety;
 pub mod sharing;

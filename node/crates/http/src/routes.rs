@@ -6,7 +6,7 @@ use crate::{
     auth::{
         self,
         rights::{
-            Need::{Anyone, Viewer, Watching},
+            Need::{Anyone, Trusted, Viewer, Watching},
             Routes,
         },
     },
@@ -53,6 +53,9 @@ pub fn media() -> Routes {
         .get("/media/{manifest}/storyboard.vtt", Watching, media::storyboard::storyboard)
         .get("/media/{manifest}/storyboard/{sheet}", Watching, media::storyboard::sheet)
         .get("/media/{manifest}/info.json", Watching, media::files::info)
+        .get("/find/{video}/{manifest}/manifest.mpd", Trusted, media::found::mpd)
+        .get("/find/{video}/{manifest}/playlist.m3u8", Trusted, media::found::playlist)
+        .get("/find/{video}/{manifest}/{rendition}/{file}", Trusted, media::found::segment)
         .get("/ipfs/{cid}", Watching, media::car::ipfs)
 }
 

@@ -212,6 +212,17 @@ impl Fetch {
         finished.ok().and_then(|finished| finished.clone()).unwrap_or(Err(FetchError::Late))
     }
 
+    /// Returns a verified blob of the manifest `of` from one node, without storing it.
+    pub async fn read_from(
+        &self,
+        node: NodeId,
+        cid: Cid,
+        of: Cid,
+        bytes: Option<u64>,
+    ) -> Result<bytes::Bytes, FetchError> {
+        self.from(node, cid, of, bytes, true).await.1.map_err(|_| FetchError::NoHolder { asked: 1 })
+    }
+
     /// Connected nodes that have at least a part of a manifest, and how much. Answers are cached for 15 s.
     pub async fn holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
         match self.cached_holders(&manifest) {

@@ -251,6 +251,7 @@ pub(super) fn request_view(
         failed: request.counts.failed,
         waiting: request.counts.waiting,
         progress: request.progress,
+        find: crate::find::request_step(state, request, viewer)?,
         step: reason.as_ref().and_then(|_| next_step(request.code, viewer, &request.id)),
         reason,
         details: reason_details(request.code, request.reason.as_ref()).filter(|_| !is_about_videos),

@@ -28,6 +28,7 @@ mod comments;
 mod creators;
 mod deletion;
 mod extract;
+mod find;
 mod follow_links;
 mod following;
 mod groups;

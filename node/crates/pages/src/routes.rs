@@ -7,7 +7,7 @@ use horahora_http::auth::rights::{
 };
 
 use crate::{
-    about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, follow_links,
+    about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, find, follow_links,
     following, groups, handover, health, home, library, lists, logs, measures, moderate, nodes, people,
     quiet_hours, reports, requests, safety, search, selection, settings, setup, share, sharing, sites,
     tokens, uploads, watch,
@@ -43,6 +43,10 @@ pub fn all() -> Routes {
         .post("/watch/{video}/keep", Admin, watch::keep)
         .post("/watch/{video}/say", Viewer, comments::form)
         .post("/watch/{video}/let-go", Admin, watch::let_go)
+        .get("/find/{video}", Watching, find::page)
+        .post("/find/{video}", Trusted, find::look_up)
+        .post("/find/{video}/keep", Trusted, find::keep)
+        .get("/find/{video}/{manifest}/watch", Trusted, find::watch)
         .get("/creators/{site}/{id}", Watching, creators::page)
         .get("/embed/{video}", Watching, share::embed)
         .get("/feeds/search.atom", Watching, share::atom)

@@ -57,8 +57,8 @@ use crate::{
 mod copies;
 mod files;
 mod first;
-mod mentions;
 mod history;
+mod mentions;
 mod missing_parts;
 mod next;
 mod risk;
@@ -93,6 +93,10 @@ pub(crate) async fn watch(
     if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
         first.segments.clear();
     }
+    page.unverified = page.player.is_some() && state.finding.is_unverified(&row).await;
+    let is_missing = page.player.is_none() && row.code.is_some_and(horahora_archive::lookup::is_withheld);
+    page.find = (is_missing || (page.unverified && viewer.is_insider()))
+        .then(|| horahora_http::services::finding::find_path(&row.id));
     page.reported = view.reported.is_some();
     if view.replies.is_some() {
         let (_, manifest) = state.videos.capture(&row).await?;

@@ -93,6 +93,7 @@ pub(crate) struct VideoMore {
     pub(crate) why: String,
     pub(crate) holders: Vec<Holder>,
     pub(crate) kept: Option<Job>,
+    pub(crate) unverified: bool,
     pub(crate) missing_parts: Vec<MissingPart>,
 }
 

@@ -72,6 +72,6 @@ pub fn m3u8(text: String) -> Response {
     ([(header::CONTENT_TYPE, "application/vnd.apple.mpegurl")], text).into_response()
 }
 
-fn dash(xml: String) -> Response {
+pub(super) fn dash(xml: String) -> Response {
     ([(header::CONTENT_TYPE, "application/dash+xml")], xml).into_response()
 }

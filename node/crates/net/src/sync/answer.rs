@@ -96,6 +96,13 @@ fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
 
 /// Manifests of a video's captures that are complete on this node, as far as `node` may have them.
 fn whole(sync: &FeedSync, node: &NodeId, video: &VideoId) -> Vec<Cid> {
+    let catalogue = &sync.deps().catalogue;
+    // Strangers are not offered a video that this node hides from its own visitors.
+    let is_shown =
+        |row: VideoRow| row.unseen.is_none() && matches!(catalogue.measures().of_video(&row), Ok(None));
+    if !catalogue.trusts(node) && !catalogue.video(video).ok().flatten().is_some_and(is_shown) {
+        return Vec::new();
+    }
     let whole = |manifest: &Cid| held(sync, node, manifest).is_some_and(|held| held.is_whole());
     manifests_of(sync, video).into_iter().filter(whole).take(limits::COPIES).collect()
 }

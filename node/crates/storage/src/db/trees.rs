@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 76] = [
+pub(super) const TREES: [(&str, Origin); 79] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -98,6 +98,8 @@ pub(super) const TREES: [(&str, Origin); 76] = [
     ("role_changes", Machine),
     ("site_states", Feeds),
     ("follow_links", Database),
+    ("copy_lookups", Machine),
+    ("recoveries", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
