@@ -15,8 +15,8 @@ use crate::{
     cluster::{self, Node},
 };
 
-/// A node checks its data after its start. The measurement begins after this time.
-const SETTLES: Duration = Duration::from_secs(10);
+/// A node checks its data after its start, which takes 20 s with 200,000 videos. The measurement begins after this time.
+const SETTLES: Duration = Duration::from_secs(30);
 const INDEXED: Duration = Duration::from_secs(600);
 
 /// Options of the benchmark.
@@ -43,6 +43,8 @@ struct Resting {
     /// Time from the start of the program until the home page is available.
     start_ms: u64,
     rss_mib: f64,
+    /// The part of `rss_mib` that is mapped from the program and the search index. The system can drop it at any time.
+    mapped_mib: f64,
     /// Processor use, in percent of one core.
     cpu_percent: f64,
 }
@@ -57,10 +59,10 @@ pub struct RestFigures {
 
 impl fmt::Display for RestFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Resting { videos, start_ms, rss_mib, cpu_percent } in &self.resting {
+        for Resting { videos, start_ms, rss_mib, mapped_mib, cpu_percent } in &self.resting {
             writeln!(
                 f,
-                "{videos} videos: home page {start_ms} ms after the start; {rss_mib:.0} MiB and {cpu_percent:.1} % of a core at rest"
+                "{videos} videos: home page {start_ms} ms after the start; {rss_mib:.0} MiB ({mapped_mib:.0} of them mapped files) and {cpu_percent:.1} % of a core at rest"
             )?;
         }
         let (ours, bare) = (self.scrub_mb_per_s, self.hash_mb_per_s);
@@ -132,6 +134,7 @@ async fn rests(node: &mut Node, videos: usize, options: &RestOptions) -> Result<
         videos,
         start_ms,
         rss_mib: process::memory(node.pid(), "VmRSS:")? as f64 / MIB,
+        mapped_mib: process::memory(node.pid(), "RssFile:")? as f64 / MIB,
         cpu_percent,
     })
 }
