@@ -33,6 +33,7 @@ mod switches;
 #[cfg(test)]
 mod tests;
 mod trouble;
+mod web_archives;
 pub mod youtube;
 
 pub use media::Media;
@@ -68,7 +69,12 @@ impl Fixture {
         let proxy_listener = TcpListener::bind((bind, proxy_port)).await.context("listen for the proxy")?;
         let site = format!("http://127.0.0.1:{}", site_listener.local_addr()?.port());
         let proxy = format!("http://127.0.0.1:{}", proxy_listener.local_addr()?.port());
-        let hosts = [niconico::CERTIFICATE_NAMES, bilibili::CERTIFICATE_NAMES, youtube::CERTIFICATE_NAMES];
+        let hosts = [
+            niconico::CERTIFICATE_NAMES,
+            bilibili::CERTIFICATE_NAMES,
+            youtube::CERTIFICATE_NAMES,
+            web_archives::CERTIFICATE_NAMES,
+        ];
         let tls = listen::Tls::self_signed(&hosts.concat())?;
         let switches = Arc::new(Switches::new());
         let youtube = Arc::new(YouTube::new(media, switches.clone()));

@@ -16,6 +16,10 @@ pub struct FindPage {
     pub working: Option<String>,
     /// The watch page, if this node plays an unverified copy.
     pub unverified: Option<String>,
+    /// Whether the unverified copy comes from an item on archive.org.
+    pub is_from_item: bool,
+    /// The result, if the web archives did not have the video.
+    pub web_archives_miss: Option<String>,
     /// The reason why the last recovery failed.
     pub problem: Option<String>,
     /// The Archive page with the video's link, if the video must be requested before a copy can be kept.

@@ -4,17 +4,18 @@ use axum::{Form, extract::Path};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_archive::{
+    jobs::RecoverySource,
     lookup::{FoundCopy, Lookup, is_withheld},
     requests::RequestView,
 };
 use horahora_http::{
     error::ApiError,
-    format::{ago, duration, reason_text, translated},
+    format::{ago, date, duration, reason_text, translated},
     services::finding::{find_path, video_id},
     state::{AppState, frame::page_frame},
 };
 use horahora_protocol::manifest::MediaKind;
-use horahora_sources::link_of;
+use horahora_sources::{link_of, web_archives::MISS};
 use horahora_storage::tables::{Code, State};
 use horahora_system::disk::size;
 use horahora_web::{FindPage, FoundRow, NextStep, Player, WatchPage, tr};
@@ -27,6 +28,8 @@ use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 pub(crate) struct KeepForm {
     /// The manifest of the chosen copy. None for the original site.
     manifest: Option<String>,
+    /// Present if the web archives are searched instead.
+    web_archives: Option<String>,
 }
 
 /// `GET /find/{video}`: the last lookup. No node is asked for copies.
@@ -48,13 +51,16 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Path(id): Path
                 return redirect(&watch_path(row));
             }
             page.unverified = Some(watch_path(row));
+            page.is_from_item = state.finding.web_archive(row).await.is_some();
         }
         page.title.clone_from(&row.title);
         page.reason = reason_text(row.code, row.reason.as_ref());
         page.working = matches!(row.state, State::Queued | State::Running).then(|| watch_path(row));
         page.may_keep = may_archive && state.jobs.is_requested(row);
         page.is_private = page.may_keep && state.jobs.lookup().is_private(row);
-        let problem = state.jobs.recovery_problem(&video)?.filter(|_| may_archive);
+        let problem = state.jobs.recovery_problem(&video)?.filter(|problem| may_archive && problem != MISS);
+        let missed_at = state.jobs.web_archives_missed_at(&video)?.filter(|_| may_archive);
+        page.web_archives_miss = missed_at.map(|at| tr("find-web-miss").with("date", date(at.0)).into());
         page.problem = problem.map(|problem| translated(&problem));
     }
     if may_archive && !page.may_keep {
@@ -92,7 +98,11 @@ pub(crate) async fn keep(
     Form(form): Form<KeepForm>,
 ) -> PageResult {
     let video = video_id(&id)?;
-    state.finding.keep(viewer, &video, form.manifest.as_deref())?;
+    if form.web_archives.is_some() {
+        state.finding.recover(viewer, &video, RecoverySource::WebArchives)?;
+    } else {
+        state.finding.keep(viewer, &video, form.manifest.as_deref())?;
+    }
     redirect(&find_path(&video))
 }
 

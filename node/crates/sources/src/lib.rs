@@ -38,6 +38,7 @@ mod site;
 mod site_test;
 pub mod sites;
 mod stored;
+pub mod web_archives;
 mod ytdlp;
 
 use pace::Pace;
@@ -311,7 +312,12 @@ impl Ingest {
     fn note<T>(&self, url: &str, done: Result<T, Failure>) -> Result<T, Failure> {
         match &done {
             Ok(_) => self.pace.end_pause(&self.options(), url),
-            Err(failure) if failure.code == Code::RateLimited => self.pace.start_pause(&self.options(), url),
+            Err(failure) if failure.code == Code::RateLimited => {
+                self.pace.start_pause(&self.options(), url);
+                if let Some(until) = failure.announced {
+                    self.pace.extend_pause(&self.options(), url, until);
+                }
+            }
             Err(_) => {}
         }
         done

@@ -153,6 +153,12 @@ impl Pace {
         self.change(&key(options, url), |usage| usage.refuse(clock::now()));
     }
 
+    /// Makes the pause of the site of `url` last until the time that the site has named.
+    pub(super) fn extend_pause(&self, options: &SourceOptions, url: &str, until: Timestamp) {
+        let until = until.min(clock::now().plus_ms(2 * MAX_PAUSE_MS));
+        self.change(&key(options, url), |usage| usage.until = usage.until.max(until));
+    }
+
     /// Ends the pause of the site of `url`, because a request succeeded or a person wants a retry.
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
         let key = key(options, url);

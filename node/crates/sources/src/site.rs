@@ -15,7 +15,7 @@ struct Domains {
     others: &'static [&'static str],
 }
 
-const SITES: [Domains; 4] = [
+const SITES: [Domains; 5] = [
     Domains {
         main: "youtube.com",
         others: &["youtu.be", "youtube-nocookie.com", "youtubekids.com", "youtube.googleapis.com"],
@@ -23,6 +23,7 @@ const SITES: [Domains; 4] = [
     Domains { main: "nicovideo.jp", others: &["nico.ms"] },
     Domains { main: "bilibili.com", others: &["b23.tv", "bili2233.cn"] },
     Domains { main: "bilibili.tv", others: &[] },
+    Domains { main: "archive.org", others: &[] },
 ];
 
 /// Returns the main domain of a link's site, such as youtube.com for youtu.be. `None` if the site is not in [`SITES`].

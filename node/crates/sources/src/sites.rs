@@ -5,6 +5,7 @@ use url::Url;
 
 mod text;
 
+pub(crate) use text::of_tubeup_item;
 pub use text::{all_ids, inside_wayback, link_in, niconico_list, of_id, of_text, pasted_links, possible_id};
 
 pub const YOUTUBE: &str = "youtube";

@@ -2,7 +2,7 @@
 //!
 //! Each step leaves a result from which a restarted job continues: the download leaves its files, a rendition its database row.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use futures::future::try_join_all;
 use horahora_ledger::{apply, events::Step};
@@ -10,7 +10,10 @@ use horahora_media::{
     ladder::{Plan, Rung},
     pictures,
 };
-use horahora_protocol::{Cid, Codec, VideoId, manifest::Manifest};
+use horahora_protocol::{
+    Cid, Codec, VideoId,
+    manifest::{Manifest, Meta},
+};
 use horahora_sources::{Fetched, read_info};
 use horahora_storage::{
     blobs::journal::Journal,
@@ -32,11 +35,12 @@ use super::{
     source_media::{Probed, SourceMedia},
     work_folder::WorkFolders,
 };
+use crate::web_archives;
 
 pub(super) mod download;
 mod privacy;
 
-use download::{DOWNLOAD, Downloader};
+use download::{DOWNLOAD, Downloader, WEB_ARCHIVE_FOLDER};
 use privacy::Privacy;
 
 const PACKAGE: f64 = 0.25;
@@ -79,6 +83,8 @@ impl Archiver {
         let text = job.key.text();
 
         let mut fetched = self.downloader.download(video, job, &dir).await?;
+        let web_archive = web_archive_of(&fetched, &dir);
+        let listed_title = video_row(&self.deps.store, video)?.title;
         self.privacy.protect(video, job, &mut fetched, &dir).await?;
         let before = versions_of(&fetched.media);
         // Probing and storing read the same file. At the same time, it is read from the disk only once.
@@ -93,6 +99,13 @@ impl Archiver {
         };
         let ((mut draft, plan), original) = tokio::try_join!(package, keep)?;
         draft.original = original;
+        if let Some(link) = web_archive {
+            web_archives::mark(&mut draft, &link);
+            // A copy without a title has its id instead.
+            if draft.meta.title == video.site_id() && !listed_title.is_empty() {
+                draft.meta.title = listed_title;
+            }
+        }
         // Another program may still be writing to a local file.
         if before != versions_of(&fetched.media) {
             return Err(Failure::new(
@@ -104,6 +117,17 @@ impl Archiver {
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         self.part_retries.report(capture, &fetched.missing).await?;
         self.publisher.publish_first(draft, &plan, &journal, job).await
+    }
+
+    /// Downloads a video from the web archives, and returns its details. [`Self::capture`] continues with these files.
+    pub(super) async fn download_from_web_archives(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+    ) -> Result<Meta, Failure> {
+        let (dir, _) = self.folders.open(&capture_id(self.deps.me(), job).0)?;
+        let fetched = self.downloader.download_from_web_archives(video, job, &dir).await?;
+        Ok(read_info(&read_info_file(&fetched)).0)
     }
 
     /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, and the plan of all
@@ -217,6 +241,15 @@ impl Archiver {
         }
         Ok(())
     }
+}
+
+/// Returns the page in a web archive from which the files in a capture's folder come.
+fn web_archive_of(fetched: &Fetched, dir: &Path) -> Option<String> {
+    if !fetched.info.as_ref()?.starts_with(dir.join(WEB_ARCHIVE_FOLDER)) {
+        return None;
+    }
+    let info: serde_json::Value = serde_json::from_slice(&read_info_file(fetched)).unwrap_or_default();
+    Some(info["webpage_url"].as_str().unwrap_or_default().to_owned())
 }
 
 fn read_info_file(fetched: &Fetched) -> Vec<u8> {

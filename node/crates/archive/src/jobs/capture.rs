@@ -1,4 +1,4 @@
-//! The capture job. It gets a video from a CAR file, local files, another node or the original site.
+//! The capture job. It gets a video from a CAR file, local files, another node, the original site or a web archive.
 
 use std::sync::Arc;
 
@@ -19,6 +19,7 @@ use super::{
 use crate::lookup::is_withheld;
 
 mod peer_copy;
+mod web_archives;
 
 use peer_copy::{PeerCopier, Trust, no_copy};
 
@@ -72,7 +73,17 @@ impl CaptureJob {
         if is_withheld(failure.code) && self.peer_copier.use_found_copy(video, job).await? {
             return Ok(());
         }
-        self.importer.import_instead(video, job, failure)
+        match self.importer.import_instead(video, job, failure) {
+            Err(refusal)
+                if is_withheld(refusal.code)
+                    && !self.availability.is_stored(video)?
+                    && web_archives::are_next(&self.deps, &self.recoveries, video)? =>
+            {
+                let recovery = self.recoveries.continue_in_web_archives(video, job, refusal)?;
+                self.recover(video, job, recovery).await
+            }
+            imported => imported,
+        }
     }
 
     async fn recover(&self, video: &VideoId, job: &JobRow, recovery: Recovery) -> Result<(), Failure> {
@@ -86,6 +97,12 @@ impl CaptureJob {
                 self.peer_copier.use_chosen_copy(video, job, node, manifest).await
             }
             RecoverySource::OriginalSite => self.archiver.capture(video, job).await,
+            RecoverySource::WebArchives => {
+                match web_archives::capture(&self.deps, &self.archiver, video, job).await {
+                    Err(failure) if web_archives::is_retried(&failure, job) => return Err(failure),
+                    captured => captured,
+                }
+            }
         };
         match recovered {
             Ok(()) => self.recoveries.finish(video, job).await,

@@ -6,6 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
+use horahora_sources::web_archives::MISS;
 use horahora_storage::{
     db::{Store, StoreError, Table},
     tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobKey, JobRow, State, VideoRow},
@@ -37,6 +38,8 @@ pub enum RecoverySource {
     Node { node: NodeId, manifest: Cid },
     /// The original site, to replace an unverified copy.
     OriginalSite,
+    /// The Wayback Machine and items on archive.org. They receive the video's id.
+    WebArchives,
 }
 
 /// The reason why a recovery cannot start.
@@ -61,6 +64,8 @@ pub(super) struct Recovery {
     refusal: Option<(Code, String)>,
     /// The reason why the recovery failed.
     problem: Option<String>,
+    /// Time at which the web archives last did not have the video. Later recoveries keep it.
+    missed_at: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -114,13 +119,39 @@ impl Recoveries {
             // A new creation time makes this a separate capture.
             _ => job_for(name, &row, clock::now()),
         };
-        let refusal = row.code.filter(|code| is_withheld(*code)).zip(row.reason);
-        tx.put(&RECOVERIES, key, &Recovery { source, job: job.created, refusal, problem: None });
+        let (earlier, missed_at) =
+            store.get(&RECOVERIES, key)?.map_or((None, None), |earlier| (earlier.refusal, earlier.missed_at));
+        // While a recovery waits for a retry, the video shows that reason instead of the refusal.
+        let refusal = row.code.filter(|code| is_withheld(*code)).zip(row.reason).or(earlier);
+        tx.put(&RECOVERIES, key, &Recovery { source, job: job.created, refusal, problem: None, missed_at });
         tx.remove(&DROPPED, key);
         self.queue.put_job(&mut tx, job)?;
         tx.commit()?;
         self.queue.wake();
         Ok(())
+    }
+
+    /// Turns a running capture into a recovery, so that retries after an outage do not ask the site again.
+    pub(super) fn continue_in_web_archives(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+        refusal: Failure,
+    ) -> Result<Recovery, StoreError> {
+        let recovery = Recovery {
+            source: RecoverySource::WebArchives,
+            job: job.created,
+            refusal: Some((refusal.code, refusal.reason)),
+            problem: None,
+            missed_at: self.missed_at(video)?,
+        };
+        self.deps.store.put(&RECOVERIES, video.as_str().as_bytes(), &recovery)?;
+        Ok(recovery)
+    }
+
+    /// Returns when the web archives last did not have a video.
+    pub(super) fn missed_at(&self, video: &VideoId) -> Result<Option<Timestamp>, StoreError> {
+        Ok(self.deps.store.get(&RECOVERIES, video.as_str().as_bytes())?.and_then(|row| row.missed_at))
     }
 
     /// Returns the reason why the last recovery of a video failed.
@@ -137,7 +168,8 @@ impl Recoveries {
         failure: &Failure,
     ) -> Result<Failure, StoreError> {
         let problem = Some(secrets::hide(&failure.reason).into_owned());
-        let failed = Recovery { problem, ..recovery };
+        let missed_at = (failure.reason == MISS).then(clock::now).or(recovery.missed_at);
+        let failed = Recovery { problem, missed_at, ..recovery };
         self.deps.store.put(&RECOVERIES, video.as_str().as_bytes(), &failed)?;
         Ok(failed.refusal.map_or_else(|| failure.clone(), |(code, reason)| Failure::new(code, reason)))
     }

@@ -27,6 +27,7 @@ pub fn of_text(text: &str) -> Option<VideoId> {
         let link = inside_wayback(&link).unwrap_or(link);
         let media = link.split_once("://wayback-fakeurl.archive.org/yt/");
         let id = media.map_or_else(|| of_link(&link), |(_, id)| VideoId::new(YOUTUBE, id).ok());
+        let id = id.or_else(|| of_tubeup_item(&link));
         // Links of Niconico's lists and live streams look like those of videos.
         id.filter(|id| link_of(id).is_some())
     };
@@ -100,6 +101,13 @@ pub fn inside_wayback(link: &str) -> Option<String> {
     let inner = if has_date { rest.split_once('/')?.1 } else { rest };
     let has_scheme = inner.starts_with("http:") || inner.starts_with("https:");
     Some(if has_scheme { inner.to_owned() } else { format!("https://{inner}") })
+}
+
+/// Returns the video of an item on archive.org that has a name as tubeup makes it, such as `niconico-sm9`.
+pub(crate) fn of_tubeup_item(link: &str) -> Option<VideoId> {
+    let path = link.split_once("://")?.1.trim_start_matches("www.").strip_prefix("archive.org/details/")?;
+    let (site, id) = path.split(['?', '#']).next()?.trim_end_matches('/').split_once('-')?;
+    of_id(&format!("{}:{id}", site.to_ascii_lowercase()))
 }
 
 /// Returns the end of the link of a list on Niconico, such as `mylist/777`. The text is that end or the whole link.

@@ -37,7 +37,7 @@ impl ReportedFailure {
         let meaning = if self.private {
             "This video is private on the original site. Only an account that the creator invited can download it."
                 .to_owned()
-        } else if announced.is_some_and(|at| at > clock::now()) {
+        } else if code != Code::RateLimited && announced.is_some_and(|at| at > clock::now()) {
             "This video is not available yet. The node will retry at its announced time.".to_owned()
         } else if let Some(problem) = cookies() {
             problem

@@ -4,7 +4,7 @@ use std::{path::Path, sync::Arc};
 
 use horahora_ledger::{apply, events::Step};
 use horahora_protocol::VideoId;
-use horahora_sources::{DownloadOutcome, Downloaded, Fetched};
+use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Quality, web_archives};
 use horahora_storage::tables::{Code, Failure, JobRow};
 
 use crate::jobs::{
@@ -18,6 +18,8 @@ use crate::jobs::{
 
 /// Share of the download in the progress of the job, then that of packaging.
 pub(in crate::jobs) const DOWNLOAD: f64 = 0.7;
+/// The folder for files from a web archive, inside that of the capture. They must not continue a download from the site.
+pub(super) const WEB_ARCHIVE_FOLDER: &str = "web-archive";
 
 /// Gets the original files of a video from its site or from this computer.
 #[derive(Debug)]
@@ -55,37 +57,7 @@ impl Downloader {
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::ContactSite);
         let quality = wanted_quality(&self.deps.store, video)?;
-        let report = |at: Downloaded| {
-            if let Some(part) = at.part {
-                self.deps.events.progress(
-                    &text,
-                    DOWNLOAD,
-                    Step::DownloadPart { part, requests: at.requests },
-                );
-                return check_space(&self.deps.disk, 0);
-            }
-            self.deps.events.progress(
-                &text,
-                DOWNLOAD * at.fraction,
-                Step::Download { bytes: at.bytes, total: at.total },
-            );
-            if quality.max_bytes.is_some_and(|limit| at.bytes.max(at.total.unwrap_or(0)) > limit) {
-                return Err(Failure::new(
-                    Code::Unwanted,
-                    "Skipped: the video is larger than the size limit of its request.",
-                ));
-            }
-            // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
-            // the free space; it might never end.
-            if at.endless
-                && check_space(&self.deps.disk, 0).is_ok()
-                && check_space(&self.deps.disk, at.bytes).is_err()
-            {
-                let reason = "Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.";
-                return Err(Failure::new(Code::TooLarge, reason));
-            }
-            check_space(&self.deps.disk, at.total.map_or(0, |total| total.saturating_sub(at.bytes)))
-        };
+        let report = |at: Downloaded| self.report(&text, quality, at);
         let known = |names: &[VideoId]| self.refuse_known(video, names);
         let fetched = match self.deps.ingest.fetch(&job.url, dir, quality, known, report).await? {
             DownloadOutcome::Files(fetched) => *fetched,
@@ -93,6 +65,55 @@ impl Downloader {
         };
         save_fetched(dir, &fetched)?;
         Ok(fetched)
+    }
+
+    /// Gets the files from the web archives. [`Self::download`] then returns them.
+    pub(super) async fn download_from_web_archives(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+        dir: &Path,
+    ) -> Result<Fetched, Failure> {
+        if let Some(fetched) = load_fetched(dir) {
+            return Ok(fetched);
+        }
+        let (text, own_dir) = (job.key.text(), dir.join(WEB_ARCHIVE_FOLDER));
+        self.deps.events.progress(&text, 0.0, Step::FindExistingCopy);
+        std::fs::create_dir_all(&own_dir).map_err(Failure::local)?;
+        let quality = wanted_quality(&self.deps.store, video)?;
+        let report = |at: Downloaded| self.report(&text, quality, at);
+        let fetched = web_archives::fetch(&self.deps.ingest, video, &own_dir, quality, report).await?;
+        save_fetched(dir, &fetched)?;
+        Ok(fetched)
+    }
+
+    /// Shows the progress of a job, and stops a download that is too large.
+    fn report(&self, text: &str, quality: Quality, at: Downloaded) -> Result<(), Failure> {
+        if let Some(part) = at.part {
+            self.deps.events.progress(text, DOWNLOAD, Step::DownloadPart { part, requests: at.requests });
+            return check_space(&self.deps.disk, 0);
+        }
+        self.deps.events.progress(
+            text,
+            DOWNLOAD * at.fraction,
+            Step::Download { bytes: at.bytes, total: at.total },
+        );
+        if quality.max_bytes.is_some_and(|limit| at.bytes.max(at.total.unwrap_or(0)) > limit) {
+            return Err(Failure::new(
+                Code::Unwanted,
+                "Skipped: the video is larger than the size limit of its request.",
+            ));
+        }
+        // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
+        // the free space; it might never end.
+        if at.endless
+            && check_space(&self.deps.disk, 0).is_ok()
+            && check_space(&self.deps.disk, at.bytes).is_err()
+        {
+            let reason = "Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.";
+            return Err(Failure::new(Code::TooLarge, reason));
+        }
+        check_space(&self.deps.disk, at.total.map_or(0, |total| total.saturating_sub(at.bytes)))
     }
 
     /// Refuses to download a video that its groups already have under another id.

@@ -155,7 +155,11 @@ class Paced(yt_dlp.YoutubeDL):
     def urlopen(self, req):
         if self.paced:
             self.leave(req if isinstance(req, str) else getattr(req, 'url', None) or req.get_full_url())
-        response = super().urlopen(req)
+        try:
+            response = super().urlopen(req)
+        except HTTPError as error:
+            report_archive_limit(error)
+            raise
         if self.target:
             self.record.check(self.target, response)
         return response

@@ -93,9 +93,16 @@ def report_failure(ydl: 'yt_dlp.YoutubeDL', error: BaseException, url: str) -> N
 
 
 def fail(kind: str, message: object, at: float | None = None, private: bool = False) -> None:
-    """Reports a failure. `at` is the Unix time for which the site announces the video."""
+    """Reports a failure. `at` is the Unix time for which the site announces the video, or the end of its pause."""
     at = moment(at)
     say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private)
+
+
+def report_archive_limit(error: 'HTTPError') -> None:
+    """Ends the run when archive.org asks for a pause. Its extractors would go on, and it blocks clients that do."""
+    host, wait = urllib.parse.urlsplit(error.response.url).hostname or '', (error.response.headers.get('Retry-After') or '').strip()
+    if f'.{host}'.endswith('.archive.org') and (error.status == 429 or (error.status == 503 and wait)):
+        fail('rate_limited', error, time.time() + int(wait) + 1 if re.fullmatch('[0-9]{1,8}', wait) else utils.unified_timestamp(wait))
 
 
 def kind_of(error: BaseException, link: str | None = None) -> str:
