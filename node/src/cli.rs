@@ -38,6 +38,7 @@ mod sharing;
 mod show;
 mod site_test;
 mod tools;
+mod web_archives;
 
 /// Interval at which a waiting command polls the node for progress.
 const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
@@ -191,6 +192,9 @@ enum Command {
         /// Wait until the copy is complete
         #[arg(long, conflicts_with = "let_go")]
         wait: bool,
+        /// Get a lost video from the Wayback Machine or archive.org, which learn its ID
+        #[arg(long, conflicts_with = "let_go")]
+        web_archives: bool,
     },
     /// Stop keeping the copy of a video on this node (same as `keep --let-go`)
     Unpin {
@@ -356,7 +360,10 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Cleanup(args)) => cleanup::cleanup(global, &args).await,
         Some(Command::Audit { node }) => others::audit(global, &node).await,
         Some(Command::Nodes { add }) => others::nodes(global, add).await,
-        Some(Command::Keep { video, let_go, wait }) => others::keep(global, &video, let_go, wait).await,
+        Some(Command::Keep { video, wait, web_archives: true, .. }) => {
+            web_archives::keep(global, &video, wait).await
+        }
+        Some(Command::Keep { video, let_go, wait, .. }) => others::keep(global, &video, let_go, wait).await,
         Some(Command::Unpin { video }) => others::keep(global, &video, true, false).await,
         Some(Command::Group { command }) => groups::group(global, command).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,

@@ -287,6 +287,7 @@ fn open_jobs(config: &Config, deps: &SyncDeps, fetch: &Fetch, tools: &Tools) -> 
         claims: deps.claims.clone(),
         quiet_hours: quiet_hours.clone(),
         adopt: config.adopt,
+        web_archives: config.web_archives,
         av1: config.av1,
         encoders: config.encoders,
         disk: config.space.clone(),

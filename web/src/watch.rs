@@ -43,6 +43,8 @@ pub struct WatchPage {
     pub creator_url: Option<String>,
     /// Whether the video is a stranger's copy.
     pub unverified: bool,
+    /// The page in a web archive from which the video comes.
+    pub web_archive: Option<String>,
     /// The page that looks for copies on other nodes.
     pub find: Option<String>,
     /// Length of the missing end, if the source is damaged: `2.6 s`.

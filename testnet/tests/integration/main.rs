@@ -21,6 +21,7 @@ mod archiving {
     mod site_failures;
     mod sources;
     mod video_history;
+    mod web_archives;
     mod youtube;
     mod youtube_lists;
     mod youtube_parts;

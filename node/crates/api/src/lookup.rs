@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, StatusCode},
 };
-use horahora_archive::lookup::Lookup;
+use horahora_archive::{jobs::RecoverySource, lookup::Lookup};
 use horahora_http::{
     error::ApiError,
     services::finding::video_id,
@@ -42,14 +42,21 @@ pub(crate) async fn recover(
     Json(body): Json<NewRecovery>,
 ) -> Result<(StatusCode, Json<CopyLookup>), ApiError> {
     let (video, viewer) = (video_id(&id)?, state.auth.viewer(&headers));
-    state.finding.keep(viewer, &video, body.manifest.as_deref())?;
+    if body.web_archives {
+        state.finding.recover(viewer, &video, RecoverySource::WebArchives)?;
+    } else {
+        state.finding.keep(viewer, &video, body.manifest.as_deref())?;
+    }
     let lookup = state.finding.last(viewer, &video)?;
     Ok((StatusCode::ACCEPTED, Json(response(&state, &video, lookup.as_ref())?)))
 }
 
 fn response(state: &AppState, video: &VideoId, lookup: Option<&Lookup>) -> Result<CopyLookup, ApiError> {
     let problem = state.jobs.recovery_problem(video)?;
-    let Some(lookup) = lookup else { return Ok(CopyLookup { problem, ..CopyLookup::default() }) };
+    let web_archives_missed_at = state.jobs.web_archives_missed_at(video)?.map(|at| at.0);
+    let Some(lookup) = lookup else {
+        return Ok(CopyLookup { problem, web_archives_missed_at, ..CopyLookup::default() });
+    };
     let copies = lookup.copies.iter().map(|copy| FoundCopy {
         node: copy.node.to_string(),
         manifest: copy.manifest.to_string(),
@@ -65,5 +72,6 @@ fn response(state: &AppState, video: &VideoId, lookup: Option<&Lookup>) -> Resul
         asked_everyone: lookup.asked_everyone,
         copies: copies.collect(),
         problem,
+        web_archives_missed_at,
     })
 }

@@ -82,6 +82,10 @@ pub(crate) async fn video(
         holders: holders_for(&state, &row, manifest.as_deref()).await?,
         kept: state.jobs.kept(&row.id)?.map(|row| job_response(&state, &row)),
         unverified: manifest.as_deref().is_some_and(horahora_archive::lookup::is_unverified),
+        web_archive: manifest
+            .as_deref()
+            .and_then(horahora_archive::web_archives::source_of)
+            .map(str::to_owned),
         missing_parts: missing_parts(Missing::of(&state, &row)?),
     };
     Ok(Json(VideoInFull { video, more, content: told.map(content) }))

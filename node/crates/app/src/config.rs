@@ -170,6 +170,10 @@ pub struct RunOptions {
     #[arg(long, env = "HORAHORA_ADOPT", value_name = "NODES")]
     #[serde(deserialize_with = "written::one")]
     pub adopt: Option<Adopt>,
+    /// Search archive.org for public videos that their site and other nodes do not have
+    #[arg(long, env = "HORAHORA_WEB_ARCHIVES", value_parser = FalseyValueParser::new())]
+    #[serde(deserialize_with = "written::switch")]
+    pub web_archives: bool,
     /// New videos that everybody may see, unless they are archived for a group [default: public-videos]
     #[arg(long, env = "HORAHORA_PUBLISH", value_name = "VIDEOS")]
     #[serde(deserialize_with = "written::one")]
@@ -233,6 +237,8 @@ pub struct Config {
     pub hardware: Choice,
     /// Nodes from which videos are copied instead of being downloaded.
     pub adopt: Adopt,
+    /// Whether lost public videos are searched in the web archives.
+    pub web_archives: bool,
     pub name: String,
     /// Host names of the web interface.
     pub hosts: Vec<String>,
@@ -293,6 +299,7 @@ impl RunOptions {
             ytdlp_args: self.ytdlp_args.or(other.ytdlp_args),
             allow_private_sources: self.allow_private_sources || other.allow_private_sources,
             adopt: self.adopt.or(other.adopt),
+            web_archives: self.web_archives || other.web_archives,
             publish: self.publish.or(other.publish),
             name: self.name.or(other.name),
             hosts: if self.hosts.is_empty() { other.hosts } else { self.hosts },
@@ -385,6 +392,7 @@ impl Config {
             hardware: given.hardware.unwrap_or_default(),
             tools_dir: absolute(&given.tools_dir.unwrap_or_else(|| data_dir.join("tools"))),
             adopt: given.adopt.unwrap_or_default(),
+            web_archives: given.web_archives,
             name: given.name.unwrap_or_else(machine_name),
             hosts: given.hosts.iter().map(|name| host_of(name).unwrap_or_else(|| name.clone())).collect(),
             log_json: given.log_json,

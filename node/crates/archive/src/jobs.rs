@@ -150,6 +150,8 @@ pub struct Deps {
     pub quiet_hours: QuietHours,
     /// Which nodes' copies are used instead of downloading a video.
     pub adopt: Adopt,
+    /// Whether public videos that no node has are searched in the web archives.
+    pub web_archives: bool,
     /// Whether to encode video in AV1 as well.
     pub av1: bool,
     /// Number of renditions to encode at the same time. With 0, other members of the group encode them.
@@ -344,6 +346,14 @@ impl Jobs {
     /// Returns the reason why the last recovery of a video failed.
     pub fn recovery_problem(&self, video: &VideoId) -> Result<Option<String>, StoreError> {
         self.0.shared.recoveries.problem(video)
+    }
+
+    /// Returns when the web archives last did not have a video.
+    pub fn web_archives_missed_at(
+        &self,
+        video: &VideoId,
+    ) -> Result<Option<horahora_protocol::Timestamp>, StoreError> {
+        self.0.shared.recoveries.missed_at(video)
     }
 
     /// Returns the playable renditions of a capture that is in progress: complete ones, and those that are still being

@@ -10,3 +10,4 @@ pub mod lookup;
 pub mod requests;
 pub mod safety;
 pub mod sharing;
+pub mod web_archives;

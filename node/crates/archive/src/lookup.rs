@@ -153,7 +153,8 @@ impl FoundCopy {
             bytes: manifest.blobs().iter().map(|blob| blob.bytes).sum(),
             creator_id: creator.and_then(|creator| creator.id.as_deref()).map(short),
             original: original.finalize().to_hex().to_string(),
-            download: manifest.adopted.is_none().then_some(manifest.capture),
+            download: (manifest.adopted.is_none() && crate::web_archives::source_of(manifest).is_none())
+                .then_some(manifest.capture),
         }
     }
 }

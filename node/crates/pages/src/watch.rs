@@ -94,6 +94,7 @@ pub(crate) async fn watch(
         first.segments.clear();
     }
     page.unverified = page.player.is_some() && state.finding.is_unverified(&row).await;
+    page.web_archive = state.finding.web_archive(&row).await;
     let is_missing = page.player.is_none() && row.code.is_some_and(horahora_archive::lookup::is_withheld);
     page.find = (is_missing || (page.unverified && viewer.is_insider()))
         .then(|| horahora_http::services::finding::find_path(&row.id));

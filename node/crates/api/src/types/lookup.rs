@@ -9,6 +9,7 @@ pub(crate) struct CopyLookup {
     pub(crate) asked_everyone: bool,
     pub(crate) copies: Vec<FoundCopy>,
     pub(crate) problem: Option<String>,
+    pub(crate) web_archives_missed_at: Option<u64>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -27,4 +28,5 @@ pub(crate) struct FoundCopy {
 #[serde(default)]
 pub(crate) struct NewRecovery {
     pub(crate) manifest: Option<String>,
+    pub(crate) web_archives: bool,
 }

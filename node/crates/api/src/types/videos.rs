@@ -94,6 +94,7 @@ pub(crate) struct VideoMore {
     pub(crate) holders: Vec<Holder>,
     pub(crate) kept: Option<Job>,
     pub(crate) unverified: bool,
+    pub(crate) web_archive: Option<String>,
     pub(crate) missing_parts: Vec<MissingPart>,
 }
 

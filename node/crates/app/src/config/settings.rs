@@ -167,6 +167,12 @@ pub const SETTINGS: [(&str, &[Setting]); 4] = [
                 "Which nodes to copy from.",
             ),
             of(
+                "web_archives",
+                "Search web archives for lost videos",
+                Kind::Switch,
+                "archive.org learns which videos this node wants. Videos of private groups are never searched automatically.",
+            ),
+            of(
                 "proxy",
                 "Proxy for sites",
                 Kind::One(Notation::Proxy),
@@ -283,6 +289,7 @@ impl RunOptions {
             "allow_private_sources" => on(self.allow_private_sources),
             "publish" => named(self.publish.as_ref().and_then(ValueEnum::to_possible_value)),
             "adopt" => named(self.adopt.as_ref().and_then(ValueEnum::to_possible_value)),
+            "web_archives" => on(self.web_archives),
             "name" => self.name.clone(),
             "hosts" => lines(&self.hosts),
             "log_json" => on(self.log_json),

@@ -66,6 +66,8 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # allow_private_sources = false
 ## Nodes from which videos are copied instead of being downloaded: trusted, any or never
 # adopt = "trusted"
+## true: search archive.org for public videos that their site and other nodes do not have
+# web_archives = false
 ## New videos that everybody may see, unless they are archived for a group: nothing, public-videos or everything
 # publish = "public-videos"
 ## true: write the log as JSON

@@ -12,7 +12,7 @@ use horahora_protocol::{
     group::GroupId,
     limits,
 };
-use horahora_sources::{Item, Kind, ListRange, is_arranged, of_link};
+use horahora_sources::{Item, Kind, ListRange, is_arranged, link_of, of_link, web_archives::original_of};
 use horahora_storage::{
     db::Batch,
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, RequestRow},
@@ -94,6 +94,8 @@ impl ListingJob {
         }
         let listed = if n == row.listings {
             self.quick_check.run(&key, &row, job).await
+        } else if let Some(video) = self.original_in_link(&row) {
+            self.list_single(&key, &row, n, video).await
         } else if let Some(video) = self.named_in_link(&row).await? {
             self.list_single(&key, &row, n, video).await
         } else {
@@ -123,6 +125,13 @@ impl ListingJob {
         let is_video = link.is_some_and(|link| link.kind == Kind::Video && link.id == Some(id.to_string()));
         let url = format!("https://www.youtube.com/watch?v={}", id.site_id());
         Ok(is_video.then(|| without_details(id, url)))
+    }
+
+    /// Returns the original video for a link of a web archive. A request that was listed under another id keeps that.
+    fn original_in_link(&self, row: &RequestRow) -> Option<Item> {
+        let id = original_of(&row.url)?;
+        let url = link_of(&id)?;
+        (row.count == 0 || is_listed(&self.deps.catalogue, &row.id, &id)).then(|| without_details(id, url))
     }
 
     /// Lists the video of a link that its site refuses. This node may store it, or its capture job may find a copy.

@@ -5,6 +5,7 @@ use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::{
     jobs::{Jobs, RecoverError, RecoverySource},
     lookup::{FoundCopy, Lookup, Reach, is_unverified},
+    web_archives,
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;
@@ -102,6 +103,12 @@ impl Finding {
     pub async fn is_unverified(&self, video: &VideoRow) -> bool {
         let Some(manifest) = video.manifest else { return false };
         self.fetch.manifest(manifest).await.is_ok_and(|manifest| is_unverified(&manifest))
+    }
+
+    /// The page in a web archive from which the shown capture of a video comes.
+    pub async fn web_archive(&self, video: &VideoRow) -> Option<String> {
+        let manifest = self.fetch.manifest(video.manifest?).await.ok()?;
+        web_archives::source_of(&manifest).map(str::to_owned)
     }
 
     /// A lookup shows that somebody wants a video, and its copies show the video. Both follow the rules of the video.

@@ -34,7 +34,7 @@ pub const DRIVER: &str = concat!(
     include_str!("ytdlp/serve.py")
 );
 const PACKAGE: &str = "horahora/yt_dlp_plugins/extractor";
-const FILES: [(&str, &str); 7] = [
+const FILES: [(&str, &str); 8] = [
     (
         "bilibili_danmaku.py",
         include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_danmaku.py"),
@@ -48,6 +48,7 @@ const FILES: [(&str, &str); 7] = [
         include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_search.py"),
     ),
     ("bilibili_space.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/bilibili_space.py")),
+    ("web_archives.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/web_archives.py")),
     ("niconico_user.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/niconico_user.py")),
     ("niconico_lists.py", include_str!("ytdlp/plugins/horahora/yt_dlp_plugins/extractor/niconico_lists.py")),
     (

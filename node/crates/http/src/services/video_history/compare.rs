@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use horahora_archive::web_archives;
 use horahora_ledger::catalogue::is_same_length;
 use horahora_protocol::{Cid, Timestamp, limits, manifest::Manifest};
 
@@ -65,6 +66,7 @@ impl Snapshot {
             manifest: cid,
             capture: manifest.capture,
             is_download: manifest.adopted.is_none()
+                && web_archives::source_of(manifest).is_none()
                 && original.iter().all(|file| file.name.starts_with(DOWNLOAD_PREFIX)),
             fetched_at: manifest.fetched_at,
             checked_at: manifest.looks.last().map(|check| check.at),
