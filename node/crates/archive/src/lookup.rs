@@ -51,6 +51,8 @@ pub enum Reach {
     Automatic,
     /// All connected nodes and the DHT. For a private video, this needs a user's decision.
     Everyone,
+    /// The same as `Automatic`. If that means everyone, this node is certainly among them.
+    Also(NodeId),
 }
 
 /// The result of a lookup.
@@ -96,7 +98,7 @@ pub struct CopyLookup {
 /// Whether a failure means that the site does not give this video, so that a copy can help.
 #[must_use]
 pub fn is_withheld(code: Code) -> bool {
-    matches!(code, Code::Gone | Code::Legal | Code::Login | Code::Geo | Code::Forbidden)
+    code.is_withheld()
 }
 
 /// Whether a capture was copied from a stranger, directly or through other nodes.
@@ -181,7 +183,11 @@ impl CopyLookup {
         let reported = if self.is_blocked(&Target::Video(video.clone())) {
             Vec::new()
         } else if asked_everyone {
-            find_captures(&self.fetch, video).await
+            let mut reported = find_captures(&self.fetch, video).await;
+            if let Reach::Also(node) = reach {
+                reported.extend(find_captures_at(&self.fetch, video, vec![node]).await);
+            }
+            reported
         } else {
             let nodes = row.as_ref().map(|row| self.informed_nodes(row)).transpose()?;
             find_captures_at(&self.fetch, video, nodes.unwrap_or_default()).await

@@ -12,7 +12,7 @@ use horahora_protocol::{
     group::GroupId,
     limits,
 };
-use horahora_sources::{Item, Kind, ListRange, is_arranged, link_of, of_link, web_archives::original_of};
+use horahora_sources::{Item, Kind, ListRange, Lister, is_arranged, link_of, of_link, web_archives::original_of};
 use horahora_storage::{
     db::Batch,
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, RequestRow},
@@ -45,6 +45,8 @@ const FULL_PASS: u32 = 10;
 /// Number of videos that are listed again when an interrupted listing continues, because some may have been deleted
 /// meanwhile.
 const OVERLAP: usize = 200;
+/// The title that YouTube's playlists show for a deleted video.
+const DELETED_TITLE: &str = "[Deleted video]";
 
 /// Runs listing jobs.
 #[derive(Debug)]
@@ -213,6 +215,7 @@ impl ListingJob {
             title =
                 lister.title.clone().or(title).or_else(|| page.first().and_then(|item| item.title.clone()));
             let now = Reached { title: &title, list: lister.list, videos: lister.skipped + reached };
+            self.note_deleted(&page, &lister)?;
             self.listed.add(key, &page, &group, Some(&now)).await?;
             // Stored first, so that the site never has to be asked for this page again.
             self.deps.store.durable().await?;
@@ -237,6 +240,19 @@ impl ListingJob {
         self.approval_details.look_up(&request, n, &group, &text).await?;
         self.finish_listing(&request, left_out, seen)?;
         self.publish_last(&group, parts).await
+    }
+
+    /// Saves a request to the site for each new entry that a list shows as deleted. Private ones are still tried, because a
+    /// login may give them.
+    fn note_deleted(&self, page: &[Item], lister: &Lister<'_>) -> Result<(), Failure> {
+        for item in page {
+            let is_deleted = item.title.as_deref() == Some(DELETED_TITLE) && !lister.has_listed(&item.id);
+            if is_deleted && self.deps.catalogue.video(&item.id)?.is_none() {
+                let failure = Failure::new(Code::Gone, "This video is no longer on the original site.");
+                self.recoveries.note_refusal(&item.id, &item.url, failure);
+            }
+        }
+        Ok(())
     }
 
     async fn publish_last(&self, group: &GroupId, mut parts: ListingParts) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 
 use std::ops::{Deref, DerefMut};
 
+use horahora_protocol::Timestamp;
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{VIDEOS_BY_AGE, VideoRow, aged_key},
@@ -11,6 +12,9 @@ use parking_lot::MutexGuard;
 
 /// The only writable handle to this table.
 const VIDEOS: Table<VideoRow> = Table::named("videos");
+/// Index of the videos that had no copy when their site refused them, with the time at which they were added. The wanted
+/// list removes a video when it is recovered.
+pub const WITHHELD: Table<Timestamp> = Table::named("withheld");
 
 /// Changes of videos, and of other rows that must be written with them. Changes that are not committed are discarded.
 #[derive(Debug)]
@@ -35,12 +39,16 @@ impl<'a> Transaction<'a> {
     /// Sets the row of a video.
     pub fn put_video(&mut self, video: &VideoRow) {
         self.batch.put(&VIDEOS, video.id.as_str().as_bytes(), video);
+        if video.is_withheld() {
+            self.batch.put(&WITHHELD, video.id.as_str().as_bytes(), &video.added);
+        }
     }
 
     /// Removes a video, and its place in the list by age.
     pub(crate) fn remove_video(&mut self, video: &VideoRow) {
         let key = video.id.as_str().as_bytes();
         self.batch.remove(&VIDEOS, key);
+        self.batch.remove(&WITHHELD, key);
         self.batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, key));
     }
 

@@ -1,0 +1,252 @@
+//! The wanted list: requested videos that have no copy, and that their site does not give.
+//!
+//! It is derived from requests and failures, which all members of a group have. Nothing else is published.
+
+use horahora_ledger::{
+    apply,
+    catalogue::{Catalogue, WITHHELD},
+};
+use horahora_protocol::{NodeId, Timestamp, VideoId, request::RequestStatus};
+use horahora_storage::{
+    db::{Batch, StoreError, Table, if_readable},
+    tables::{Code, DROPPED, RequestRow, VIDEOS, VideoRow},
+};
+use horahora_system::clock::{self, DAY_MS};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    jobs::{Jobs, RecoverError, RecoverySource},
+    lookup::Lookup,
+};
+
+mod earlier;
+mod search;
+
+pub use search::Searcher;
+
+/// What this node has done about each wanted video.
+const NOTES: Table<Note> = Table::named("wanted_notes");
+/// Rows per database read.
+const PAGE: usize = 1_000;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Note {
+    /// A user took the video off the list.
+    is_removed: bool,
+    /// The last lookup by the schedule.
+    looked: Timestamp,
+    /// Whether an offer was reported.
+    is_offered: bool,
+    /// The last attempt to bring a copy into the groups that want it.
+    shared: Option<Timestamp>,
+}
+
+/// A video on the wanted list.
+#[derive(Debug, Clone)]
+pub struct WantedVideo {
+    pub video: VideoRow,
+    /// The requests that list it. Never empty.
+    pub requests: Vec<RequestRow>,
+    pub lookup: Option<Lookup>,
+}
+
+/// A wanted video that was recovered, or of which a copy is offered.
+#[derive(Debug)]
+pub struct News {
+    pub video: VideoRow,
+    pub requests: Vec<RequestRow>,
+}
+
+/// The result of [`WantedList::review`].
+#[derive(Debug, Default)]
+pub struct Review {
+    pub news: Vec<News>,
+    /// Videos that this node archived, and that another of its groups wants.
+    pub to_publish: Vec<VideoId>,
+}
+
+/// Handle to the wanted list. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct WantedList {
+    catalogue: Catalogue,
+    jobs: Jobs,
+}
+
+/// Whether a node made a request, or subscribed to it.
+#[must_use]
+pub fn is_made_by(request: &RequestRow, node: NodeId) -> bool {
+    request.by.is_none_or(|by| by == node) || request.subscribers.contains(&node)
+}
+
+impl WantedVideo {
+    /// The time since which the video is wanted.
+    #[must_use]
+    pub fn since(&self) -> Timestamp {
+        self.video.added
+    }
+
+    /// Number of nodes that offer a copy.
+    #[must_use]
+    pub fn offers(&self) -> usize {
+        self.lookup.as_ref().map_or(0, Lookup::nodes)
+    }
+}
+
+impl WantedList {
+    #[must_use]
+    pub fn new(catalogue: &Catalogue, jobs: &Jobs) -> Self {
+        Self { catalogue: catalogue.clone(), jobs: jobs.clone() }
+    }
+
+    /// Adds the failures that earlier versions stored. Only the first call on a database does anything.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn add_earlier(&self) -> Result<(), StoreError> {
+        earlier::add(&self.catalogue, &self.jobs)
+    }
+
+    /// Returns up to `limit` videos in the order of their ids, after the id `after`.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn page(&self, after: Option<&[u8]>, limit: usize) -> Result<Vec<WantedVideo>, StoreError> {
+        let (mut found, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
+        loop {
+            let keys = self.catalogue.store.keys(&WITHHELD, after.as_deref(), PAGE)?;
+            let Some(last) = keys.last().cloned() else { return Ok(found) };
+            for key in keys {
+                if found.len() >= limit {
+                    return Ok(found);
+                }
+                if let Some(video) = self.row(&key)? {
+                    found.extend(self.wanted(video)?);
+                }
+            }
+            after = Some(last);
+        }
+    }
+
+    /// Takes a video off this node's list, or puts it back. Returns false if it was never wanted.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn set_removed(&self, video: &VideoId, is_removed: bool) -> Result<bool, StoreError> {
+        if self.catalogue.store.get(&WITHHELD, video.as_str().as_bytes())?.is_none() {
+            return Ok(false);
+        }
+        self.change_note(video, |note| note.is_removed = is_removed)?;
+        Ok(true)
+    }
+
+    /// Ends the wants that are fulfilled. Each recovery and each video's first offer is reported once.
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub fn review(&self) -> Result<Review, StoreError> {
+        let mut review = Review::default();
+        for key in self.catalogue.store.keys(&WITHHELD, None, usize::MAX)? {
+            let Some(video) = self.row(&key)? else { continue };
+            if video.manifest.is_some() {
+                self.fulfil(video, &mut review)?;
+            } else if self.is_offered(&video.id)?
+                && !self.note(&video.id)?.is_offered
+                && let Some(WantedVideo { video, requests, .. }) = self.wanted(video)?
+            {
+                self.change_note(&video.id, |note| note.is_offered = true)?;
+                review.news.push(News { video, requests });
+            }
+        }
+        Ok(review)
+    }
+
+    fn is_offered(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let copies = self.jobs.lookup().last(video)?.map(|lookup| lookup.copies).unwrap_or_default();
+        Ok(copies.iter().any(|copy| !self.jobs.takes_automatically(copy)))
+    }
+
+    /// A video plays on this node. It stays in the index until each group that wants it has a capture, because the other
+    /// members do not see this node's other groups.
+    fn fulfil(&self, video: VideoRow, review: &mut Review) -> Result<(), StoreError> {
+        let (store, captures, now) = (&self.catalogue.store, &self.catalogue.captures, clock::now());
+        let (requests, note) = (self.requests_of(&video)?, self.note(&video.id)?);
+        let mut is_lacking = false;
+        for group in requests.iter().filter_map(|request| request.group) {
+            is_lacking |=
+                self.catalogue.members(&group) > 1 && !captures.has_in(&video, &group, &Batch::default())?;
+        }
+        if !is_lacking {
+            let mut batch = Batch::default();
+            batch.remove(&WITHHELD, video.id.as_str().as_bytes());
+            batch.remove(&NOTES, video.id.as_str().as_bytes());
+            store.write(batch)?;
+        } else if note.shared.is_none_or(|at| now.ms_since(at) >= DAY_MS) {
+            self.change_note(&video.id, |note| note.shared = Some(now))?;
+            let (own, local) = (captures.own(&video)?, self.jobs.audience().local());
+            if own.is_empty() {
+                self.take_copy(&video.id)?;
+            } else if own.iter().all(|(_, capture)| capture.groups != [local]) {
+                // Requests of other members must not publish a video that stays on this node.
+                review.to_publish.push(video.id.clone());
+            }
+        }
+        if note.shared.is_none() && !requests.is_empty() {
+            review.news.push(News { video, requests });
+        }
+        Ok(())
+    }
+
+    fn take_copy(&self, video: &VideoId) -> Result<(), StoreError> {
+        match self.jobs.recover(video, RecoverySource::Automatic) {
+            Err(RecoverError::Store(error)) => Err(error),
+            Ok(()) | Err(RecoverError::NotRequested | RecoverError::Removed | RecoverError::Busy) => Ok(()),
+        }
+    }
+
+    fn wanted(&self, video: VideoRow) -> Result<Option<WantedVideo>, StoreError> {
+        if video.manifest.is_some() {
+            return Ok(None);
+        }
+        let requests = self.requests_of(&video)?;
+        if requests.is_empty() {
+            return Ok(None);
+        }
+        let lookup = self.jobs.lookup().last(&video.id)?;
+        Ok(Some(WantedVideo { video, requests, lookup }))
+    }
+
+    /// The requests that still want a video. There are none if it was removed, deleted, taken down or rejected.
+    fn requests_of(&self, video: &VideoRow) -> Result<Vec<RequestRow>, StoreError> {
+        let store = &self.catalogue.store;
+        if matches!(video.code, Some(Code::Disapproved | Code::Unwanted | Code::Parts | Code::Duplicate))
+            || !self.jobs.is_requested(video)
+            || self.note(&video.id)?.is_removed
+            || store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
+            || self.catalogue.measures().is_taken_down(&video.id)?
+        {
+            return Ok(Vec::new());
+        }
+        let mut requests = Vec::new();
+        for id in &video.requests {
+            let request = if_readable(apply::requests::find(store, id))?.map(|(_, request)| request);
+            requests.extend(request.filter(|request| request.stand != RequestStatus::Removed));
+        }
+        Ok(requests)
+    }
+
+    fn row(&self, key: &[u8]) -> Result<Option<VideoRow>, StoreError> {
+        if_readable(self.catalogue.store.get(&VIDEOS, key))
+    }
+
+    fn note(&self, video: &VideoId) -> Result<Note, StoreError> {
+        Ok(if_readable(self.catalogue.store.get(&NOTES, video.as_str().as_bytes()))?.unwrap_or_default())
+    }
+
+    fn change_note(&self, video: &VideoId, change: impl FnOnce(&mut Note)) -> Result<(), StoreError> {
+        let _changing = self.catalogue.store.changing();
+        let mut note = self.note(video)?;
+        change(&mut note);
+        self.catalogue.store.put(&NOTES, video.as_str().as_bytes(), &note)
+    }
+}
