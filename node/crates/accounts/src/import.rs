@@ -14,6 +14,7 @@ use super::{
 /// Maximum number of searches and lists that are imported. No node allows more per user.
 const MAX_SEARCHES: usize = 1_000;
 const MAX_PLAYLISTS: usize = 100;
+const MAX_REQUESTS: usize = 10_000;
 
 /// The imported parts of an account that another node exported.
 #[derive(Deserialize)]
@@ -25,6 +26,8 @@ pub struct AccountExport {
     lists: Vec<List>,
     #[serde(default)]
     app_settings: BTreeMap<String, String>,
+    #[serde(default)]
+    requests: Vec<String>,
 }
 
 impl std::fmt::Debug for AccountExport {
@@ -127,6 +130,9 @@ impl AccountExport {
         for (name, text) in self.app_settings.iter().take(SETTINGS_EACH) {
             accounts.app_settings.set(&user.id, name, text)?;
         }
+        let requests: Vec<horahora_protocol::Cid> =
+            self.requests.iter().take(MAX_REQUESTS).filter_map(|id| id.parse().ok()).collect();
+        accounts.wishes.add_requests(&user.id, &requests)?;
         Ok(user)
     }
 }

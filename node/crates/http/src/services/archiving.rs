@@ -2,15 +2,16 @@
 
 use std::str::FromStr;
 
-use horahora_accounts::Rank;
+use horahora_accounts::{Rank, Wishes};
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::{
     jobs::Jobs,
     requests::{RequestView, Requests},
+    wanted::WantedList,
 };
-use horahora_ledger::apply::requests::is_local;
-use horahora_protocol::{Cid, Timestamp, group::GroupId, request::Options};
-use horahora_sources::{COOKIES_BYTES, sites::pasted_links};
+use horahora_ledger::apply::requests::{find, is_local, videos_of};
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId, request::Options};
+use horahora_sources::{COOKIES_BYTES, of_link, sites::pasted_links};
 use horahora_system::{clock, read_text, secrets, settings::written, source_url::SourceError};
 use horahora_web::tr;
 use serde_json::Value;
@@ -24,11 +25,44 @@ pub struct Archiving {
     jobs: Jobs,
     requests: Requests,
     visibility: VisibilityRules,
+    wanted: WantedList,
+    wishes: Wishes,
+    /// The user who makes the requests.
+    user: Option<NodeId>,
 }
 
 impl Archiving {
     pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
-        Self { jobs: parts.jobs.clone(), requests: parts.requests.clone(), visibility: visibility.clone() }
+        Self {
+            jobs: parts.jobs.clone(),
+            requests: parts.requests.clone(),
+            visibility: visibility.clone(),
+            wanted: WantedList::new(&parts.catalogue, &parts.jobs),
+            wishes: parts.accounts.wishes.clone(),
+            user: None,
+        }
+    }
+
+    /// The service for the requests of one user, who then gets the news about their wanted videos.
+    #[must_use]
+    pub fn by(&self, user: Option<NodeId>) -> Self {
+        Self { user, ..self.clone() }
+    }
+
+    /// Records who made a request, and puts its video back on the wanted list.
+    fn note_request(&self, id: &Cid) -> Result<(), ApiError> {
+        let Some((_, request)) = find(&self.visibility.catalogue.store, id)? else { return Ok(()) };
+        if let Some(user) = &self.user {
+            self.wishes.add_requests(user, &[request.id])?;
+        }
+        let listed = videos_of(&self.visibility.catalogue.store, &request.id, None, 1)?;
+        if let Some((_, video)) = listed.first().filter(|_| !request.is_list()) {
+            self.wanted.set_removed(video, false)?;
+        }
+        if let Some(video) = of_link(&request.url) {
+            self.wanted.set_removed(&video, false)?;
+        }
+        Ok(())
     }
 
     /// Requests that the viewer may see, newest first, and the key of the next page.
@@ -70,6 +104,7 @@ impl Archiving {
                 Err(error) => refused = refused.or(Some((link, error))),
             }
         }
+        requested.iter().try_for_each(|id| self.note_request(id))?;
         match (requested.first(), refused) {
             (Some(id), None) => Ok(*id),
             (_, Some((link, error))) if links.len() > 1 => {

@@ -100,6 +100,18 @@ impl Notifier {
         self.test_result(to, Duration::ZERO).await
     }
 
+    /// Sends news about wanted videos to each address. A failure is not retried, because the web interface has the news too.
+    pub async fn send_wanted(&self, paragraphs: &[String]) {
+        let title = tr("wanted-notice").with("name", &self.config.name).to_string();
+        let addresses = self.config.settings.now().notify.clone();
+        for to in &addresses {
+            let tools = self.tools.ready().await;
+            if let Err(error) = self.notify.send(&tools, to, &title, paragraphs).await {
+                tracing::warn!("notification could not be sent: {error}");
+            }
+        }
+    }
+
     /// Waits for the welcome messages to new addresses.
     pub async fn test_results(&self, to: &[String]) -> Vec<TestResult> {
         join_all(to.iter().map(|address| self.test_result(address, TEST_TIMEOUT))).await

@@ -1,0 +1,74 @@
+//! The page of the wanted list.
+
+use axum::extract::{Path, Query};
+use horahora_archive::wanted::WantedVideo;
+use horahora_http::{
+    format::{ago, date, duration, reason_text},
+    params::{Paging, cursor_text},
+    services::{
+        finding::{find_path, video_id},
+        wanted::request_name,
+    },
+    state::frame::page_frame,
+};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{WantedNews, WantedPage, WantedRow, tr};
+
+use crate::{PageResult, extract::Visit, redirect, show, watch_path};
+
+/// Maximum number of lists that a row names.
+const LISTS: usize = 3;
+
+/// `GET /wanted`
+pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Query(query): Query<Paging>) -> PageResult {
+    let (after, limit) = query.read()?;
+    let (found, next) = state.wanted.page(viewer, after.as_deref(), limit)?;
+    let news = state.wanted.news(&state.auth.who(&headers))?;
+    let mut frame = page_frame(&state, &headers);
+    frame.has_wanted_news = false;
+    show(horahora_web::wanted(&WantedPage {
+        frame,
+        news: news.iter().map(news_row).collect(),
+        rows: found.iter().map(wanted_row).collect(),
+        next: next.as_deref().map(cursor_text),
+    }))
+}
+
+/// `POST /wanted`: marks the news as read.
+pub(crate) async fn mark_read(Visit { state, headers, .. }: Visit) -> PageResult {
+    state.wanted.clear_news(&state.auth.who(&headers))?;
+    redirect("/wanted")
+}
+
+/// `POST /wanted/{video}/remove`
+pub(crate) async fn remove(Visit { state, viewer, .. }: Visit, Path(id): Path<String>) -> PageResult {
+    state.wanted.remove(viewer, &video_id(&id)?)?;
+    redirect("/wanted")
+}
+
+fn news_row(video: &VideoRow) -> WantedNews {
+    let is_recovered = video.manifest.is_some();
+    let href = if is_recovered { watch_path(video) } else { find_path(&video.id) };
+    WantedNews { title: video.title.clone(), href, is_recovered }
+}
+
+fn wanted_row(wanted: &WantedVideo) -> WantedRow {
+    let video = &wanted.video;
+    let mut facts = vec![video.id.to_string()];
+    facts.extend(video.creator.clone());
+    facts.extend((video.duration_ms > 0).then(|| duration(video.duration_ms)));
+    facts.extend(video.published_at.map(|at| date(at.0)));
+    let mut times = vec![tr("wanted-since").with("date", date(wanted.since().0)).to_string()];
+    let looked = wanted.lookup.as_ref().map(|lookup| ago(lookup.at.0));
+    times.extend(looked.map(|when| tr("wanted-looked").with("when", when).to_string()));
+    let lists = wanted.requests.iter().filter(|request| request.is_list()).take(LISTS);
+    WantedRow {
+        id: video.id.in_path().to_string(),
+        title: video.title.clone(),
+        facts: facts.join(" · "),
+        times: times.join(" · "),
+        reason: reason_text(video.code, video.reason.as_ref()).unwrap_or_else(|| tr("find-working").into()),
+        lists: lists.map(|request| (request.id.to_string(), request_name(request))).collect(),
+        offers: wanted.offers(),
+    }
+}

@@ -1,0 +1,46 @@
+//! `horahora wanted`: requested videos of which nobody has a copy.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::{
+    Global,
+    client::Client,
+    print,
+    show::{items, text},
+};
+
+pub(super) async fn wanted(global: &Global, remove: Option<&str>) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    if let Some(video) = remove {
+        let id = client.video_id(video).await?;
+        client.delete(&format!("/api/v1/wanted/{}", id.in_path())).await?;
+        global.report(json!({ "id": id }), "Removed from the wanted list. Archive its link to put it back.");
+        return Ok(ExitCode::SUCCESS);
+    }
+    let (mut videos, mut after) = (Vec::new(), String::new());
+    loop {
+        let page = client.get(&format!("/api/v1/wanted?limit=200{after}")).await?;
+        videos.extend_from_slice(items(&page["items"]));
+        let Some(next) = page["next"].as_str() else { break };
+        after = format!("&after={next}");
+    }
+    if global.json {
+        print(json!({ "items": videos }));
+        return Ok(ExitCode::SUCCESS);
+    }
+    if videos.is_empty() {
+        print("No videos are wanted.");
+    }
+    for video in &videos {
+        let state = if video["offers"] == 0 { "wanted" } else { "offered" };
+        let title = text(&video["title"]).replace(char::is_control, " ");
+        print(format_args!("{state:<8} {:<24} {title}", text(&video["id"])));
+    }
+    if videos.iter().any(|video| video["offers"] != 0) {
+        print("Take an offered copy with `horahora keep ID`.");
+    }
+    Ok(ExitCode::SUCCESS)
+}

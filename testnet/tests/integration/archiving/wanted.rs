@@ -1,0 +1,62 @@
+//! The wanted list holds dead links until a copy appears.
+
+use horahora_testnet::cluster::{Node, fixture};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::support::sites::node_with_options;
+
+const URL: &str = "https://www.nicovideo.jp/watch/sm9";
+const WANTED: &str = "/api/v1/wanted";
+
+async fn until_wanted(node: &Node, count: usize) -> Value {
+    let listed =
+        async || Ok(node.get_as_admin(WANTED).await?["items"].as_array().map(Vec::len) == Some(count));
+    node.until("the wanted list has its length", listed).await.unwrap();
+    node.get_as_admin(WANTED).await.unwrap()["items"][0].clone()
+}
+
+async fn until_page_has(node: &Node, path: &str, words: &str) {
+    let shown = async || {
+        let page = node.http_request(Method::GET, path).bearer_auth(node.token()).send().await?;
+        Ok(page.text().await?.contains(words))
+    };
+    node.until("the page has the news", shown).await.unwrap();
+}
+
+#[tokio::test]
+async fn wanted_video_is_offered_and_recovered_when_its_holder_connects() {
+    let fixture = fixture().await.unwrap();
+    let holder = Node::at(&fixture).await.unwrap();
+    holder.archive(URL).await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let node = Node::at(&fixture).await.unwrap();
+    node.request(URL).await.unwrap();
+    let wanted = until_wanted(&node, 1).await;
+    assert!(wanted["id"] == "niconico:sm9" && wanted["offers"] == 0, "{wanted}");
+
+    // The holder follows the node, so it stays a stranger to it.
+    holder.post("/api/v1/nodes", &json!({ "address": node.address().await.unwrap() })).await.unwrap();
+    until_page_has(&node, "/wanted", "Copy offered:").await;
+    until_page_has(&node, "/archive", "There is news about").await;
+    node.post("/api/v1/nodes", &json!({ "address": holder.address().await.unwrap() })).await.unwrap();
+    until_wanted(&node, 0).await;
+    until_page_has(&node, "/wanted", "Recovered:").await;
+}
+
+#[tokio::test]
+async fn wanted_list_is_hidden_from_visitors_and_can_be_edited() {
+    let fixture = fixture().await.unwrap();
+    let node = node_with_options(&fixture, &[]).await;
+    fixture.set_error("sm9", Some("removed"));
+    let group = node.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
+    let request = json!({ "url": URL, "group": group["id"] });
+    node.post("/api/v1/requests", &request).await.unwrap();
+    until_wanted(&node, 1).await;
+    assert!(node.http_request(Method::GET, WANTED).send().await.unwrap().status().is_client_error());
+    assert_eq!(node.cli_json(&["wanted"]).await.unwrap()["items"][0]["id"], "niconico:sm9");
+    node.cli_json(&["wanted", "--remove", "niconico:sm9"]).await.unwrap();
+    until_wanted(&node, 0).await;
+    node.post("/api/v1/requests", &request).await.unwrap();
+    until_wanted(&node, 1).await;
+}
