@@ -39,6 +39,7 @@ mod show;
 mod site_test;
 mod tools;
 mod web_archives;
+mod wanted;
 
 /// Interval at which a waiting command polls the node for progress.
 const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
@@ -170,6 +171,12 @@ enum Command {
     Policy {
         #[command(subcommand)]
         command: groups::PolicyCommand,
+    },
+    /// List requested videos of which nobody has a copy
+    Wanted {
+        /// Take this video off the list
+        #[arg(long, value_name = "VIDEO")]
+        remove: Option<String>,
     },
     /// List the nodes that have a copy of a video
     Who {
@@ -368,6 +375,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Group { command }) => groups::group(global, command).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,
         Some(Command::Why { video }) => others::why(global, &video).await,
+        Some(Command::Wanted { remove }) => wanted::wanted(global, remove.as_deref()).await,
         Some(Command::Who { video }) => groups::who(global, &video).await,
         Some(Command::Config { command }) => config_file::config(global, cli.run, &command),
         Some(Command::Completions { shell }) => Ok(config_file::completions(Cli::command(), shell)),

@@ -336,6 +336,7 @@ async fn run_until_exit(
     let (stop, file) = (tasks.stopping(), state.config.data_dir.join(ADDRESS_FILE));
     state.cleaner.start(tasks);
     state.notifier.start(tasks);
+    state.wanted.start(tasks, &state.notifier);
     let serve = crate::router::serve(listener, state, stop.clone());
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
     announce(&page, &login);

@@ -540,6 +540,19 @@ request-skipped = { $n ->
    *[other] { $n } videos were skipped: a rule excludes them, or they are already archived.
 }
 find-title = Copies on other nodes
+wanted-title = Wanted videos
+wanted-about = These videos were requested, but the original site does not give them and no copy was found. The node keeps looking.
+wanted-empty = No videos are wanted. Archive the link of a deleted video to add it.
+wanted-since = Wanted since { $date }
+wanted-looked = Last lookup: { $when }
+wanted-remove = Stop looking
+wanted-news = There is news about videos that you wanted.
+wanted-recovered = Recovered:
+wanted-offered = Copy offered:
+wanted-mark-read = Mark as read
+wanted-notice = { $name }: wanted videos were found
+wanted-notice-recovered = Recovered: { $title }
+wanted-notice-offered = Another node offers a copy: { $title }
 find-look = Look for a copy
 find-offer = { $n ->
     [one] 1 node has it: watch or keep a copy

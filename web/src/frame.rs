@@ -20,6 +20,8 @@ pub struct Frame {
     pub known: bool,
     /// The viewer's account. An admin with a login link may have none.
     pub me: Option<Me>,
+    /// Whether the viewer has unread news about wanted videos.
+    pub has_wanted_news: bool,
     /// Text in the search box.
     pub query: String,
     /// Tools that are being installed. Empty when all are ready.

@@ -47,6 +47,7 @@ mod text;
 mod thumbnail;
 mod upload;
 mod video_history;
+mod wanted;
 mod watch;
 
 pub use account::{AccountPage, LoginPage, SessionRow, SignUpPage, TokenRow, account, login, sign_up};
@@ -99,6 +100,7 @@ pub use upload::{
     UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,
 };
 pub use video_history::{ChangeView, HistoryView, TextPart, text_difference};
+pub use wanted::{WantedNews, WantedPage, WantedRow, wanted};
 pub use watch::{
     Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,
     WatchPage, embed, watch, watch_live,

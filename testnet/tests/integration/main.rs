@@ -22,6 +22,7 @@ mod archiving {
     mod sources;
     mod video_history;
     mod web_archives;
+    mod wanted;
     mod youtube;
     mod youtube_lists;
     mod youtube_parts;

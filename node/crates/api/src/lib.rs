@@ -36,3 +36,4 @@ mod types;
 mod uploads;
 mod video_history;
 mod videos;
+mod wanted;

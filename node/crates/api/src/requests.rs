@@ -3,7 +3,7 @@
 use axum::{
     Json,
     extract::{Path, Query, State},
-    http::StatusCode,
+    http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
@@ -51,6 +51,7 @@ pub(crate) async fn list(
 
 pub(crate) async fn submit(
     State(state): Shared,
+    headers: HeaderMap,
     body: Body<NewRequest>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     let NewRequest { url, group, options } = body.read("missing-url")?;
@@ -59,7 +60,8 @@ pub(crate) async fn submit(
         Some(wanted) => apply_options(wanted, known),
         None => Ok(known),
     };
-    let id = state.archiving.request_pasted(&url, group, wish).await?;
+    let archiving = state.archiving.by(state.auth.who(&headers).person.map(|user| user.id));
+    let id = archiving.request_pasted(&url, group, wish).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 

@@ -271,6 +271,10 @@ fn videos() -> Vec<Op> {
         get("/api/v1/videos/{video}/who", Trusted, groups::who)
             .gives_list::<Has>()
             .fails(400, "bad-video-id"),
+        get("/api/v1/wanted", Trusted, crate::wanted::list)
+            .paged()
+            .gives::<Page<crate::types::wanted::WantedVideo>>(200),
+        delete("/api/v1/wanted/{video}", Trusted, crate::wanted::remove).done(),
         get("/api/v1/videos/{video}/lookup", Trusted, lookup::last).gives::<CopyLookup>(200),
         post("/api/v1/videos/{video}/lookup", Trusted, lookup::run).gives::<CopyLookup>(200),
         post("/api/v1/videos/{video}/recover", Trusted, lookup::recover)

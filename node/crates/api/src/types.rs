@@ -23,6 +23,7 @@ pub(crate) mod safety;
 pub(crate) mod talk;
 pub(crate) mod video_history;
 pub(crate) mod videos;
+pub(crate) mod wanted;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Nothing {}

@@ -323,6 +323,12 @@ impl Jobs {
         &self.0.shared.lookup
     }
 
+    /// Whether the setting `adopt` allows lookups that no user started.
+    #[must_use]
+    pub fn looks_for_copies(&self) -> bool {
+        self.0.deps.adopt != Adopt::Never
+    }
+
     /// Whether the setting `adopt` allows taking a copy without a user's decision.
     #[must_use]
     pub fn takes_automatically(&self, copy: &FoundCopy) -> bool {

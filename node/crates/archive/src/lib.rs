@@ -11,3 +11,4 @@ pub mod requests;
 pub mod safety;
 pub mod sharing;
 pub mod web_archives;
+pub mod wanted;

@@ -28,3 +28,4 @@ pub mod user_uploads;
 pub mod video_history;
 pub mod video_links;
 pub mod videos;
+pub mod wanted;

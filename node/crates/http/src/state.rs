@@ -33,7 +33,7 @@ use crate::{
         following::Following, health::Health, hidden_blobs::HiddenBlobs, job_status::JobStatus,
         logins::Logins, media_files::MediaFiles, memberships::Memberships, notifier::Notifier,
         publishing::Publishing, reports::Reports, settings::Settings, user_uploads::UserUploads,
-        video_history::VideoHistory, video_links::VideoLinks, videos::Videos,
+        video_history::VideoHistory, video_links::VideoLinks, videos::Videos, wanted::Wanted,
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
@@ -88,6 +88,7 @@ pub struct AppState {
     pub videos: Videos,
     pub visibility: VisibilityRules,
     pub visible_comments: VisibleComments,
+    pub wanted: Wanted,
 }
 
 impl AppState {
@@ -138,6 +139,7 @@ impl AppState {
             user_uploads: UserUploads::new(&parts, &memberships),
             video_links: VideoLinks::new(&parts, &visibility),
             video_history: VideoHistory::new(&parts, &visibility),
+            wanted: Wanted::new(&parts, &visibility),
             visibility,
             names,
             visible_comments,

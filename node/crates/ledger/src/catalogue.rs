@@ -41,7 +41,7 @@ pub use creators::{CreatorIndex, NameRow, describe, introduce};
 pub use holdings::{Holdings, Totals};
 pub use manifests::ManifestCache;
 pub use tags::TagsRow;
-pub use transaction::Transaction;
+pub use transaction::{Transaction, WITHHELD};
 pub use versions::{StoredCapture, Version, is_same_length};
 
 /// Names of creators, under `site ‖ 0 ‖ id ‖ 0 ‖ name`.

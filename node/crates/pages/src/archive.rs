@@ -97,7 +97,7 @@ pub(crate) async fn request(Visit { state, headers, .. }: Visit, Form(ask): Form
     if let Some(path) = crate::follow_links::path_for_text(&ask.url) {
         return redirect(&path);
     }
-    match take(&state, &ask).await {
+    match take(&state, &headers, &ask).await {
         Ok(()) => redirect("/archive"),
         Err(error) => {
             let page = archive_page(&state, &headers, ask, Some(error.said())).await?;
@@ -106,14 +106,15 @@ pub(crate) async fn request(Visit { state, headers, .. }: Visit, Form(ask): Form
     }
 }
 
-async fn take(state: &AppState, ask: &ArchiveForm) -> Result<(), ApiError> {
+async fn take(state: &AppState, headers: &HeaderMap, ask: &ArchiveForm) -> Result<(), ApiError> {
     let group = state.memberships.destination(&ask.group)?;
     let options = ask.wish.options()?;
     // Someone may request a known link again without opening the options. Its current options then stay.
     let change_options = |known| {
         Ok::<_, ApiError>(if options == apply::requests::default_options() { known } else { options.clone() })
     };
-    state.archiving.request_pasted(&ask.url, group, change_options).await?;
+    let archiving = state.archiving.by(state.auth.who(headers).person.map(|user| user.id));
+    archiving.request_pasted(&ask.url, group, change_options).await?;
     Ok(())
 }
 

@@ -66,6 +66,7 @@ mod sharing;
 mod sites;
 mod tokens;
 mod uploads;
+mod wanted;
 mod watch;
 
 type PageResult = Result<Response, ApiError>;

@@ -119,6 +119,7 @@ pub(crate) struct Export {
     pub(crate) shelves: Shelves,
     pub(crate) lists: Vec<List>,
     pub(crate) app_settings: BTreeMap<String, String>,
+    pub(crate) requests: Vec<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -4,7 +4,7 @@ use horahora_ledger::feeds::AppliedEntry;
 use horahora_net::claims::Ended;
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Fact, JobNo, Verdict},
+    claim::{Fact, JobNo, Place, Verdict},
     entry::{self, Body, Outcome},
     group::GroupId,
     limits,
@@ -144,6 +144,9 @@ pub(super) async fn apply_entry(
             };
             claims.note_failure(job, node, failure.code.clone(), failure.reason.clone());
             claims.apply_fact(now, Fact::Failed { job, by: node, verdict });
+            if matches!(claims.machine.job(job), Some((Place::Gone, _))) {
+                deps.jobs.group_jobs().end_as_gone(&group, failure)?;
+            }
             machines.saved.forget_if_over(&group, claims, job)?;
         }
         _ => return Ok(false),

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use horahora_ledger::apply;
 use horahora_net::claims::Ended;
-use horahora_protocol::{Timestamp, group::GroupId};
+use horahora_protocol::{Timestamp, entry, group::GroupId};
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::{CAPTURES, CaptureRow, JobKey, JobRow, OPEN_JOBS, State, VIDEOS, VideoRow},
+    tables::{CAPTURES, CaptureRow, Code, JobKey, JobRow, OPEN_JOBS, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 use tokio::sync::watch;
@@ -123,6 +123,22 @@ impl GroupJobs {
         Ok(())
     }
 
+    /// Ends a capture that its group has given up because the site lost the video. The video is then wanted on this node too.
+    pub(crate) fn end_as_gone(&self, group: &GroupId, failure: &entry::Failure) -> Result<(), StoreError> {
+        let code = [Code::Gone, Code::Legal].into_iter().find(|code| code.name() == failure.code);
+        let (Some(code), Some(job)) = (code, self.queue.named(&failure.job)?) else { return Ok(()) };
+        let is_open = matches!(job.state, State::Queued | State::Waiting);
+        if !is_open
+            || !matches!(job.key, JobKey::Capture { .. })
+            || self.groups_of(&job)?.0 != [*group]
+            || recovery_of(&self.deps.store, &job)?.is_some()
+        {
+            return Ok(());
+        }
+        let reason = Some(failure.reason.clone());
+        self.queue.end(&JobRow { state: State::Gone, code: Some(code), reason, updated: clock::now(), ..job })
+    }
+
     /// Stops a job that now belongs to another member. The garbage collector deletes its partial results.
     pub(crate) fn revoke(&self, name: &str) {
         self.scheduler.revoke(name);
@@ -157,7 +173,7 @@ impl GroupJobs {
         if !self.scheduler.unassign(&name) {
             return;
         }
-        let failure = job.code.map(horahora_storage::tables::Code::name).zip(job.reason.clone());
+        let failure = job.code.map(Code::name).zip(job.reason.clone());
         let not_before = self.scheduler.earliest_start(job);
         self.deps.claims.ended(Ended { job: name, state: job.state, failure, not_before }).await;
     }

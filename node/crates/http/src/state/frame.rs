@@ -59,6 +59,7 @@ pub fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
         asks: who.rank >= Some(Rank::Trusted),
         decides: who.rank >= Some(Rank::Moderator),
         known: who.rank.is_some(),
+        has_wanted_news: state.wanted.news(&who).is_ok_and(|news| !news.is_empty()),
         query: String::new(),
         tools: if state.tools.now().is_some() { vec![] } else { tools.collect() },
     }

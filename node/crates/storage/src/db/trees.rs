@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 79] = [
+pub(super) const TREES: [(&str, Origin); 82] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -100,6 +100,9 @@ pub(super) const TREES: [(&str, Origin); 79] = [
     ("follow_links", Database),
     ("copy_lookups", Machine),
     ("recoveries", Machine),
+    ("withheld", Feeds),
+    ("wanted_notes", Database),
+    ("wishes", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

@@ -72,6 +72,12 @@ pub enum Code {
 }
 
 impl Code {
+    /// Whether the site does not give the video.
+    #[must_use]
+    pub fn is_withheld(self) -> bool {
+        matches!(self, Self::Gone | Self::Legal | Self::Login | Self::Geo | Self::Forbidden)
+    }
+
     /// The name in entries and in the API, for example `rate_limited`.
     #[must_use]
     pub fn name(self) -> String {

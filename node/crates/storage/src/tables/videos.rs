@@ -107,6 +107,12 @@ pub struct VideoRow {
 }
 
 impl VideoRow {
+    /// Whether the video has no copy, and its site does not give it.
+    #[must_use]
+    pub fn is_withheld(&self) -> bool {
+        self.manifest.is_none() && self.code.is_some_and(Code::is_withheld)
+    }
+
     /// Properties that determine the number of copies, together with the votes for the video.
     #[must_use]
     pub fn about(&self, votes: u64) -> About<'_> {
