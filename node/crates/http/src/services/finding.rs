@@ -1,19 +1,31 @@
 //! Lookups for videos that this node cannot play, and the recovery of found copies.
 
+use std::time::Duration;
+
 use axum::http::StatusCode;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::{
     jobs::{Jobs, RecoverError, RecoverySource},
-    lookup::{FoundCopy, Lookup, Reach, is_unverified},
-    web_archives,
+lookup::{FoundCopy, Lookup, Reach, is_unverified, is_withheld}, requests::Requests, web_archives,
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;
-use horahora_protocol::VideoId;
-use horahora_storage::tables::VideoRow;
+use horahora_protocol::{Cid, VideoId, group::GroupId};
+use horahora_sources::link_of;
+use horahora_storage::tables::{State, VideoRow};
 use horahora_web::tr;
+use tokio::time::{sleep, timeout};
 
-use crate::{error::ApiError, media::address, services::videos::unknown_video, state::NodeParts};
+use crate::{
+    error::ApiError,
+    media::address,
+    services::{list_checks::refusal, videos::unknown_video},
+    state::NodeParts,
+};
+
+/// Maximum time to wait for the site's response to a new request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(45);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Finds copies on other nodes, and keeps them.
 #[derive(Debug, Clone)]
@@ -21,6 +33,7 @@ pub struct Finding {
     catalogue: Catalogue,
     fetch: Fetch,
     jobs: Jobs,
+    requests: Requests,
     visibility: VisibilityRules,
 }
 
@@ -30,6 +43,7 @@ impl Finding {
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
+            requests: parts.requests.clone(),
             visibility: visibility.clone(),
         }
     }
@@ -71,7 +85,13 @@ impl Finding {
     }
 
     /// Starts to archive the found copy that has this manifest. Without a manifest, the original site is tried again.
-    pub fn keep(&self, viewer: Viewer, video: &VideoId, manifest: Option<&str>) -> Result<(), ApiError> {
+    /// A video that nobody has requested is requested first.
+    pub async fn keep(
+        &self,
+        viewer: Viewer,
+        video: &VideoId,
+        manifest: Option<&str>,
+    ) -> Result<(), ApiError> {
         let source = match manifest {
             Some(manifest) => {
                 let copy = self.copy(viewer, video, manifest)?;
@@ -79,7 +99,50 @@ impl Finding {
             }
             None => RecoverySource::OriginalSite,
         };
-        self.recover(viewer, video, source)
+        if self.catalogue.video(video)?.is_some_and(|row| self.jobs.is_requested(&row)) {
+            return self.recover(viewer, video, source);
+        }
+        self.request(viewer, video, None, None, manifest.map(|_| source)).await
+    }
+
+    /// Requests a video, by default with the usual link of its id. If the site does not give the video, it is archived from
+    /// `source`.
+    pub async fn request(
+        &self,
+        viewer: Viewer,
+        video: &VideoId,
+        link: Option<String>,
+        group: Option<GroupId>,
+        source: Option<RecoverySource>,
+    ) -> Result<(), ApiError> {
+        if !self.is_open_to(viewer, video)? {
+            return Err(unknown_video());
+        }
+        let Some(link) = link.or_else(|| link_of(video)) else {
+            return Err(refusal(StatusCode::CONFLICT, "not-requested", || tr("find-not-requested")));
+        };
+        let request = self.requests.submit(&link, group, Ok::<_, ApiError>).await?;
+        let Some(source) = source else { return Ok(()) };
+        // The original comes first, and the request applies the group's rules for approval.
+        let is_settled = timeout(REQUEST_TIMEOUT, self.wait_for(&request)).await.ok().transpose()?.is_some();
+        if self.jobs.is_held(video)? {
+            return Ok(());
+        }
+        if is_settled && self.catalogue.video(video)?.is_some_and(|row| row.code.is_some_and(is_withheld)) {
+            return self.recover(viewer, video, source);
+        }
+        Err(refusal(StatusCode::CONFLICT, "busy", || tr("find-request-waits")))
+    }
+
+    async fn wait_for(&self, request: &Cid) -> Result<(), ApiError> {
+        while self
+            .requests
+            .get(request)?
+            .is_some_and(|view| matches!(view.state, State::Queued | State::Running))
+        {
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// Starts to archive a requested video from this source.
@@ -112,7 +175,7 @@ impl Finding {
     }
 
     /// A lookup shows that somebody wants a video, and its copies show the video. Both follow the rules of the video.
-    fn is_open_to(&self, viewer: Viewer, video: &VideoId) -> Result<bool, ApiError> {
+    pub(super) fn is_open_to(&self, viewer: Viewer, video: &VideoId) -> Result<bool, ApiError> {
         Ok(match self.catalogue.video(video)? {
             Some(row) => {
                 self.visibility.shows(viewer, &row)? && !self.catalogue.measures().is_taken_down(video)?

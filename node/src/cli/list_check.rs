@@ -1,0 +1,129 @@
+//! `horahora lost`: checks which videos of a list are gone from their sites, and recovers them.
+
+use std::{path::PathBuf, process::ExitCode};
+
+use anyhow::Result;
+use clap::Args;
+use horahora_app::config::RunOptions;
+use serde_json::{Value, json};
+
+use super::{
+    Global, POLL_INTERVAL,
+    archive::{Destination, read},
+    client::Client,
+    print,
+    show::{items, text},
+};
+
+const PATH: &str = "/api/v1/list-check";
+/// The results in the API, and their headings.
+const RESULTS: [(&str, &str); 7] = [
+    ("on-site", "On the site"),
+    ("archived", "Archived, site not asked"),
+    ("gone-archived", "Gone, already archived"),
+    ("recoverable", "Gone, a trusted node has a copy"),
+    ("unverified", "Gone, a stranger has an unverified copy"),
+    ("no-copy", "Gone, no copy found"),
+    ("not-checked", "Not checked"),
+];
+
+#[derive(Debug, Args)]
+pub(super) struct CheckArgs {
+    /// Link of a list, or history, favourites, later, list:ID or request:ID [default: show the last check]
+    source: Option<String>,
+    /// Check the links in a file
+    #[arg(long)]
+    file: Option<PathBuf>,
+    /// Continue the last check, or cancel the running one
+    #[arg(long, value_parser = ["resume", "cancel"], conflicts_with_all = ["source", "file"])]
+    action: Option<String>,
+    /// Take the found copies, also unverified ones, and request the other missing videos
+    #[arg(long)]
+    recover: bool,
+    #[command(flatten)]
+    destination: Destination,
+}
+
+pub(super) async fn check(global: &Global, args: CheckArgs, run: RunOptions) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let group = args.destination.resolve(&client).await?;
+    if let Some(action) = &args.action {
+        client.post(&format!("{PATH}/{action}"), &json!({})).await?;
+    } else if args.source.is_some() || args.file.is_some() {
+        let links = match &args.file {
+            Some(path) => read(global, path, run).await?.links,
+            None => Vec::new(),
+        };
+        eprintln!("The sites and other nodes learn which videos are checked.");
+        client.post(PATH, &json!({ "source": args.source.unwrap_or_default(), "links": links })).await?;
+    }
+    let mut check = wait(&client).await?;
+    if args.recover {
+        // As on the page, the videos stay on this node unless the user chooses a group.
+        let group = if group.is_empty() { "private" } else { group.as_str() };
+        client.post(&format!("{PATH}/recover"), &json!({ "group": group })).await?;
+        check = wait(&client).await?;
+    }
+    if global.json {
+        print(&check);
+    } else {
+        show(&check);
+    }
+    Ok(if check["complete"] == true && check["problem"].is_null() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
+}
+
+async fn wait(client: &Client) -> Result<Value> {
+    let mut shown = String::new();
+    loop {
+        let check = client.get(PATH).await?;
+        let videos = items(&check["videos"]);
+        let progress = match text(&check["state"]) {
+            "checking" => {
+                let done = videos.iter().filter(|video| video["result"] != "not-checked").count();
+                format!("Checked {done} of {} videos.", videos.len())
+            }
+            "recovering" => {
+                format!("Requested: {}.", videos.iter().filter(|video| video["requested"] == true).count())
+            }
+            _ => return Ok(check),
+        };
+        if progress != shown {
+            eprintln!("{progress}");
+            shown = progress;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn show(check: &Value) {
+    let plain = |value: &Value| value.as_str().unwrap_or_default().replace(char::is_control, " ");
+    let mut can_recover = false;
+    for (result, heading) in RESULTS {
+        let videos: Vec<_> =
+            items(&check["videos"]).iter().filter(|video| video["result"] == result).collect();
+        print(format_args!("{heading}: {}", videos.len()));
+        if matches!(result, "recoverable" | "unverified" | "no-copy") {
+            for video in videos {
+                let mark = if video["requested"] == true { " (requested)" } else { "" };
+                can_recover |= mark.is_empty();
+                print(format_args!("  {}  {}{mark}", plain(&video["id"]), plain(&video["title"])));
+            }
+        }
+    }
+    if check["truncated"] == true {
+        print("The list is too long. Only its first part was checked.");
+    }
+    if !check["problem"].is_null() {
+        print(format_args!("Last error: {}", plain(&check["problem"])));
+    }
+    if check["complete"] != true {
+        print("The check is incomplete. Continue it with `horahora lost --action resume`.");
+    }
+    if can_recover {
+        print("Take the copies and request the other missing videos with `horahora lost --recover`.");
+    }
+}
