@@ -27,6 +27,7 @@ mod follow_links;
 mod groups;
 mod handover;
 mod import;
+mod list_check;
 mod maintenance;
 mod media;
 mod others;
@@ -38,8 +39,8 @@ mod sharing;
 mod show;
 mod site_test;
 mod tools;
-mod web_archives;
 mod wanted;
+mod web_archives;
 
 /// Interval at which a waiting command polls the node for progress.
 const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
@@ -203,6 +204,8 @@ enum Command {
         #[arg(long, conflicts_with = "let_go")]
         web_archives: bool,
     },
+    /// Check which videos of a list are gone from their sites, and recover them
+    Lost(list_check::CheckArgs),
     /// Stop keeping the copy of a video on this node (same as `keep --let-go`)
     Unpin {
         /// Link or ID of the video, for example sm9
@@ -371,6 +374,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
             web_archives::keep(global, &video, wait).await
         }
         Some(Command::Keep { video, let_go, wait, .. }) => others::keep(global, &video, let_go, wait).await,
+        Some(Command::Lost(args)) => list_check::check(global, args, cli.run).await,
         Some(Command::Unpin { video }) => others::keep(global, &video, true, false).await,
         Some(Command::Group { command }) => groups::group(global, command).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,

@@ -23,6 +23,7 @@ mod house;
 mod join;
 mod lang;
 mod library;
+mod list_check;
 mod lists;
 mod logs;
 mod map;
@@ -75,6 +76,7 @@ pub use lang::{
     tr_html,
 };
 pub use library::{LibraryPage, LibraryRow, OwnVideos, library};
+pub use list_check::{CheckSection, ListCheckPage, list_check};
 pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, list, lists};
 pub use logs::{LogPage, LogRow, logs};
 pub use measures::{MeasureForm, MeasureView, MeasuresPage, ModerationList, measures};

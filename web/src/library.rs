@@ -52,6 +52,17 @@ impl LibraryPage {
         first.map(|row| row.card.href.as_str())
     }
 
+    /// The name of this list on the page that checks for lost videos, if the viewer may use that page.
+    pub(crate) fn check_source(&self) -> Option<&'static str> {
+        match self.list {
+            _ if !self.frame.asks => None,
+            OwnVideos::Favourites => Some("favourites"),
+            OwnVideos::Later => Some("later"),
+            OwnVideos::Watched => Some("history"),
+            OwnVideos::Unfinished => None,
+        }
+    }
+
     /// The current item of the navigation.
     pub(crate) fn here(&self) -> &'static str {
         match self.list {

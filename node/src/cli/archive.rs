@@ -202,7 +202,7 @@ async fn requested(client: &Client, group: &str) -> Result<HashSet<String>> {
     Ok(ours.map(|request| text(&request["url"]).to_owned()).collect())
 }
 
-async fn read(global: &Global, path: &Path, run: RunOptions) -> Result<LinkFile> {
+pub(super) async fn read(global: &Global, path: &Path, run: RunOptions) -> Result<LinkFile> {
     // Only databases need the tools, so a wrong configuration does not stop other files.
     let tools = Config::load(&global.data_dir(), run).ok().and_then(|config| tools::find(&config.tools_dir));
     let python = tools.map_or_else(|| "python3".into(), |tools| tools.python);

@@ -9,7 +9,15 @@ use super::{POLL_INTERVAL, client::Client, show::text};
 /// Archives the first copy of the last lookup if the video has no capture, and waits for the result. `path` is the
 /// video's path in the API.
 pub(super) async fn recover_if_missing(client: &Client, id: &VideoId, path: &str) -> Result<()> {
-    let video = client.get(path).await?;
+    let video = match client.get(path).await {
+        Ok(video) => video,
+        Err(unknown) => {
+            let lookup = client.post(&format!("{path}/lookup"), &json!({})).await.unwrap_or_default();
+            let Some(manifest) = lookup["copies"][0]["manifest"].as_str() else { return Err(unknown) };
+            client.post(&format!("{path}/recover"), &json!({ "manifest": manifest })).await?;
+            return wait_for_copy(client, id, path).await;
+        }
+    };
     let is_withheld = matches!(text(&video["code"]), "gone" | "legal" | "login" | "geo" | "forbidden");
     if !video["manifest"].is_null() || !is_withheld {
         return Ok(());
@@ -31,6 +39,10 @@ pub(super) async fn recover_if_missing(client: &Client, id: &VideoId, path: &str
         };
         client.post(&format!("{path}/recover"), &json!({ "manifest": manifest })).await?;
     }
+    wait_for_copy(client, id, path).await
+}
+
+async fn wait_for_copy(client: &Client, id: &VideoId, path: &str) -> Result<()> {
     eprintln!("Copying the video from another node; `horahora status` shows the progress.");
     loop {
         let video = client.get(path).await?;
@@ -41,7 +53,7 @@ pub(super) async fn recover_if_missing(client: &Client, id: &VideoId, path: &str
             return Ok(());
         }
         if !is_working(&video) {
-            let lookup = client.get(&lookup_path).await?;
+            let lookup = client.get(&format!("{path}/lookup")).await?;
             let why = lookup["problem"].as_str().unwrap_or(text(&video["reason"]));
             bail!("could not copy {id}: {}", why.replace(char::is_control, " "));
         }

@@ -13,6 +13,7 @@ mod archiving {
     mod dead_links;
     mod follow;
     mod group_listing;
+    mod list_checks;
     mod pause;
     mod rate_limits;
     mod recheck;
@@ -21,8 +22,8 @@ mod archiving {
     mod site_failures;
     mod sources;
     mod video_history;
-    mod web_archives;
     mod wanted;
+    mod web_archives;
     mod youtube;
     mod youtube_lists;
     mod youtube_parts;

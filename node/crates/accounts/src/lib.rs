@@ -65,6 +65,9 @@ pub const TOKENS: Table<TokenRow> = Table::named("tokens");
 /// Time of the last change of a user's role, by public key. Apps that keep a copy of the library load it again then.
 const ROLE_CHANGES: Table<Timestamp> = Table::named("role_changes");
 
+/// The last check of a list by each user. Only the deletion of an account uses it in this crate.
+const LIST_CHECKS: Table<()> = Table::named("list_checks");
+
 /// The rules for sign-up and access, in one row.
 const ACCESS_POLICY: Table<RegistrationPolicy> = Table::named("meta");
 const ACCESS_POLICY_KEY: &[u8] = b"house";
@@ -389,6 +392,7 @@ impl Accounts {
             let mut batch = Batch::default();
             batch.remove(&USERS, id.public_key());
             batch.remove(&ROLE_CHANGES, id.public_key());
+            batch.remove(&LIST_CHECKS, id.public_key());
             batch.remove(&NAMES, fold(&user.name).as_bytes());
             self.sessions.clear(id, &mut batch)?;
             self.lists.clear(id, &mut batch)?;

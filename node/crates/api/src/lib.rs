@@ -14,6 +14,7 @@ mod imports;
 mod inspect;
 mod jobs;
 mod library;
+mod list_checks;
 mod lists;
 mod lookup;
 mod measures;

@@ -13,6 +13,7 @@ use horahora_http::{
         cleaner::Deletion,
         decisions::NewMeasure,
         follow_links::{FollowPreview, MadeFollowLink},
+        list_checks::ListCheck,
         logins::NewToken,
         memberships::TicketPreview,
         publishing::NewAudience,
@@ -25,7 +26,7 @@ use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
     account, approvals, car, cleanup, comments, events, groups, handover, health, imports, inspect, jobs,
-    library, lists, lookup, measures, metrics, node, nodes,
+    library, list_checks, lists, lookup, measures, metrics, node, nodes,
     openapi::{
         self,
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
@@ -41,7 +42,7 @@ use crate::{
             NodeInfo, Nodes, Outlook, Policy, Rules, Waits,
         },
         imports::ImportPreview,
-        lookup::{CopyLookup, NewRecovery},
+        lookup::{CheckRecovery, CopyLookup, NewListCheck, NewRecovery},
         measures::{Freed, Health, LeftWith, Log, Measures, Replies, Scrubbed, Threshold, Weight, Word},
         people::{
             Account, Action, Changed, Export, Followed, House, HousePage, Invitation, List, LoginLink,
@@ -275,6 +276,27 @@ fn videos() -> Vec<Op> {
             .paged()
             .gives::<Page<crate::types::wanted::WantedVideo>>(200),
         delete("/api/v1/wanted/{video}", Trusted, crate::wanted::remove).done(),
+        get("/api/v1/list-check", Trusted, list_checks::last)
+            .gives::<ListCheck>(200)
+            .fails(404, "unknown-check"),
+        post("/api/v1/list-check", Trusted, list_checks::start)
+            .takes::<NewListCheck>()
+            .gives::<ListCheck>(202)
+            .fails(400, "empty-list")
+            .fails(409, "busy"),
+        delete("/api/v1/list-check", Trusted, list_checks::delete).done().fails(409, "busy"),
+        post("/api/v1/list-check/cancel", Trusted, list_checks::cancel)
+            .gives::<ListCheck>(202)
+            .fails(404, "unknown-check"),
+        post("/api/v1/list-check/resume", Trusted, list_checks::resume)
+            .gives::<ListCheck>(202)
+            .fails(404, "unknown-check")
+            .fails(409, "busy"),
+        post("/api/v1/list-check/recover", Trusted, list_checks::recover)
+            .takes::<CheckRecovery>()
+            .gives::<ListCheck>(202)
+            .fails(404, "unknown-check")
+            .fails(409, "busy"),
         get("/api/v1/videos/{video}/lookup", Trusted, lookup::last).gives::<CopyLookup>(200),
         post("/api/v1/videos/{video}/lookup", Trusted, lookup::run).gives::<CopyLookup>(200),
         post("/api/v1/videos/{video}/recover", Trusted, lookup::recover)

@@ -10,5 +10,5 @@ pub mod lookup;
 pub mod requests;
 pub mod safety;
 pub mod sharing;
-pub mod web_archives;
 pub mod wanted;
+pub mod web_archives;

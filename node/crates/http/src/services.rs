@@ -15,6 +15,7 @@ pub mod following;
 pub mod health;
 pub(crate) mod hidden_blobs;
 pub mod job_status;
+pub mod list_checks;
 pub mod logins;
 pub mod media_files;
 pub mod memberships;

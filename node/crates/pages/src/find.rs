@@ -101,7 +101,7 @@ pub(crate) async fn keep(
     if form.web_archives.is_some() {
         state.finding.recover(viewer, &video, RecoverySource::WebArchives)?;
     } else {
-        state.finding.keep(viewer, &video, form.manifest.as_deref())?;
+        state.finding.keep(viewer, &video, form.manifest.as_deref()).await?;
     }
     redirect(&find_path(&video))
 }

@@ -39,6 +39,7 @@ mod home;
 mod jobs;
 mod join;
 pub mod library;
+mod list_check;
 mod lists;
 mod logs;
 mod measures;

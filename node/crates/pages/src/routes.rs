@@ -8,9 +8,9 @@ use horahora_http::auth::rights::{
 
 use crate::{
     about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, find, follow_links,
-    following, groups, handover, health, home, library, lists, logs, measures, moderate, nodes, people,
-    quiet_hours, reports, requests, safety, search, selection, settings, setup, share, sharing, sites,
-    tokens, uploads, watch,
+    following, groups, handover, health, home, library, list_check, lists, logs, measures, moderate, nodes,
+    people, quiet_hours, reports, requests, safety, search, selection, settings, setup, share, sharing,
+    sites, tokens, uploads, watch,
 };
 
 /// All pages.
@@ -22,6 +22,8 @@ pub fn all() -> Routes {
         .post("/archive", Trusted, archive::request)
         .get("/archive/{request}", Watching, requests::page)
         .post("/archive/{request}", Moderator, requests::change)
+        .get("/check", Trusted, list_check::page)
+        .post("/check", Trusted, list_check::change)
         .get("/moderate", Watching, moderate::page)
         .post("/moderate", Moderator, moderate::change)
         .get("/moderate/log", Moderator, audit::page)

@@ -12,6 +12,18 @@ pub(crate) struct CopyLookup {
     pub(crate) web_archives_missed_at: Option<u64>,
 }
 
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(default)]
+pub(crate) struct NewListCheck {
+    pub(crate) source: String,
+    pub(crate) links: Vec<String>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct CheckRecovery {
+    pub(crate) group: String,
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct FoundCopy {
     pub(crate) node: String,

@@ -12,7 +12,9 @@ use horahora_protocol::{
     group::GroupId,
     limits,
 };
-use horahora_sources::{Item, Kind, ListRange, Lister, is_arranged, link_of, of_link, web_archives::original_of};
+use horahora_sources::{
+    Item, Kind, ListRange, Lister, is_arranged, link_of, of_link, web_archives::original_of,
+};
 use horahora_storage::{
     db::Batch,
     tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, RequestRow},

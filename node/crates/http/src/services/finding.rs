@@ -6,7 +6,9 @@ use axum::http::StatusCode;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::{
     jobs::{Jobs, RecoverError, RecoverySource},
-lookup::{FoundCopy, Lookup, Reach, is_unverified, is_withheld}, requests::Requests, web_archives,
+    lookup::{FoundCopy, Lookup, Reach, is_unverified, is_withheld},
+    requests::Requests,
+    web_archives,
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 82] = [
+pub(super) const TREES: [(&str, Origin); 83] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -103,6 +103,7 @@ pub(super) const TREES: [(&str, Origin); 82] = [
     ("withheld", Feeds),
     ("wanted_notes", Database),
     ("wishes", Database),
+    ("list_checks", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
