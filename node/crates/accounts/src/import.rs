@@ -132,7 +132,7 @@ impl AccountExport {
         }
         let requests: Vec<horahora_protocol::Cid> =
             self.requests.iter().take(MAX_REQUESTS).filter_map(|id| id.parse().ok()).collect();
-        accounts.wishes.add_requests(&user.id, &requests)?;
+        accounts.user_requests.add_requests(&user.id, &requests)?;
         Ok(user)
     }
 }

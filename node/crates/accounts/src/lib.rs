@@ -30,7 +30,7 @@ mod sessions;
 mod throttle;
 mod tokens;
 mod unfinished;
-mod wishes;
+mod user_requests;
 
 pub use about_pages::{ABOUT_PAGES, AboutPages};
 pub use app_settings::{AppSettings, LONGEST_SETTINGS, SETTINGS_EACH};
@@ -45,7 +45,7 @@ pub use rank::{Rank, RegistrationPolicy, SignUp, Uploaders};
 pub use sessions::{SESSION_MS, SessionRow, SessionView, Sessions};
 pub use throttle::Throttle;
 pub use tokens::{Scope, TOKEN_DAYS, TokenRow, Tokens};
-pub use wishes::Wishes;
+pub use user_requests::UserRequests;
 
 use names::{NAME, check_name};
 use password::Passwords;
@@ -150,7 +150,7 @@ pub struct Accounts {
     pub positions: Positions,
     pub app_settings: AppSettings,
     pub about_pages: AboutPages,
-    pub wishes: Wishes,
+    pub user_requests: UserRequests,
 }
 
 impl Accounts {
@@ -167,7 +167,7 @@ impl Accounts {
             playlists: Playlists { store: store.clone() },
             app_settings: AppSettings { store: store.clone() },
             about_pages: AboutPages { store: store.clone() },
-            wishes: Wishes { store: store.clone() },
+            user_requests: UserRequests { store: store.clone() },
             positions,
             store,
         }
@@ -400,7 +400,7 @@ impl Accounts {
             self.tokens.clear(id, &mut batch)?;
             self.positions.clear(id, None, &mut batch)?;
             self.app_settings.clear(id, &mut batch)?;
-            self.wishes.clear(id, &mut batch)?;
+            self.user_requests.clear(id, &mut batch)?;
             for (key, _) in
                 self.store.scan(&REPORTS, b"", None, usize::MAX)?.iter().filter(|(_, row)| row.by == *id)
             {

@@ -93,7 +93,7 @@ pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<J
         person.key().map(|key| key.secret().iter().map(|byte| format!("{byte:02x}")).collect::<String>());
     let (shelves, lists) = (shelves(&state, &person)?, lists_of(&state, &person)?);
     let app_settings = state.accounts.app_settings.all(&person.id)?;
-    let requests = state.accounts.wishes.requests(&person.id)?;
+    let requests = state.accounts.user_requests.requests(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
     Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings, requests }))
 }

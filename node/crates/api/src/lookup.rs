@@ -45,7 +45,8 @@ pub(crate) async fn recover(
     if body.web_archives {
         state.finding.recover(viewer, &video, RecoverySource::WebArchives)?;
     } else {
-        state.finding.keep(viewer, &video, body.manifest.as_deref()).await?;
+        let user = state.auth.who(&headers).person.map(|user| user.id);
+        state.finding.by(user).keep(viewer, &video, body.manifest.as_deref()).await?;
     }
     let lookup = state.finding.last(viewer, &video)?;
     Ok((StatusCode::ACCEPTED, Json(response(&state, &video, lookup.as_ref())?)))

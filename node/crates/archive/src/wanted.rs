@@ -171,10 +171,11 @@ impl WantedList {
     fn fulfil(&self, video: VideoRow, review: &mut Review) -> Result<(), StoreError> {
         let (store, captures, now) = (&self.catalogue.store, &self.catalogue.captures, clock::now());
         let (requests, note) = (self.requests_of(&video)?, self.note(&video.id)?);
-        let mut is_lacking = false;
+        let (own, mut is_lacking) = (captures.own(&video)?, false);
         for group in requests.iter().filter_map(|request| request.group) {
-            is_lacking |=
-                self.catalogue.members(&group) > 1 && !captures.has_in(&video, &group, &Batch::default())?;
+            // A node that is alone in a group needs a copy too, if the video only plays from a followed node.
+            let needs_copy = self.catalogue.members(&group) > 1 || own.is_empty();
+            is_lacking |= needs_copy && !captures.has_in(&video, &group, &Batch::default())?;
         }
         if !is_lacking {
             let mut batch = Batch::default();
@@ -183,7 +184,7 @@ impl WantedList {
             store.write(batch)?;
         } else if note.shared.is_none_or(|at| now.ms_since(at) >= DAY_MS) {
             self.change_note(&video.id, |note| note.shared = Some(now))?;
-            let (own, local) = (captures.own(&video)?, self.jobs.audience().local());
+            let local = self.jobs.audience().local();
             if own.is_empty() {
                 self.take_copy(&video.id)?;
             } else if own.iter().all(|(_, capture)| capture.groups != [local]) {

@@ -93,7 +93,7 @@ pub(crate) async fn look_up(Visit { state, viewer, .. }: Visit, Path(id): Path<S
 
 /// `POST /find/{video}/keep`
 pub(crate) async fn keep(
-    Visit { state, viewer, .. }: Visit,
+    Visit { state, headers, viewer }: Visit,
     Path(id): Path<String>,
     Form(form): Form<KeepForm>,
 ) -> PageResult {
@@ -101,7 +101,8 @@ pub(crate) async fn keep(
     if form.web_archives.is_some() {
         state.finding.recover(viewer, &video, RecoverySource::WebArchives)?;
     } else {
-        state.finding.keep(viewer, &video, form.manifest.as_deref()).await?;
+        let user = state.auth.who(&headers).person.map(|user| user.id);
+        state.finding.by(user).keep(viewer, &video, form.manifest.as_deref()).await?;
     }
     redirect(&find_path(&video))
 }

@@ -23,7 +23,7 @@ async fn found_copy(node: &Node) -> Value {
 #[tokio::test]
 async fn dead_link_is_done_on_the_node_with_the_video_and_on_its_follower() {
     let fixture = fixture().await.unwrap();
-    let holder = Node::at(&fixture).await.unwrap();
+    let mut holder = Node::at(&fixture).await.unwrap();
     let made = holder.archive(URL).await.unwrap().remove(0);
     fixture.set_error("sm9", Some("removed"));
     let follower = node_with_options(&fixture, &["--peer", &holder.address().await.unwrap()]).await;
@@ -34,14 +34,12 @@ async fn dead_link_is_done_on_the_node_with_the_video_and_on_its_follower() {
         assert_eq!(request["state"], "done", "{request}");
         assert_eq!(request["videos"], json!(["niconico:sm9"]));
     }
-    // A private group gets its own capture from the followed node.
-    let group =
-        follower.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
-    follower.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
     let copied =
         async || Ok(follower.get_as_admin(VIDEO).await?["captures"].as_array().map_or(0, Vec::len) == 2);
-    follower.until("the group has a capture", copied).await.unwrap();
+    follower.until("the follower has taken the copy", copied).await.unwrap();
     assert_eq!(follower.get_as_admin(VIDEO).await.unwrap()["unverified"], false);
+    holder.stop().await.unwrap();
+    assert!(follower.play_through(&follower.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
 }
 
 #[tokio::test]

@@ -186,6 +186,7 @@ impl ListingJob {
         self.listed.add(key, &page, &group, None).await?;
         let mut parts = ListingParts::new(row.id, n);
         parts.add(&page[0]);
+        self.recoveries.take_followed_copy(&page[0].id, &group)?;
         self.finish_listing(&row.id, LeftOut::default(), true)?;
         self.publish_last(&group, parts).await
     }

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::catalogue::Transaction;
-use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::GroupId};
 use horahora_sources::web_archives::MISS;
 use horahora_storage::{
     db::{Store, StoreError, Table},
@@ -152,6 +152,22 @@ impl Recoveries {
     /// Returns when the web archives last did not have a video.
     pub(super) fn missed_at(&self, video: &VideoId) -> Result<Option<Timestamp>, StoreError> {
         Ok(self.deps.store.get(&RECOVERIES, video.as_str().as_bytes())?.and_then(|row| row.missed_at))
+    }
+
+    /// Copies a video that its site no longer gives, if it only plays from a followed node. This node's own groups usually
+    /// need no capture then, but now the video would be lost together with that node.
+    pub(super) fn take_followed_copy(&self, video: &VideoId, group: &GroupId) -> Result<(), StoreError> {
+        let catalogue = &self.deps.catalogue;
+        let Some(row) = catalogue.video(video)? else { return Ok(()) };
+        let Some(manifest) = row.manifest else { return Ok(()) };
+        let is_needed = (row.gone.is_some() || self.refusals.lock().contains_key(video))
+            && [self.deps.feeds.home(), self.deps.audience.local()].contains(group)
+            && catalogue.captures.own(&row)?.is_empty()
+            && !catalogue.holdings.get(&manifest)?.is_whole();
+        match is_needed.then(|| self.start(video, RecoverySource::Automatic)) {
+            Some(Err(RecoverError::Store(error))) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the reason why the last recovery of a video failed.

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use horahora_accounts::{Rank, Wishes};
+use horahora_accounts::{Rank, UserRequests};
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::{
     jobs::Jobs,
@@ -26,7 +26,7 @@ pub struct Archiving {
     requests: Requests,
     visibility: VisibilityRules,
     wanted: WantedList,
-    wishes: Wishes,
+    user_requests: UserRequests,
     /// The user who makes the requests.
     user: Option<NodeId>,
 }
@@ -38,7 +38,7 @@ impl Archiving {
             requests: parts.requests.clone(),
             visibility: visibility.clone(),
             wanted: WantedList::new(&parts.catalogue, &parts.jobs),
-            wishes: parts.accounts.wishes.clone(),
+            user_requests: parts.accounts.user_requests.clone(),
             user: None,
         }
     }
@@ -53,7 +53,7 @@ impl Archiving {
     fn note_request(&self, id: &Cid) -> Result<(), ApiError> {
         let Some((_, request)) = find(&self.visibility.catalogue.store, id)? else { return Ok(()) };
         if let Some(user) = &self.user {
-            self.wishes.add_requests(user, &[request.id])?;
+            self.user_requests.add_requests(user, &[request.id])?;
         }
         let listed = videos_of(&self.visibility.catalogue.store, &request.id, None, 1)?;
         if let Some((_, video)) = listed.first().filter(|_| !request.is_list()) {

@@ -12,7 +12,7 @@ use horahora_archive::{
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, VideoId, group::GroupId};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId};
 use horahora_sources::link_of;
 use horahora_storage::tables::{State, VideoRow};
 use horahora_web::tr;
@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 use crate::{
     error::ApiError,
     media::address,
-    services::{list_checks::refusal, videos::unknown_video},
+    services::{archiving::Archiving, list_checks::refusal, videos::unknown_video},
     state::NodeParts,
 };
 
@@ -32,6 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Finds copies on other nodes, and keeps them.
 #[derive(Debug, Clone)]
 pub struct Finding {
+    archiving: Archiving,
     catalogue: Catalogue,
     fetch: Fetch,
     jobs: Jobs,
@@ -42,12 +43,19 @@ pub struct Finding {
 impl Finding {
     pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self {
+            archiving: Archiving::new(parts, visibility),
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
             requests: parts.requests.clone(),
             visibility: visibility.clone(),
         }
+    }
+
+    /// The service for one user, who then gets the news about the videos that it requests.
+    #[must_use]
+    pub fn by(&self, user: Option<NodeId>) -> Self {
+        Self { archiving: self.archiving.by(user), ..self.clone() }
     }
 
     /// The last lookup of a video, if the viewer may see it. No node is asked.
@@ -123,7 +131,7 @@ impl Finding {
         let Some(link) = link.or_else(|| link_of(video)) else {
             return Err(refusal(StatusCode::CONFLICT, "not-requested", || tr("find-not-requested")));
         };
-        let request = self.requests.submit(&link, group, Ok::<_, ApiError>).await?;
+        let request = self.archiving.request_pasted(&link, group, Ok).await?;
         let Some(source) = source else { return Ok(()) };
         // The original comes first, and the request applies the group's rules for approval.
         let is_settled = timeout(REQUEST_TIMEOUT, self.wait_for(&request)).await.ok().transpose()?.is_some();

@@ -113,7 +113,7 @@ impl Wanted {
     pub fn news(&self, who: &Who) -> Result<Vec<VideoRow>, ApiError> {
         let mut videos = Vec::<VideoRow>::new();
         for reader in self.readers(who) {
-            for id in self.accounts.wishes.news(&reader)? {
+            for id in self.accounts.user_requests.news(&reader)? {
                 if videos.iter().all(|video| video.id != id) {
                     videos.extend(self.visibility.video(Viewer(who.rank), &id)?);
                 }
@@ -125,7 +125,7 @@ impl Wanted {
     /// Marks a user's news as read.
     pub fn clear_news(&self, who: &Who) -> Result<(), ApiError> {
         for reader in self.readers(who) {
-            self.accounts.wishes.clear_news(&reader)?;
+            self.accounts.user_requests.clear_news(&reader)?;
         }
         Ok(())
     }
@@ -167,12 +167,12 @@ impl Wanted {
 
     /// Returns whether anybody on this node wanted the video.
     fn deliver(&self, news: &News) -> anyhow::Result<bool> {
-        let (wishes, users) = (&self.accounts.wishes, self.accounts.all()?);
+        let (user_requests, users) = (&self.accounts.user_requests, self.accounts.all()?);
         let mut readers = Vec::new();
         for request in &news.requests {
             let before = readers.len();
             for user in &users {
-                if wishes.has_requested(&user.id, &request.id)? {
+                if user_requests.has_requested(&user.id, &request.id)? {
                     readers.push(user.id);
                 }
             }
@@ -181,7 +181,7 @@ impl Wanted {
             }
         }
         for reader in &readers {
-            wishes.add_news(reader, &news.video.id)?;
+            user_requests.add_news(reader, &news.video.id)?;
         }
         Ok(!readers.is_empty())
     }

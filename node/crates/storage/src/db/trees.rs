@@ -102,7 +102,7 @@ pub(super) const TREES: [(&str, Origin); 83] = [
     ("recoveries", Machine),
     ("withheld", Feeds),
     ("wanted_notes", Database),
-    ("wishes", Database),
+    ("user_requests", Database),
     ("list_checks", Machine),
 ];
 

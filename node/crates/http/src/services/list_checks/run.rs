@@ -169,7 +169,7 @@ impl Run {
     }
 
     async fn recover_one(&self, entry: &Entry, group: Option<GroupId>) -> Result<(), ApiError> {
-        let (finding, viewer) = (&self.deps.finding, self.owner.viewer);
+        let (finding, viewer) = (self.deps.finding.by(self.owner.user), self.owner.viewer);
         if self.deps.jobs.is_held(&entry.video)? {
             return Ok(());
         }

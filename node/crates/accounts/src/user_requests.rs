@@ -7,7 +7,7 @@ use horahora_system::clock;
 use super::{exists, personal_lists::row_key};
 
 /// The key is the user, a letter, and the request or video.
-const WISHES: Table<Timestamp> = Table::named("wishes");
+const USER_REQUESTS: Table<Timestamp> = Table::named("user_requests");
 const REQUESTS: u8 = b'r';
 const NEWS: u8 = b'n';
 /// Maximum number of unread news per user. Later ones are dropped.
@@ -15,11 +15,11 @@ const MAX_NEWS: usize = 200;
 
 /// The requests and news of all users.
 #[derive(Debug, Clone)]
-pub struct Wishes {
+pub struct UserRequests {
     pub(super) store: Store,
 }
 
-impl Wishes {
+impl UserRequests {
     /// Records that a user made these requests.
     pub fn add_requests(&self, user: &NodeId, requests: &[Cid]) -> Result<(), StoreError> {
         let _changing = self.store.changing();
@@ -27,7 +27,11 @@ impl Wishes {
         // The account may have been deleted meanwhile.
         if exists(&self.store, user)? {
             for request in requests {
-                batch.put(&WISHES, &row_key(user, REQUESTS, request.to_string().as_bytes()), &clock::now());
+                batch.put(
+                    &USER_REQUESTS,
+                    &row_key(user, REQUESTS, request.to_string().as_bytes()),
+                    &clock::now(),
+                );
             }
         }
         self.store.write(batch)
@@ -40,7 +44,10 @@ impl Wishes {
 
     /// Whether a user made a request.
     pub fn has_requested(&self, user: &NodeId, request: &Cid) -> Result<bool, StoreError> {
-        Ok(self.store.get(&WISHES, &row_key(user, REQUESTS, request.to_string().as_bytes()))?.is_some())
+        Ok(self
+            .store
+            .get(&USER_REQUESTS, &row_key(user, REQUESTS, request.to_string().as_bytes()))?
+            .is_some())
     }
 
     /// Adds news about a video. The reader is a user, or the node itself for its admins.
@@ -48,7 +55,7 @@ impl Wishes {
         if self.items(reader, NEWS)?.len() >= MAX_NEWS {
             return Ok(());
         }
-        self.store.put(&WISHES, &row_key(reader, NEWS, video.as_str().as_bytes()), &clock::now())
+        self.store.put(&USER_REQUESTS, &row_key(reader, NEWS, video.as_str().as_bytes()), &clock::now())
     }
 
     /// The videos with unread news.
@@ -68,15 +75,15 @@ impl Wishes {
     }
 
     fn remove_all(&self, prefix: &[u8], batch: &mut Batch) -> Result<(), StoreError> {
-        for (key, _) in self.store.scan(&WISHES, prefix, None, usize::MAX)? {
-            batch.remove(&WISHES, &key);
+        for (key, _) in self.store.scan(&USER_REQUESTS, prefix, None, usize::MAX)? {
+            batch.remove(&USER_REQUESTS, &key);
         }
         Ok(())
     }
 
     fn items(&self, user: &NodeId, letter: u8) -> Result<Vec<String>, StoreError> {
         let prefix = row_key(user, letter, b"");
-        let rows = self.store.scan(&WISHES, &prefix, None, usize::MAX)?.into_iter();
+        let rows = self.store.scan(&USER_REQUESTS, &prefix, None, usize::MAX)?.into_iter();
         Ok(rows.filter_map(|(key, _)| String::from_utf8(key[prefix.len()..].to_vec()).ok()).collect())
     }
 }
@@ -89,17 +96,25 @@ mod tests {
     use crate::{Accounts, Rank};
 
     #[tokio::test]
-    async fn wishes_belong_to_one_user_and_are_deleted_with_the_account() {
+    async fn requests_belong_to_one_user_and_are_deleted_with_the_account() {
         let dir = tempfile::tempdir().unwrap();
         let accounts = Accounts::new(Store::open(dir.path()).unwrap());
         let ada = accounts.make("ada", "correct horse", Rank::Admin).await.unwrap().id;
         let bob = accounts.make("bob", "correct horse", Rank::Trusted).await.unwrap().id;
-        let (wishes, request) = (&accounts.wishes, Cid::of(Codec::DagCbor, b"request"));
-        wishes.add_requests(&bob, &[request]).unwrap();
-        wishes.add_news(&bob, &"niconico:sm9".parse().unwrap()).unwrap();
-        assert!(wishes.has_requested(&bob, &request).unwrap() && wishes.news(&bob).unwrap().len() == 1);
-        assert!(!wishes.has_requested(&ada, &request).unwrap() && wishes.news(&ada).unwrap().is_empty());
+        let (user_requests, request) = (&accounts.user_requests, Cid::of(Codec::DagCbor, b"request"));
+        user_requests.add_requests(&bob, &[request]).unwrap();
+        user_requests.add_news(&bob, &"niconico:sm9".parse().unwrap()).unwrap();
+        assert!(
+            user_requests.has_requested(&bob, &request).unwrap()
+                && user_requests.news(&bob).unwrap().len() == 1
+        );
+        assert!(
+            !user_requests.has_requested(&ada, &request).unwrap()
+                && user_requests.news(&ada).unwrap().is_empty()
+        );
         accounts.remove(&bob).await.unwrap();
-        assert!(wishes.requests(&bob).unwrap().is_empty() && wishes.news(&bob).unwrap().is_empty());
+        assert!(
+            user_requests.requests(&bob).unwrap().is_empty() && user_requests.news(&bob).unwrap().is_empty()
+        );
     }
 }
