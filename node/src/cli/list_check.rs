@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 
 use super::{
     Global, POLL_INTERVAL,
-    archive::{Destination, read},
+    archive::read,
     client::Client,
     print,
+    sharing::Destination,
     show::{items, text},
 };
 
