@@ -90,3 +90,28 @@ async fn strangers_are_not_asked_for_the_video_of_a_private_group() {
     let page = node.bytes(FIND).await.unwrap();
     assert!(!String::from_utf8_lossy(&page).contains("No copy was found"), "visitors see no private lookup");
 }
+
+#[tokio::test]
+async fn independent_strangers_are_counted_and_a_blocked_one_is_left_out() {
+    let fixture = fixture().await.unwrap();
+    let node = node_with_options(&fixture, &["--adopt", "any"]).await;
+    let peer = ["--peer", &node.address().await.unwrap()];
+    let strangers = [node_with_options(&fixture, &peer).await, node_with_options(&fixture, &peer).await];
+    // The simulated Niconico's downloads are joined by ffmpeg, which gives the same file on both nodes.
+    for stranger in &strangers {
+        stranger.archive(URL).await.unwrap();
+    }
+    fixture.set_error("sm9", Some("removed"));
+    let both = async || Ok(found_copy(&node).await["independent_nodes"] == 2);
+    node.until("both strangers have answered", both).await.unwrap();
+
+    let (blocked, other) = (strangers[0].id().await.unwrap(), strangers[1].id().await.unwrap());
+    let measure = json!({ "kind": "node", "id": blocked, "action": "hide", "reason": "A test" });
+    assert!(node.post("/api/v1/measures", &measure).await.unwrap().status().is_success());
+    let copy = found_copy(&node).await;
+    assert!(copy["node"] == json!(other) && copy["independent_nodes"] == 1, "{copy}");
+
+    let id = node.request(URL).await.unwrap();
+    assert_eq!(node.settled(&id, &["done", "gone"]).await.unwrap()["state"], "done");
+    assert_eq!(node.get_as_admin(VIDEO).await.unwrap()["unverified"], true);
+}

@@ -4,7 +4,12 @@ use horahora_testnet::cluster::{Node, fixture};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::sites::node_with_options;
+use crate::support::{
+    groups::{GROUP, form_group, request_in_group},
+    imports::{import_folder, write_audio_folder},
+    sites::node_with_options,
+    youtube::Setup,
+};
 
 const URL: &str = "https://www.nicovideo.jp/watch/sm9";
 const WANTED: &str = "/api/v1/wanted";
@@ -59,4 +64,35 @@ async fn wanted_list_is_hidden_from_visitors_and_can_be_edited() {
     until_wanted(&node, 0).await;
     node.post("/api/v1/requests", &request).await.unwrap();
     until_wanted(&node, 1).await;
+}
+
+#[tokio::test]
+async fn members_share_the_wanted_list_until_one_of_them_imports_the_video() {
+    let fixture = fixture().await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let mut members = Vec::new();
+    for _ in 0..3 {
+        members.push(Node::at(&fixture).await.unwrap());
+    }
+    form_group(&members).await;
+    request_in_group(&members[0], URL).await;
+    for member in &members {
+        assert_eq!(until_wanted(member, 1).await["id"], "niconico:sm9");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm9", "From an old disk", &[])]).await;
+    import_folder(&members[2], dir.path(), Some(GROUP)).await;
+    for member in &members {
+        until_wanted(member, 0).await;
+    }
+    until_page_has(&members[0], "/wanted", "From an old disk").await;
+}
+
+#[tokio::test]
+async fn deleted_entry_of_a_playlist_is_wanted() {
+    let setup = Setup::start().await;
+    setup.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____"] } }));
+    let request = setup.node.request("https://www.youtube.com/playlist?list=PLfixture_own").await.unwrap();
+    let wanted = until_wanted(&setup.node, 1).await;
+    assert!(wanted["id"] == "youtube:removed____" && wanted["requests"] == json!([request]), "{wanted}");
 }

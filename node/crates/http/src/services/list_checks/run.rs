@@ -1,17 +1,13 @@
 //! The background work of a check: reads lists, asks sites and nodes, and recovers videos.
 
-use std::{
-    collections::HashMap,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::HashMap, sync::Arc};
 
 use horahora_accounts::Rank;
 use horahora_archive::{jobs::RecoverySource, lookup::Reach};
-use horahora_protocol::group::GroupId;
+use horahora_protocol::{Timestamp, group::GroupId};
 use horahora_sources::{Kind, ListRange};
 use horahora_storage::tables::{Code, Failure};
-use horahora_system::secrets;
+use horahora_system::{clock, secrets};
 use parking_lot::Mutex;
 
 use super::{
@@ -20,7 +16,7 @@ use super::{
 };
 use crate::error::ApiError;
 
-const SAVE_INTERVAL: Duration = Duration::from_secs(10);
+const SAVE_INTERVAL_MS: u64 = 10_000;
 /// Number of failures in a row after which a site is no longer asked in this run.
 const MAX_FAILURES: u32 = 5;
 
@@ -29,14 +25,14 @@ pub(super) struct Run {
     deps: Arc<Deps>,
     owner: Owner,
     record: Arc<Mutex<Record>>,
-    saved: Instant,
+    saved: Timestamp,
     /// Failures in a row of each site.
     failures: HashMap<String, u32>,
 }
 
 impl Run {
     pub(super) fn new(deps: Arc<Deps>, owner: Owner, record: Arc<Mutex<Record>>) -> Self {
-        Self { deps, owner, record, saved: Instant::now(), failures: HashMap::new() }
+        Self { deps, owner, record, saved: clock::steady(), failures: HashMap::new() }
     }
 
     /// Checks the videos that have no result yet.
@@ -78,7 +74,7 @@ impl Run {
         }
         let record = self.record.lock().clone();
         self.deps.store.put(&CHECKS, &self.owner.key(), &record)?;
-        self.saved = Instant::now();
+        self.saved = clock::steady();
         Ok(())
     }
 
@@ -92,7 +88,7 @@ impl Run {
 
     fn update(&mut self, index: usize, entry: Entry) -> Result<(), ApiError> {
         self.record.lock().entries[index] = entry;
-        if self.saved.elapsed() >= SAVE_INTERVAL { self.save() } else { Ok(()) }
+        if clock::steady().ms_since(self.saved) >= SAVE_INTERVAL_MS { self.save() } else { Ok(()) }
     }
 
     async fn read_list(&self, link: &str) -> Result<(), Failure> {
