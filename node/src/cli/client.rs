@@ -187,6 +187,9 @@ impl Client {
     async fn send(&self, request: reqwest::RequestBuilder) -> Result<Value> {
         let response = self.ask(request).await?;
         let status = response.status();
+        if status == reqwest::StatusCode::NO_CONTENT {
+            return Ok(Value::Null);
+        }
         let body: Value =
             response.json().await.context("the response is not JSON; check the URL given with --api")?;
         if status.is_success() { Ok(body) } else { Err(Refused::of(&body).into()) }

@@ -60,7 +60,7 @@ async fn copy_of_a_stranger_is_offered_and_stays_unverified() {
     let mpd = format!("{FIND}/{manifest}/manifest.mpd");
     assert!(node.get_as_admin(VIDEO).await.unwrap()["manifest"].is_null());
     let play = || node.http_request(reqwest::Method::GET, &mpd);
-    assert!(play().send().await.unwrap().status().is_client_error(), "visitors cannot watch the copy");
+    assert!(play().send().await.unwrap().status().is_redirection(), "visitors must log in first");
     assert_eq!(play().bearer_auth(node.token()).send().await.unwrap().status(), 200);
 
     let kept = node.cli(&["keep", "niconico:sm9", "--wait"]).await.unwrap();

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use horahora_archive::web_archives;
+use horahora_archive::{lookup::is_unverified, web_archives};
 use horahora_ledger::catalogue::is_same_length;
 use horahora_protocol::{Cid, Timestamp, limits, manifest::Manifest};
 
@@ -65,7 +65,8 @@ impl Snapshot {
         Self {
             manifest: cid,
             capture: manifest.capture,
-            is_download: manifest.adopted.is_none()
+            // A trusted node's download counts too. Otherwise the first change after copying it would have no earlier state.
+            is_download: !is_unverified(manifest)
                 && web_archives::source_of(manifest).is_none()
                 && original.iter().all(|file| file.name.starts_with(DOWNLOAD_PREFIX)),
             fetched_at: manifest.fetched_at,
