@@ -5,11 +5,13 @@ import { LANGUAGE, word } from "./words";
 
 /** Pause after the last key press before the link is checked. */
 const PAUSE_MS = 250;
+const FOLLOW_LINK = /hhfollow1/;
 
 interface Inspected {
   kind: string;
   says: string;
-  id?: string | null;
+  /** Always set for an archived video. */
+  id: string;
   archived: boolean;
 }
 
@@ -33,8 +35,8 @@ export function startPaste(): void {
     form.addEventListener("invalid", ({ target }) => target instanceof Element && target.closest("details")?.setAttribute("open", ""), true);
     let timer = 0;
     field.addEventListener("input", () => {
-      say(form, field, said, "", false);
-      window.clearTimeout(timer);
+      say(form, field, said, "");
+      clearTimeout(timer);
       timer = window.setTimeout(() => void look(form, field, said), PAUSE_MS);
     });
     // Another site can open this page with any link, so the node does not contact the link's site yet.
@@ -46,14 +48,14 @@ export function startPaste(): void {
 async function look(form: HTMLFormElement, field: HTMLInputElement, said: HTMLElement, steps = ["&offline=true", ""]): Promise<void> {
   const url = field.value.trim();
   // The node also finds links in a longer text, links without https://, and IDs.
-  if (!/:\/\/.|\w\.\w+\/.|^(\w+:)?((sm|so|nm|av)\d+|bv1\w{9,})$/i.test(url) || isFollowLink(url)) return;
+  if (!/:\/\/.|\w\.\w+\/.|^\S+\d/.test(url) || FOLLOW_LINK.test(url)) return;
   try {
     for (const asked of steps) {
       const answer = await fetch(`/api/v1/inspect?url=${encodeURIComponent(url)}${asked}`, { headers: LANGUAGE });
       if (!answer.ok || field.value.trim() !== url || form.classList.contains("err")) return;
       const found = (await answer.json()) as Inspected;
-      say(form, field, said, found.says, false);
-      if (found.archived && found.id) {
+      say(form, field, said, found.says);
+      if (found.archived) {
         const link = document.createElement("a");
         link.href = `/watch/${encodeURIComponent(found.id)}`;
         link.textContent = found.says;
@@ -67,16 +69,12 @@ async function look(form: HTMLFormElement, field: HTMLInputElement, said: HTMLEl
   }
 }
 
-function isFollowLink(text: string): boolean {
-  return /hhfollow1\d{4}/.test(text.replace(/[^A-Za-z0-9]/g, ""));
-}
-
 async function send(form: HTMLFormElement, field: HTMLInputElement, button: HTMLButtonElement, said: HTMLElement): Promise<void> {
   const url = field.value.trim();
-  if (url === "" || button.getAttribute("aria-busy") === "true") return;
+  if (!url || button.ariaBusy) return;
   // The node responds with the page of the group.
-  if (isFollowLink(url)) return form.submit();
-  button.setAttribute("aria-busy", "true");
+  if (FOLLOW_LINK.test(url)) return form.submit();
+  button.ariaBusy = "true";
   try {
     const answer = await fetch("/api/v1/requests", {
       method: "POST",
@@ -85,7 +83,7 @@ async function send(form: HTMLFormElement, field: HTMLInputElement, button: HTML
     });
     if (answer.ok) {
       field.value = "";
-      say(form, field, said, word("requested"), false);
+      say(form, field, said, word("requested"));
       document.dispatchEvent(new CustomEvent("horahora:stale"));
     } else {
       say(form, field, said, await reason(answer), true);
@@ -93,7 +91,7 @@ async function send(form: HTMLFormElement, field: HTMLInputElement, button: HTML
   } catch {
     say(form, field, said, word("linkNotSent"), true);
   } finally {
-    button.removeAttribute("aria-busy");
+    button.ariaBusy = null;
   }
 }
 
@@ -138,9 +136,8 @@ async function reason(answer: Response): Promise<string> {
   return word("linkRefused", { status: answer.status });
 }
 
-function say(form: HTMLFormElement, field: HTMLInputElement, said: HTMLElement, text: string, wrong: boolean): void {
+function say(form: HTMLFormElement, field: HTMLInputElement, said: HTMLElement, text: string, wrong = false): void {
   form.classList.toggle("err", wrong);
-  if (wrong) field.setAttribute("aria-invalid", "true");
-  else field.removeAttribute("aria-invalid");
+  field.ariaInvalid = wrong ? "true" : null;
   if (said.textContent !== text) said.textContent = text;
 }

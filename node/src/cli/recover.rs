@@ -69,6 +69,11 @@ pub(super) async fn offer(client: &Client, request: &Value) -> String {
         Ok(lookup) if !lookup["copies"][0].is_null() => {
             format!("\nAnother node has a copy. Take it with `horahora keep {id}`.")
         }
+        Ok(lookup) if lookup["at"].is_u64() => {
+            format!(
+                "\nNo node has a copy yet, so the video is on the wanted list. Try `horahora keep {id} --web-archives`."
+            )
+        }
         _ => String::new(),
     }
 }

@@ -830,7 +830,7 @@ type-Found = Search results.
     .lengths = Number of matching videos by length: `short`, `middle`, `long`.
     .sites = Number of matching videos by site.
     .total = Number of matching videos.
-    .video = ID of the video that `q` names, if `q` is a link or an ID. Without filters, a known video is the only result.
+    .video = ID of the video, if `q` is a link or an ID. Without filters, a known video is the only result.
 type-FoundVideo = A video found in a folder.
     .archived = Whether the archive already has this video.
     .beside = Files with the video's metadata, thumbnail, subtitles and danmaku, relative to the folder.
@@ -1391,6 +1391,7 @@ type-RequestChange = Changes to a request. They apply on all nodes of its group;
     .stand = `active`, `paused` or `removed`. Pausing lets running downloads finish. Removing cancels downloads that have not
         started; archived videos stay. Videos that another active request includes are not affected.
 type-RequestPage = { same-one-page }
+type-WantedVideoPage = { same-one-page }
 type-RequestedVideo = A video of a request.
     .code = { same-failure-code-or-null }
     .id = { same-video-id }

@@ -24,7 +24,7 @@ mod search;
 
 pub use search::Searcher;
 
-/// What this node has done about each wanted video.
+/// This node's actions for each wanted video.
 const NOTES: Table<Note> = Table::named("wanted_notes");
 /// Rows per database read.
 const PAGE: usize = 1_000;

@@ -54,7 +54,9 @@ fn news_row(video: &VideoRow) -> WantedNews {
 
 fn wanted_row(wanted: &WantedVideo) -> WantedRow {
     let video = &wanted.video;
-    let mut facts = vec![video.id.to_string()];
+    // A video without a title has its ID as the heading.
+    let mut facts: Vec<String> =
+        (video.title != video.id.as_str()).then(|| video.id.to_string()).into_iter().collect();
     facts.extend(video.creator.clone());
     facts.extend((video.duration_ms > 0).then(|| duration(video.duration_ms)));
     facts.extend(video.published_at.map(|at| date(at.0)));

@@ -109,7 +109,7 @@ impl KeepJob {
     }
 
     /// Fetches earlier revisions of a capture that this node made itself and then lost. Missing ones are skipped if no
-    /// node has them. Of other nodes' captures it fetches the history: earlier manifests and their thumbnails.
+    /// node has them. For other nodes' captures it fetches the history: earlier manifests and their thumbnails.
     async fn fetch_earlier_revisions(
         &self,
         text: &str,

@@ -18,16 +18,18 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 34] = [
+const ROUTES: [&str; 37] = [
     "account",
     "api",
     "app.webmanifest",
     "archive",
     "assets",
     "blobs",
+    "check",
     "creators",
     "embed",
     "feeds",
+    "find",
     "following",
     "groups",
     "healthz",
@@ -52,6 +54,7 @@ const ROUTES: [&str; 34] = [
     "sign-up",
     "sites",
     "upload",
+    "wanted",
     "watch",
 ];
 

@@ -57,7 +57,7 @@ pub(super) struct Record {
     pub(super) problem: Option<(Option<Code>, String)>,
 }
 
-/// The descriptions of the fields are in `web/locales/api`.
+// The descriptions of the fields are in `web/locales/api`.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ListCheck {
     pub at: u64,
