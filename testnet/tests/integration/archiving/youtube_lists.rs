@@ -228,7 +228,7 @@ async fn a_new_video_for_members_is_archived_when_it_becomes_public() {
     let archived =
         async || Ok(node.get_as_admin(&video_path("youtube:members____")).await?["manifest"].is_string());
     node.until("the new video is archived", archived).await.unwrap();
-    assert_eq!(fixture.youtube().count("watch", "removed____"), 1, "old videos are not retried so soon");
+    assert_eq!(fixture.youtube().count("watch", "removed____"), 0, "a deleted entry is not tried so soon");
 }
 
 #[tokio::test]

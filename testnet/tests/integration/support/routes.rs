@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 133] = [
+pub(crate) const RIGHTS: [(&str, &str); 155] = [
     ("GET /safety", "trusted"),
     ("GET /api/v1/safety", "trusted"),
     ("GET /sharing", "admin"),
@@ -63,6 +63,28 @@ pub(crate) const RIGHTS: [(&str, &str); 133] = [
     ("GET /api/v1/videos/{video}/who", "trusted"),
     ("POST /archive", "trusted"),
     ("POST /api/v1/requests", "trusted"),
+    ("GET /api/v1/wanted", "trusted"),
+    ("DELETE /api/v1/wanted/{video}", "trusted"),
+    ("GET /api/v1/list-check", "trusted"),
+    ("POST /api/v1/list-check", "trusted"),
+    ("DELETE /api/v1/list-check", "trusted"),
+    ("POST /api/v1/list-check/cancel", "trusted"),
+    ("POST /api/v1/list-check/resume", "trusted"),
+    ("POST /api/v1/list-check/recover", "trusted"),
+    ("GET /api/v1/videos/{video}/lookup", "trusted"),
+    ("POST /api/v1/videos/{video}/lookup", "trusted"),
+    ("POST /api/v1/videos/{video}/recover", "trusted"),
+    ("GET /find/{video}/{manifest}/manifest.mpd", "trusted"),
+    ("GET /find/{video}/{manifest}/playlist.m3u8", "trusted"),
+    ("GET /find/{video}/{manifest}/{rendition}/{file}", "trusted"),
+    ("GET /find/{video}/{manifest}/watch", "trusted"),
+    ("POST /find/{video}", "trusted"),
+    ("POST /find/{video}/keep", "trusted"),
+    ("GET /check", "trusted"),
+    ("POST /check", "trusted"),
+    ("GET /wanted", "trusted"),
+    ("POST /wanted", "trusted"),
+    ("POST /wanted/{video}/remove", "trusted"),
     ("POST /archive/{request}", "moderator"),
     ("POST /api/v1/requests/{request}", "moderator"),
     ("DELETE /api/v1/requests/{request}", "moderator"),
