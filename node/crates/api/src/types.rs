@@ -90,7 +90,8 @@ pub(crate) struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 32] = [
+pub(crate) const SOMETIMES: [(&str, &str); 33] = [
+    ("Found", "video"),
     ("CaptureInfo", "fetched_at"),
     ("CaptureInfo", "tools"),
     ("CaptureInfo", "adopted"),
