@@ -2,8 +2,6 @@
 //! announces every segment, manifest and video, a medium one manifests and videos, and a large one only the shards of
 //! the video id space in which it has something.
 //!
-//! Only large archives announce shards. A node lists 20 providers of a key, so small archives would crowd them out.
-//!
 //! Searching nodes query all levels at once. `net::provide` sends the announcements.
 
 use std::{
@@ -107,8 +105,7 @@ pub enum Granularity {
 
 #[derive(Debug, Default)]
 struct Keys {
-    /// Time of the last announcement of each key. Levels that exceed the budget are empty. Shards are only
-    /// collected until the videos exceed it.
+    /// Time of the last announcement of each key. Levels that exceed the budget are empty.
     shards: Announced,
     videos: Announced,
     pieces: Announced,
@@ -145,19 +142,17 @@ impl Keys {
             return;
         }
         announced.insert(key.clone(), None);
-        if granularity == Granularity::Shard && !self.too_many_videos {
-            return;
-        }
-        if self.videos.len() > BUDGET {
+        if self.granularity() != Granularity::Shard && self.videos.len() + self.shards.len() > BUDGET {
             (self.too_many_videos, self.too_many_pieces) = (true, true);
             (self.videos, self.pieces) = (Announced::new(), Announced::new());
             self.later.clear();
-            self.due = self.shards.keys().cloned().collect();
+            self.due =
+                self.shards.iter().filter(|(_, at)| at.is_none()).map(|(key, _)| key.clone()).collect();
         } else if self.granularity() == Granularity::Piece && self.len() > BUDGET {
             self.too_many_pieces = true;
             self.pieces = Announced::new();
             self.later.clear();
-            let open = self.videos.iter().filter(|(_, at)| at.is_none());
+            let open = self.shards.iter().chain(&self.videos).filter(|(_, at)| at.is_none());
             self.due = open.map(|(key, _)| key.clone()).collect();
         } else if granularity == Granularity::Piece {
             self.later.push_back((now.plus_ms(PIECE_DELAY_MS), key));
@@ -175,12 +170,11 @@ impl Keys {
     }
 
     fn all(&self) -> impl Iterator<Item = (&Vec<u8>, &Option<Timestamp>)> {
-        let shards = self.too_many_videos.then_some(&self.shards);
-        shards.into_iter().flatten().chain(&self.videos).chain(&self.pieces)
+        self.shards.iter().chain(&self.videos).chain(&self.pieces)
     }
 
     fn len(&self) -> usize {
-        if self.too_many_videos { self.shards.len() } else { self.videos.len() + self.pieces.len() }
+        self.shards.len() + self.videos.len() + self.pieces.len()
     }
 
     fn announced(&mut self, key: &[u8], now: Timestamp) {
@@ -217,9 +211,9 @@ mod tests {
         // Videos, segments: expected level and number of keys.
         for (videos, pieces, granularity, keys) in [
             (0, 0, Granularity::Piece, 0),
-            (10, 3_000, Granularity::Piece, 10 + 3_000),
-            (10, BUDGET, Granularity::Video, 10),
-            (5_000, 100_000, Granularity::Video, 5_000),
+            (10, 3_000, Granularity::Piece, 10 + 10 + 3_000),
+            (10, BUDGET, Granularity::Video, 10 + 10),
+            (5_000, 100_000, Granularity::Video, 4_096 + 5_000),
             (20_000, 0, Granularity::Shard, 4_096),
             (170_000, 100_000, Granularity::Shard, 4_096),
         ] {

@@ -137,7 +137,7 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
     // Only members can calculate the group's keys in the hash table.
     let names = Names::public();
     let told =
-        async || Ok(group.a.get_as_admin("/api/v1/node").await?["announced"]["told"].as_u64() > Some(1));
+        async || Ok(group.a.get_as_admin("/api/v1/node").await?["announced"]["told"].as_u64() > Some(2));
     group.a.until("the provider record is in the hash table", told).await.unwrap();
     for key in [names.video(&video), names.shard(&video), names.blob(&manifest_id)] {
         assert_eq!(spy.providers(key).await.unwrap(), 0);
