@@ -8,7 +8,7 @@ use horahora_protocol::request::RequestStatus;
 use horahora_sources::of_link;
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::{JobRow, REQUESTS, State, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key},
+    tables::{REQUESTS, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key},
 };
 use horahora_system::clock;
 
@@ -39,11 +39,11 @@ pub(super) fn add(catalogue: &Catalogue, jobs: &Jobs) -> Result<(), StoreError> 
     store.put(&WITHHELD, COMPLETE, &clock::now())
 }
 
-/// Earlier versions stored no video for a dead link. The failure moves from its listing to a new video.
+/// Earlier versions stored no video for a dead link. The request stays as programs know it, until it is tried again.
 fn add_dead_link(catalogue: &Catalogue, jobs: &Jobs, key: &[u8]) -> Result<(), StoreError> {
     let store = &catalogue.store;
     let mut tx = Transaction::begin(store);
-    let Some(mut request) = if_readable(store.get(&REQUESTS, key))? else { return Ok(()) };
+    let Some(request) = if_readable(store.get(&REQUESTS, key))? else { return Ok(()) };
     if request.count > 0 || request.is_list() || request.stand == RequestStatus::Removed {
         return Ok(());
     }
@@ -58,14 +58,13 @@ fn add_dead_link(catalogue: &Catalogue, jobs: &Jobs, key: &[u8]) -> Result<(), S
         None => {
             tx.put(&VIDEOS_BY_AGE, &aged_key(request.at, id.as_str().as_bytes()), &id);
             let video = VideoRow::queued(id.clone(), id.to_string(), request.url.clone(), request.at);
-            VideoRow { state: listing.state, code: listing.code, reason: listing.reason.clone(), ..video }
+            VideoRow { state: listing.state, code: listing.code, reason: listing.reason, ..video }
         }
     };
-    apply::requests::add_video(&mut request, &mut video, &mut tx);
+    if !video.requests.contains(&request.id) {
+        video.requests.push(request.id);
+    }
     jobs.audience().add(&mut video, group)?;
     tx.put_video(&video);
-    apply::requests::put(&mut tx, key, &request);
-    let listing = JobRow { state: State::Done, code: None, reason: None, ..listing };
-    listing.put(&mut tx);
     tx.commit()
 }

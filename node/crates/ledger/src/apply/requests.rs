@@ -202,10 +202,12 @@ pub(crate) fn take_early(
 
 /// Adds a video to a request. Returns whether it is new. The caller must write both rows.
 pub fn add_video(row: &mut RequestRow, video: &mut VideoRow, batch: &mut Batch) -> bool {
-    if video.requests.contains(&row.id) {
+    // A wanted video can name a dead link of an earlier version, whose request has no videos.
+    if !video.requests.contains(&row.id) {
+        video.requests.push(row.id);
+    } else if row.count > 0 {
         return false;
     }
-    video.requests.push(row.id);
     batch.put(&REQUEST_VIDEOS, &request_video_key(&row.id, row.count), &video.id);
     row.count += 1;
     true
