@@ -69,9 +69,6 @@ pub const ADDRESS_FILE: &str = "api-address";
 /// Time limit for open requests when the node stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 
-/// Interval in which freed memory goes back to the system.
-const MEMORY_INTERVAL: Duration = Duration::from_secs(10);
-
 /// The next step after a node has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitAction {
@@ -321,7 +318,6 @@ async fn run_until_exit(
     serve_public_previews(&state, tasks)?;
     state.scrub.start(tasks);
     restarts::start(&state, tasks);
-    return_free_memory(tasks);
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
     let (restart, meter) = (state.restart.clone(), state.quiet_hours.meter().clone());
@@ -451,16 +447,6 @@ fn start_work(jobs: &Jobs, requests: &Requests, looks: bool, tasks: &Tasks) {
         jobs.follow_looks(tasks);
     }
     requests.start(tasks);
-}
-
-/// mimalloc returns freed memory only during later work, so an idle node would stay as large as it was at its start.
-fn return_free_memory(tasks: &Tasks) {
-    tasks.spawn("memory", async {
-        loop {
-            tokio::time::sleep(MEMORY_INTERVAL).await;
-            mimalloc::collect(true);
-        }
-    });
 }
 
 /// Notifies open pages of the installation progress of the tools.
