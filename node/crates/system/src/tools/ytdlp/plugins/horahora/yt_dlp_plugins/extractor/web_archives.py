@@ -9,8 +9,17 @@ from typing import Any
 
 from yt_dlp.extractor.common import InfoExtractor
 from yt_dlp.networking.exceptions import HTTPError
-from yt_dlp.utils import (MEDIA_EXTENSIONS, ExtractorError, clean_html, determine_ext, float_or_none, int_or_none, traverse_obj,
-                          unified_strdate, url_or_none)
+from yt_dlp.utils import (
+    MEDIA_EXTENSIONS,
+    ExtractorError,
+    clean_html,
+    determine_ext,
+    float_or_none,
+    int_or_none,
+    traverse_obj,
+    unified_strdate,
+    url_or_none,
+)
 
 # sources/src/web_archives.rs recognises these words.
 MISS = 'The video does not exist in the web archives'
