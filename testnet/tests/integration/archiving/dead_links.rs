@@ -3,7 +3,10 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
-use crate::support::sites::node_with_options;
+use crate::support::{
+    groups::{form_group, request_in_group},
+    sites::node_with_options,
+};
 
 const URL: &str = "https://www.nicovideo.jp/watch/sm9";
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm9";
@@ -114,4 +117,30 @@ async fn independent_strangers_are_counted_and_a_blocked_one_is_left_out() {
     let id = node.request(URL).await.unwrap();
     assert_eq!(node.settled(&id, &["done", "gone"]).await.unwrap()["state"], "done");
     assert_eq!(node.get_as_admin(VIDEO).await.unwrap()["unverified"], true);
+}
+
+#[tokio::test]
+async fn request_in_a_public_group_does_not_take_the_video_of_a_private_one() {
+    let fixture = fixture().await.unwrap();
+    let owner = Node::at(&fixture).await.unwrap();
+    let public = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    let [member, outsider] = &public;
+    let group = owner.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
+    let invitation = owner.cli_json(&["group", "invite", "Family"]).await.unwrap();
+    owner.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
+    let plays =
+        async |node: &Node| node.get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string());
+    owner.until("the video is archived", async || Ok(plays(&owner).await)).await.unwrap();
+    member.cli_json(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    member.until("the member has the video", async || Ok(plays(member).await)).await.unwrap();
+
+    fixture.set_error("sm9", Some("removed"));
+    form_group(&public).await;
+    request_in_group(outsider, URL).await;
+    let tried = async || {
+        let log = member.log();
+        Ok(plays(outsider).await || log.contains("code=Gone") || log.contains("job done job=\"capture/"))
+    };
+    member.until("the member has tried the capture", tried).await.unwrap();
+    assert!(!member.log().contains("video mirrored") && !plays(outsider).await);
 }

@@ -128,6 +128,11 @@ impl PeerCopier {
         manifest: Cid,
         trust: Trust,
     ) -> Result<bool, Failure> {
+        // A request in another group must not take a video out of a private one.
+        let groups = self.deps.catalogue.captures.groups_of_manifest(&manifest)?;
+        if !groups.is_empty() && !groups.iter().any(|group| self.deps.catalogue.groups().is_public(group)) {
+            return Ok(false);
+        }
         match self.copy_from_peer(video, job, node, manifest, trust).await {
             Ok(()) => Ok(true),
             Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => Err(failure),
