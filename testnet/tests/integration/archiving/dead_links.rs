@@ -126,7 +126,7 @@ async fn request_in_a_public_group_does_not_take_the_video_of_a_private_one() {
     let public = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     let [member, outsider] = &public;
     let group = owner.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
-    let invitation = owner.cli_json(&["group", "invite", "Family"]).await.unwrap();
+    let invitation = owner.cli_json(&["group", "invite", "--group", "Family"]).await.unwrap();
     owner.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
     let plays =
         async |node: &Node| node.get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string());
