@@ -2,6 +2,9 @@
 //!
 //! Content that a user sends to a group goes to that group. Without a choice, videos that are public on their site go to the node's
 //! own public group, unless the setting `publish` forbids it. Everything else goes to the local group and stays on this node.
+//!
+//! A group that requests a video gets every download of it, and every capture that is public anyway. Files and private captures
+//! enter a group only if a user of this node chooses it, because the group may have no other way to get them.
 
 use std::sync::Arc;
 
@@ -32,6 +35,28 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 /// public group, or if the request itself stays on this node because of its secret link.
 const CHOSEN: Table<GroupId> = Table::named("request_groups");
 
+/// The groups into which files of a video were imported, under the video's id. Its next capture from a file goes there.
+const FILE_GROUPS: Table<Vec<GroupId>> = Table::named("file_groups");
+
+/// The occasion on which a capture of this node gets its groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Occasion {
+    /// It is new, and comes from a site or another node.
+    Download,
+    /// It is new, and comes from a file on this node.
+    File,
+    /// It is published already. A user of this node may have chosen a further group.
+    Update(Option<GroupId>),
+}
+
+impl Occasion {
+    /// The occasion of a new capture whose job has this link.
+    #[must_use]
+    pub fn of_new(url: &str) -> Self {
+        if requests::is_local(url) { Self::File } else { Self::Download }
+    }
+}
+
 /// The groups for a new request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placement {
@@ -42,6 +67,13 @@ pub struct Placement {
 }
 
 impl Placement {
+    /// The group that a user named, or that the setting `publish` names for everything.
+    #[must_use]
+    pub fn choice(&self, audience: &Audience) -> Option<GroupId> {
+        let is_default = [audience.feeds.home(), audience.local()].contains(&self.group);
+        Some(self.group).filter(|group| !is_default || self.chosen == Some(*group))
+    }
+
     /// The group for one imported video.
     #[must_use]
     pub fn group_for(&self, audience: &Audience, video: &VideoId, url: &str) -> GroupId {
@@ -166,22 +198,51 @@ impl Audience {
         self.withdrawn(group).set_video(video, false, batch);
     }
 
-    /// The groups of a capture by this node that is in the groups `current`. With `is_new`, it is published for the first time, or
-    /// a user has asked for another group.
+    /// Makes the next capture of a video from a file go to a group. Groups that have a capture of this node do not get it unasked.
+    pub fn send_files_to(
+        &self,
+        video: &VideoRow,
+        group: GroupId,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let (key, served) = (video.id.as_str().as_bytes(), self.groups_of_own_captures(video)?);
+        let mut groups = self.catalogue.store.get_after(batch, &FILE_GROUPS, key)?.unwrap_or_default();
+        groups.retain(|known| *known != group && !served.contains(known));
+        groups.push(group);
+        batch.put(&FILE_GROUPS, key, &groups);
+        Ok(())
+    }
+
+    /// Whether this node has archived a video, but not for this group.
+    pub fn can_share(&self, video: &VideoRow, group: &GroupId) -> Result<bool, StoreError> {
+        let served = self.groups_of_own_captures(video)?;
+        Ok(!served.is_empty() && !served.contains(group))
+    }
+
+    /// The groups of a capture by this node that is in the groups `current`.
     pub fn groups_for(
         &self,
         video: &VideoRow,
         current: &[GroupId],
-        is_new: bool,
+        occasion: Occasion,
     ) -> Result<Vec<GroupId>, StoreError> {
         let mut wanted = current.to_vec();
-        // Requests of other members must not pull a video off this node.
-        if is_new || current != [self.local()] {
-            wanted.extend(&video.groups);
-        }
+        wanted.extend(match occasion {
+            Occasion::Download => video.groups.clone(),
+            Occasion::File => {
+                self.catalogue.store.get(&FILE_GROUPS, video.id.as_str().as_bytes())?.unwrap_or_default()
+            }
+            // A capture without a group was made before groups existed, and is public.
+            Occasion::Update(chosen) => {
+                current.is_empty().then(|| self.feeds.home()).into_iter().chain(chosen).collect()
+            }
+        });
         if wanted.is_empty() {
             // A rebuilt database knows only the groups of the captures.
-            wanted.extend(self.catalogue.captures.own(video)?.into_iter().flat_map(|(_, row)| row.groups));
+            wanted = self.groups_of_own_captures(video)?;
+        }
+        if wanted.is_empty() {
+            wanted.clone_from(&video.groups);
         }
         if wanted.is_empty() {
             wanted.push(self.feeds.home());
@@ -190,7 +251,17 @@ impl Audience {
         for group in wanted {
             self.add(&mut allowed, group)?;
         }
+        let groups = self.catalogue.groups();
+        if allowed.groups.iter().any(|group| groups.is_public(group) && groups.role(group).is_some()) {
+            for group in &video.groups {
+                self.add(&mut allowed, *group)?;
+            }
+        }
         Ok(allowed.groups)
+    }
+
+    fn groups_of_own_captures(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        Ok(self.catalogue.captures.own(video)?.into_iter().flat_map(|(_, row)| row.groups).collect())
     }
 
     /// Prevents withdrawals until the guard is dropped. Hold it from [`Audience::groups_for`] until the entry is written.

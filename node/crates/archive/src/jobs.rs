@@ -240,9 +240,14 @@ impl Jobs {
         self.0.deps.encoders
     }
 
-    /// Publishes this node's captures of these videos in the groups that the videos were added to.
-    pub async fn publish_in_new_groups(&self, videos: &[VideoId]) -> Result<(), Failure> {
-        self.0.shared.publisher.share(videos).await
+    /// Publishes this node's captures of these videos in the groups that the videos were added to. Private captures go
+    /// only to the group that a user has `chosen`.
+    pub async fn publish_in_new_groups(
+        &self,
+        videos: &[VideoId],
+        chosen: Option<GroupId>,
+    ) -> Result<(), Failure> {
+        self.0.shared.publisher.share(videos, chosen).await
     }
 
     /// Makes idle workers check for new jobs.

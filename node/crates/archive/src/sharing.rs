@@ -125,11 +125,14 @@ impl Sharing {
                 self.jobs.audience().allow(id, &group, &mut tx);
                 video.groups.retain(|known| *known != group);
                 video.groups.push(group);
+                if video.manifest.is_none() {
+                    self.jobs.audience().send_files_to(&video, group, &mut tx)?;
+                }
                 tx.put_video(&video);
             }
             tx.commit()?;
         }
-        self.jobs.publish_in_new_groups(videos).await?;
+        self.jobs.publish_in_new_groups(videos, Some(group)).await?;
         self.store.durable().await?;
         self.events.emit(Event::Videos);
         Ok(())

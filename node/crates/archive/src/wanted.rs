@@ -184,11 +184,9 @@ impl WantedList {
             store.write(batch)?;
         } else if note.shared.is_none_or(|at| now.ms_since(at) >= DAY_MS) {
             self.change_note(&video.id, |note| note.shared = Some(now))?;
-            let is_public = |group| self.catalogue.groups().is_public(group);
             if own.is_empty() {
                 self.take_copy(&video.id)?;
-            } else if own.iter().all(|(_, capture)| capture.groups.iter().any(is_public)) {
-                // Requests of other members must not publish a private video.
+            } else {
                 review.to_publish.push(video.id.clone());
             }
         }

@@ -136,12 +136,18 @@ impl Catalogue {
         &self.measures
     }
 
-    /// Groups in which a video is archived or wanted.
+    /// Groups in which a video is archived or wanted. A group that only wants a private video does not count, because it does not get it.
     pub fn groups_of_video(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let captured = video.capture.map(|capture| self.captures.groups_of(&capture)).transpose()?;
         let mut groups = captured.unwrap_or_default();
-        let wanted: Vec<_> = video.groups.iter().filter(|group| !groups.contains(group)).copied().collect();
-        groups.extend(wanted);
+        let is_private = video.manifest.is_some() && self.groups.visibility(&groups) != Visibility::Public;
+        for group in &video.groups {
+            if !groups.contains(group)
+                && (!is_private || self.captures.has_in(video, group, &Batch::default())?)
+            {
+                groups.push(*group);
+            }
+        }
         Ok(groups)
     }
 

@@ -89,6 +89,36 @@ async fn members_share_the_wanted_list_until_one_of_them_imports_the_video() {
 }
 
 #[tokio::test]
+async fn private_import_fulfils_no_request_of_another_group_until_a_user_shares_it() {
+    let fixture = fixture().await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let members = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    let [owner, member] = &members;
+    form_group(&members).await;
+    owner.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
+    owner.request(URL).await.unwrap();
+    request_in_group(member, URL).await;
+    let asked_twice = async || {
+        Ok(owner.get_as_admin(WANTED).await?["items"][0]["requests"].as_array().map(Vec::len) == Some(2))
+    };
+    owner.until("two public groups want the video", asked_twice).await.unwrap();
+
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm9", "From an old disk", &[])]).await;
+    import_folder(owner, dir.path(), Some("Family")).await;
+    // Later revisions and the review of the wanted list have their chance to publish it.
+    until_page_has(owner, "/wanted", "Recovered:").await;
+    let is_idle = async || Ok(owner.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
+    owner.until("all jobs are done", is_idle).await.unwrap();
+    let video = owner.get_as_admin("/api/v1/videos/niconico%3Asm9").await.unwrap();
+    assert!(video["visibility"] == "group" && video["groups"].as_array().map(Vec::len) == Some(1), "{video}");
+    until_wanted(member, 1).await;
+
+    import_folder(owner, dir.path(), Some(GROUP)).await;
+    until_wanted(member, 0).await;
+}
+
+#[tokio::test]
 async fn deleted_entry_of_a_playlist_is_wanted() {
     let setup = Setup::start().await;
     setup.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____"] } }));

@@ -178,7 +178,7 @@ impl Archiver {
             }
             draft.tools.clone_from(&tools.versions);
             self.store_small_files(fetched, &mut draft, journal).await?;
-            let draft = self.publisher.begin(draft)?;
+            let draft = self.publisher.begin(draft, job)?;
             let groups = self.deps.catalogue.captures.groups_of(&capture)?;
             self.deps.in_progress.begin(&draft, &groups);
             begun.notify_one();

@@ -70,6 +70,7 @@ impl FolderListing {
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        let chosen = self.deps.audience.placement_of(row)?.choice(&self.deps.audience);
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
         separate(&self.deps.tools, &mut videos).await?;
@@ -85,7 +86,7 @@ impl FolderListing {
             let chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
             identified += chunk.len();
             let news = self.note_found(key, chunk)?;
-            self.publisher.share(&news).await?;
+            self.publisher.share(&news, chosen).await?;
             number += size;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);

@@ -119,7 +119,7 @@ impl ListedVideos {
         group: &GroupId,
         now: Option<&Reached<'_>>,
     ) -> Result<(), Failure> {
-        let shared = {
+        let (shared, chosen) = {
             let mut tx = Transaction::begin(&self.deps.store);
             let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
             let Some(mut row) = row.filter(|row| row.stand != RequestStatus::Removed) else { return Ok(()) };
@@ -148,10 +148,11 @@ impl ListedVideos {
             }
             apply::requests::put(&mut tx, key, &row);
             tx.commit()?;
-            shared
+            let is_own = row.by.is_none_or(|by| by == self.deps.me());
+            (shared, self.deps.audience.placement_of(&row)?.choice(&self.deps.audience).filter(|_| is_own))
         };
         self.queue.wake();
-        self.publisher.share(&shared).await
+        self.publisher.share(&shared, chosen).await
     }
 
     /// Adds videos that were found apart from a complete listing, and publishes them in the group.

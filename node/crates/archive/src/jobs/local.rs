@@ -105,7 +105,8 @@ pub(super) fn enlist(
     if let Some(request) = request {
         apply::requests::add_video(request, &mut video, batch);
     }
-    let is_new_here = deps.audience.add(&mut video, *group)?;
+    let is_new_here = deps.audience.add(&mut video, *group)? || deps.audience.can_share(&video, group)?;
+    deps.audience.send_files_to(&video, *group, batch)?;
     Ok((video, is_new_here))
 }
 

@@ -27,6 +27,8 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
+use crate::audience::Occasion;
+
 use super::{
     Deps,
     files::last_manifest,
@@ -63,7 +65,7 @@ impl Publisher {
     }
 
     /// Stores that this capture is in progress, with the metadata from the site. Renditions of an earlier run are kept.
-    pub(super) fn begin(&self, mut draft: Manifest) -> Result<Manifest, Failure> {
+    pub(super) fn begin(&self, mut draft: Manifest, job: &JobRow) -> Result<Manifest, Failure> {
         let capture = draft.capture;
         let mut tx = Transaction::begin(&self.deps.store);
         let known: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
@@ -82,7 +84,7 @@ impl Publisher {
         }
         row.draft = Some(draft.clone());
         let mut video = video_row(&self.deps.store, &draft.video)?;
-        row.groups = self.deps.audience.groups_for(&video, &[], true)?;
+        row.groups = self.deps.audience.groups_for(&video, &[], Occasion::of_new(&job.url))?;
         // A complete capture stays visible until this one is complete and better.
         if video.manifest.is_none() {
             describe(&self.deps.store, &mut video, &Summary::of(&draft), &mut tx)?;
@@ -209,8 +211,10 @@ impl Publisher {
         let done = job.clone().done(clock::now());
         let body = capture_entry(&manifest, cid, &row.rungs);
         let summary = ManifestSummary::of(&body);
-        let (_groups, is_first) = (self.deps.audience.lock_groups().await, row.revisions.len() == 1);
-        let groups = self.groups_for(&mut row, is_first).await?;
+        let occasion =
+            if row.revisions.len() == 1 { Occasion::of_new(&job.url) } else { Occasion::Update(None) };
+        let _groups = self.deps.audience.lock_groups().await;
+        let groups = self.groups_for(&mut row, occasion).await?;
         let mut written = Ok(());
         let write = |_: Option<&_>, tx: &mut Transaction| {
             tx.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
@@ -263,32 +267,35 @@ impl Publisher {
     }
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
-    async fn groups_for(&self, row: &mut CaptureRow, is_new: bool) -> Result<Vec<GroupId>, Failure> {
-        row.groups =
-            self.deps.audience.groups_for(&video_row(&self.deps.store, &row.video)?, &row.groups, is_new)?;
+    async fn groups_for(&self, row: &mut CaptureRow, occasion: Occasion) -> Result<Vec<GroupId>, Failure> {
+        row.groups = self.deps.audience.groups_for(
+            &video_row(&self.deps.store, &row.video)?,
+            &row.groups,
+            occasion,
+        )?;
         if row.groups.contains(&self.deps.audience.local()) {
             membership::local_group(&self.deps.feeds).await.map_err(local_io)?;
         }
         Ok(self.deps.feeds.places(row.groups.clone(), false).await)
     }
 
-    /// Publishes captures of this node in groups that requested the videos later.
-    pub(super) async fn share(&self, videos: &[VideoId]) -> Result<(), Failure> {
+    /// Publishes captures of this node in groups that requested the videos later. Private captures go only to `chosen`.
+    pub(super) async fn share(&self, videos: &[VideoId], chosen: Option<GroupId>) -> Result<(), Failure> {
         let mut shared = false;
         for video in videos {
-            shared |= self.share_one(video).await?;
+            shared |= self.share_one(video, chosen).await?;
         }
         if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
-    async fn share_one(&self, video: &VideoId) -> Result<bool, Failure> {
+    async fn share_one(&self, video: &VideoId, chosen: Option<GroupId>) -> Result<bool, Failure> {
         let _revisions = self.garbage.lock_revisions().await;
         let _groups = self.deps.audience.lock_groups().await;
         let mut video = video_row(&self.deps.store, video)?;
         let mut shared = false;
         for (capture, mut row) in self.deps.catalogue.captures.own(&video)? {
             let before = row.groups.clone();
-            let groups = self.groups_for(&mut row, true).await?;
+            let groups = self.groups_for(&mut row, Occasion::Update(chosen)).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.

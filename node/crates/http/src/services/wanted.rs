@@ -155,7 +155,7 @@ impl Wanted {
             }
         }
         if !review.to_publish.is_empty()
-            && let Err(failure) = self.jobs.publish_in_new_groups(&review.to_publish).await
+            && let Err(failure) = self.jobs.publish_in_new_groups(&review.to_publish, None).await
         {
             tracing::warn!("could not publish wanted videos: {failure}");
         }

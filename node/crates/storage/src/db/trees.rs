@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 83] = [
+pub(super) const TREES: [(&str, Origin); 84] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -89,6 +89,7 @@ pub(super) const TREES: [(&str, Origin); 83] = [
     ("handovers", Feeds),
     ("withdrawn", Database),
     ("request_groups", Database),
+    ("file_groups", Machine),
     ("episodes", Machine),
     ("own_titles", Machine),
     ("missing_parts", Feeds),

@@ -12,7 +12,10 @@ use horahora_storage::{
 use horahora_system::secrets::{KnownSecrets, Stripped};
 use serde_json::Value;
 
-use crate::jobs::{Deps, episodes::describe_episode, local_io};
+use crate::{
+    audience::Occasion,
+    jobs::{Deps, episodes::describe_episode, local_io},
+};
 
 /// Values of `availability` in the metadata of yt-dlp for videos that not everybody can find and watch.
 const RESTRICTED: [&str; 5] = ["private", "premium_only", "subscriber_only", "needs_auth", "unlisted"];
@@ -44,7 +47,7 @@ impl Privacy {
         // The details from a feed can contain secrets as well, so they are added first.
         describe_episode(&self.deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
         let mut info = read(fetched.info.as_deref());
-        let groups = audience.groups_for(&video, &[], true)?;
+        let groups = audience.groups_for(&video, &[], Occasion::of_new(&job.url))?;
         // An upload is in the public group only by the choice of a user.
         let is_decided = chosen.contains(&home)
             || video.requests.is_empty()

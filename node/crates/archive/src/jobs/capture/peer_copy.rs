@@ -187,7 +187,7 @@ impl PeerCopier {
             // Later checks for changes must not follow a link that a stranger chose.
             ours.source_url = secrets::hide(&job.url).into_owned();
         }
-        let draft = self.publisher.begin(ours)?;
+        let draft = self.publisher.begin(ours, job)?;
         self.deps.events.progress(&text, 0.98, Step::Publish);
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         tracing::info!(%video, %node, from = %cid, "video mirrored from another node instead of downloaded");

@@ -66,7 +66,7 @@ impl UploadImporter {
             is_new
         };
         if is_new_here {
-            self.publisher.share(std::slice::from_ref(&id)).await?;
+            self.publisher.share(std::slice::from_ref(&id), placement.choice(audience)).await?;
         }
         self.deps.store.durable().await?;
         self.queue.wake();
