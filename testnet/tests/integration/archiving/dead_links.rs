@@ -80,6 +80,20 @@ async fn copy_of_a_stranger_is_offered_and_stays_unverified() {
 }
 
 #[tokio::test]
+async fn copy_is_taken_from_a_node_that_only_the_dht_names() {
+    let fixture = fixture().await.unwrap();
+    let hub = Node::at(&fixture).await.unwrap();
+    let address = hub.address().await.unwrap();
+    let holder = node_with_options(&fixture, &["--peer", &address]).await;
+    holder.archive(URL).await.unwrap();
+    fixture.set_error("sm9", Some("removed"));
+    let node = node_with_options(&fixture, &["--peer", &address, "--adopt", "any"]).await;
+    found_copy(&node).await;
+    node.archive(URL).await.unwrap();
+    assert!(node.play_through(&node.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
+}
+
+#[tokio::test]
 async fn strangers_are_not_asked_for_the_video_of_a_private_group() {
     let fixture = fixture().await.unwrap();
     let node = node_with_options(&fixture, &["--adopt", "any"]).await;

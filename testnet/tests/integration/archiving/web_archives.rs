@@ -53,3 +53,19 @@ async fn wayback_link_ends_under_the_original_id_and_a_wrong_item_is_a_miss() {
     let lookup = node.get_as_admin("/api/v1/videos/niconico%3Asm91/lookup").await.unwrap();
     assert!(lookup["web_archives_missed_at"].is_u64(), "{lookup}");
 }
+
+#[tokio::test]
+async fn search_pauses_after_status_429() {
+    let fixture = fixture().await.unwrap();
+    fixture.set_error("archive.org", Some("429"));
+    fixture.set_error("sm91", Some("removed"));
+    let node = node_with_options(&fixture, &["--web-archives"]).await;
+    for (url, id) in [(URL, "sm90"), ("https://www.nicovideo.jp/watch/sm91", "sm91")] {
+        node.request(url).await.unwrap();
+        let path = format!("/api/v1/videos/niconico%3A{id}");
+        let is_paused = |video: Value| video["state"] == "waiting" && video["code"] == "rate_limited";
+        let waits = async || Ok(node.get_as_admin(&path).await.is_ok_and(is_paused));
+        node.until("the search waits", waits).await.unwrap();
+    }
+    assert_eq!((fixture.hits(ITEM), fixture.hits("archive.org/metadata/niconico-sm91")), (1, 0));
+}
