@@ -127,13 +127,25 @@ async fn size_of(dir: &Path) -> u64 {
     String::from_utf8_lossy(&output.stdout).split_whitespace().next().unwrap().parse().unwrap()
 }
 
+/// Writes a file of 2 MB that cannot be compressed. The database and the search index count for the storage limit too, and
+/// grow by dozens of kilobytes at any moment. That must be small beside the space that a deletion frees.
+async fn write_large_audio(dir: &Path, id: &str, title: &str) {
+    write_audio_folder(dir, &[(id, title, &["YTPMV"])]).await;
+    let mut skipped = vec![0; 2_000_000];
+    blake3::Hasher::new().update(id.as_bytes()).finalize_xof().fill(&mut skipped);
+    skipped[..4].copy_from_slice(&2_000_000_u32.to_be_bytes());
+    skipped[4..8].copy_from_slice(b"free");
+    let file = dir.join(format!("0 [{id}].m4a"));
+    std::fs::write(&file, [std::fs::read(&file).unwrap(), skipped].concat()).unwrap();
+}
+
 #[tokio::test]
 async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     let nodes = group_of_two().await;
     let (attic, barn) = (&nodes[0], &nodes[1]);
     set_copies(attic, 1).await;
     let dir = tempfile::tempdir().unwrap();
-    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &["YTPMV"])]).await;
+    write_large_audio(dir.path(), "sm1", "Kettle Symphony").await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
     let copied = async || Ok(storage_state(barn, VIDEO).await == "whole");
     barn.until("the other node has a copy", copied).await.unwrap();
@@ -153,7 +165,7 @@ async fn group_copies_are_evicted_for_downloads_and_other_nodes_keep_theirs() {
     attic.until("a video that others have could go", listed).await.unwrap();
 
     let new = tempfile::tempdir().unwrap();
-    write_audio_folder(new.path(), &[("sm2", "Kettle Minor", &["YTPMV"])]).await;
+    write_large_audio(new.path(), "sm2", "Kettle Minor").await;
     let spare = size_of(new.path()).await / 4;
     set(barn, json!({ "total_gb": format!("{} B", size_of(barn.data()).await + spare) })).await;
     let shown =
