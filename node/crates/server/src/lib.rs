@@ -1,6 +1,13 @@
-//! Accepts HTTP connections, and limits their number and idle time. Files are sent by the kernel.
+//! Accepts HTTP and HTTPS connections, and limits their number and idle time. Without TLS, files are sent by the kernel.
 
-use std::{convert::Infallible, io, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    io,
+    net::SocketAddr,
+    pin::{Pin, pin},
+    sync::Arc,
+    time::Duration,
+};
 
 use axum::{body::Body, extract::ConnectInfo, http::Request, response::Response};
 
@@ -10,7 +17,14 @@ use hyper_util::{
     service::TowerToHyperService,
 };
 use rustix::process::{Resource, getrlimit};
-use tokio::{net::TcpListener, sync::Semaphore, task::JoinSet, time::sleep};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    net::{TcpListener, TcpStream},
+    sync::Semaphore,
+    task::JoinSet,
+    time::{sleep, timeout},
+};
+use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tower::{
     Layer as _, Service as _, service_fn,
@@ -19,11 +33,13 @@ use tower::{
 use tower_http::timeout::{RequestBodyTimeoutLayer, TimeoutBody};
 
 pub mod byte_range;
+pub mod https;
 
 mod file_response;
 mod sendfile;
 
 pub use file_response::FileResponse;
+use https::{Https, Listeners, requests};
 use sendfile::{Connection, FileQueue};
 pub use sendfile::{Sendable, is_in_memory};
 
@@ -36,51 +52,117 @@ const MAX_CONNECTIONS: usize = 10_000;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// The same limit once half of the connections are in use.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time limit for a TLS handshake.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a connection could not be accepted.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Runs the HTTP server until `stop`. Open requests are completed.
-pub async fn serve(listener: TcpListener, handler: Handler, stop: CancellationToken) {
+/// Runs the HTTP server and the ports of `https` until `stop`. Open requests are completed.
+pub async fn serve(listener: TcpListener, https: &Https, handler: Handler, stop: CancellationToken) {
     let max = getrlimit(Resource::Nofile).current.map_or(usize::MAX, |files| files as usize / 2);
-    serve_up_to(MAX_CONNECTIONS.min(max), listener, handler, stop).await;
+    let server = Server::new(MAX_CONNECTIONS.min(max), stop);
+    let Some((site, Listeners { tls, redirect })) = https.take_listeners() else {
+        server.listen(listener, None, handler).await;
+        return;
+    };
+    let plain = server.listen(listener, None, requests::beside_tls(Arc::clone(&site), handler.clone()));
+    let acceptor = https::tls::acceptor(Arc::clone(&site));
+    let secure = server.listen(tls, Some(acceptor), requests::over_tls(handler));
+    let redirects = async {
+        if let Some(listener) = redirect {
+            server.listen(listener, None, requests::redirects(site)).await;
+        }
+    };
+    tokio::join!(plain, secure, redirects);
 }
 
-/// Serves up to `max` connections at once.
-async fn serve_up_to(max: usize, listener: TcpListener, handler: Handler, stop: CancellationToken) {
-    let places = Arc::new(Semaphore::new(max));
-    let mut open = JoinSet::new();
-    while let Some(accepted) = stop.run_until_cancelled(accept(&listener, &places)).await {
-        while open.try_join_next().is_some() {}
-        let (stream, from, place) = match accepted {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                tracing::warn!("could not accept an HTTP connection: {error}");
-                sleep(RETRY_DELAY).await;
-                continue;
+/// The limit for connections, which all ports share.
+struct Server {
+    max: usize,
+    places: Arc<Semaphore>,
+    stop: CancellationToken,
+}
+
+impl Server {
+    fn new(max: usize, stop: CancellationToken) -> Self {
+        Self { max, places: Arc::new(Semaphore::new(max)), stop }
+    }
+
+    /// Serves one port, with TLS if there is an acceptor.
+    async fn listen(&self, listener: TcpListener, acceptor: Option<TlsAcceptor>, handler: Handler) {
+        let mut open = JoinSet::new();
+        while let Some(accepted) = self.stop.run_until_cancelled(accept(&listener, &self.places)).await {
+            while open.try_join_next().is_some() {}
+            let (stream, from, place) = match accepted {
+                Ok(accepted) => accepted,
+                Err(error) => {
+                    tracing::warn!("could not accept an HTTP connection: {error}");
+                    sleep(RETRY_DELAY).await;
+                    continue;
+                }
+            };
+            // Without this, the end of an answer can wait 40 ms for the browser's acknowledgement.
+            let _ = stream.set_nodelay(true);
+            let is_busy = self.places.available_permits() <= self.max / 2;
+            let timeout_after = if is_busy { BUSY_TIMEOUT } else { IDLE_TIMEOUT };
+            let client =
+                Client { from, place, timeout_after, handler: handler.clone(), stop: self.stop.clone() };
+            if let Some(acceptor) = &acceptor {
+                open.spawn(client.serve_tls(acceptor.clone(), stream));
+            } else {
+                let files = FileQueue::default();
+                open.spawn(client.serve(Connection { stream, files: files.clone() }, Some(files)));
             }
-        };
-        // Without this, the end of an answer can wait 40 ms for the browser's acknowledgement.
-        let _ = stream.set_nodelay(true);
-        let timeout_after = if places.available_permits() > max / 2 { IDLE_TIMEOUT } else { BUSY_TIMEOUT };
-        let files = FileQueue::default();
-        let connection = TokioIo::new(Connection { stream, files: files.clone() });
-        let mut handler = handler.clone();
+        }
+        drop(listener);
+        while open.join_next().await.is_some() {}
+    }
+}
+
+/// An accepted connection.
+struct Client {
+    from: SocketAddr,
+    place: Place,
+    timeout_after: Duration,
+    handler: Handler,
+    stop: CancellationToken,
+}
+
+impl Client {
+    async fn serve_tls(self, acceptor: TlsAcceptor, stream: TcpStream) {
+        let limit = HANDSHAKE_TIMEOUT.min(self.timeout_after);
+        let handshake = timeout(limit, https::tls::handshake(acceptor, stream));
+        let result = self.stop.run_until_cancelled(handshake).await;
+        match result {
+            // The kernel would send files without encryption.
+            Some(Ok(Ok(Some(stream)))) => self.serve(stream, None).await,
+            Some(Ok(Err(error))) => tracing::trace!(from = %self.from, "TLS handshake failed: {error}"),
+            _ => {}
+        }
+    }
+
+    /// Serves the requests of the connection. With `files`, the kernel sends files.
+    fn serve<S>(self, stream: S, files: Option<FileQueue>) -> Pin<Box<dyn Future<Output = ()> + Send>>
+    where
+        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    {
+        let Self { from, place, timeout_after, mut handler, stop } = self;
         let service = service_fn(move |request: Request<TimeoutBody<Incoming>>| {
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(ConnectInfo(from));
             handler.call(request)
         });
         let service = RequestBodyTimeoutLayer::new(timeout_after).layer(service);
-
-        let service =
-            TowerToHyperService::new(MapResponse::new(service, move |response| files.take(response)));
+        let service = MapResponse::new(service, move |response: Response| match &files {
+            Some(files) => files.take(response),
+            None => response,
+        });
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(timeout_after)
-            .serve_connection(connection, service)
+            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service))
             .with_upgrades();
-        let stop = stop.clone();
-        open.spawn(async move {
+        Box::pin(async move {
             let mut connection = pin!(connection);
             let ended = tokio::select! {
                 biased;
@@ -94,10 +176,8 @@ async fn serve_up_to(max: usize, listener: TcpListener, handler: Handler, stop: 
                 tracing::trace!(%from, "HTTP connection failed: {error}");
             }
             drop(place);
-        });
+        })
     }
-    drop(listener);
-    while open.join_next().await.is_some() {}
 }
 
 type Place = tokio::sync::OwnedSemaphorePermit;
@@ -106,7 +186,7 @@ type Place = tokio::sync::OwnedSemaphorePermit;
 async fn accept(
     listener: &TcpListener,
     places: &Arc<Semaphore>,
-) -> io::Result<(tokio::net::TcpStream, SocketAddr, Place)> {
+) -> io::Result<(TcpStream, SocketAddr, Place)> {
     let place = Arc::clone(places).acquire_owned().await.map_err(io::Error::other)?;
     let (stream, from) = listener.accept().await?;
     Ok((stream, from, place))
@@ -115,11 +195,7 @@ async fn accept(
 #[cfg(test)]
 mod tests {
     use axum::Router;
-    use tokio::{
-        io::{AsyncReadExt as _, AsyncWriteExt as _},
-        net::TcpStream,
-        time::timeout,
-    };
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
 
@@ -144,7 +220,8 @@ mod tests {
             response
         };
         let repeats = Router::new().fallback(async |body: String| body);
-        let served = serve_up_to(4, listener, Handler::new(repeats), stop.clone());
+        let server = Server::new(4, stop.clone());
+        let served = server.listen(listener, None, Handler::new(repeats));
         let (response, ()) = tokio::join!(timeout(BUSY_TIMEOUT * 4, asked), served);
         assert!(response.expect("a connection is free again").ends_with("hello"));
     }
