@@ -21,7 +21,7 @@ say() { printf '\n== %s (%s s)\n' "$*" "$SECONDS"; }
 
 missing=()
 for package in btrfs-progs chromium chromium-headless-shell debootstrap e2fsprogs encfs exfat-fuse exfatprogs faketime \
-  fonts-noto-cjk iproute2 mergerfs mount mpv nftables nginx-light python3-seccomp qemu-user systemd; do
+  fonts-noto-cjk iproute2 mergerfs mount mpv nftables nginx-light pebble python3-seccomp qemu-user systemd; do
   dpkg --status "$package" >/dev/null 2>&1 || missing+=("$package")
 done
 as_root=()

@@ -48,6 +48,7 @@ use horahora_replication::{
     storage_check::{self, StorageChecks},
 };
 use horahora_search::Search;
+use horahora_server::https::Https;
 use horahora_sources::Ingest;
 use horahora_storage::{
     blobs::{BlobError, Blobs},
@@ -174,6 +175,7 @@ pub async fn run(
         uploads,
         accounts,
         auth: Arc::new(auth),
+        https: Https::start(config.https.clone(), dir, &tasks),
         name: config.name.clone(),
         history,
         peer_backups,

@@ -32,9 +32,9 @@ pub(crate) async fn serve(listener: TcpListener, state: Arc<AppState>, stop: Can
     horahora_pages::share::begin_feed_ids(&state);
     horahora_jellyfin::discovery::answer_apps(&state, &listener);
     let outside = outside::ProxyPaths::new(&state.key.node_id());
-
+    let https = state.https.clone();
     let router = router(state, &stop);
-    horahora_server::serve(listener, entrance(router, outside), stop).await;
+    horahora_server::serve(listener, &https, entrance(router, outside), stop).await;
 }
 
 /// The routes as seen from outside: below a path of a reverse proxy, and with the paths that Jellyfin apps use.

@@ -9,7 +9,8 @@ import { readOptions } from "./options.mjs";
 const options = readOptions(process.argv.slice(2), ["login", "path"]);
 const browser = await chromium.launch({ executablePath: options.chromium, args: ["--no-sandbox", "--disable-gpu", "--no-first-run", "--autoplay-policy=no-user-gesture-required"] });
 try {
-  const page = await (await browser.newContext()).newPage();
+  // The certificate authority of the tests has a new root at each start.
+  const page = await (await browser.newContext({ ignoreHTTPSErrors: true })).newPage();
   await logIn(page, options.login);
   let opened = 0;
   let shown = 0;

@@ -39,6 +39,7 @@ mod browser {
 mod http {
     mod access;
     mod api;
+    mod https;
     mod jellyfin;
     mod jellyfin_access;
     mod jellyfin_lists;

@@ -148,7 +148,8 @@ pub(crate) async fn link(
     headers: HeaderMap,
 ) -> Result<Json<MadeFollowLink>, ApiError> {
     let view = state.memberships.group(&group)?;
-    Ok(Json(state.follow_links.create(&view, &base(&headers))?))
+    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    Ok(Json(state.follow_links.create(&view, &base)?))
 }
 
 pub(crate) async fn preview_link(

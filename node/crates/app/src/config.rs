@@ -15,6 +15,7 @@ use horahora_protocol::limits;
 use horahora_storage::blobs::Bucket;
 use horahora_system::{
     disk::{Disk, StorageQuota},
+    https::HttpsOptions,
     settings::{
         APPLIED_AT_ONCE, Adopt, Hours, LiveSettings, Publish, SettingValues, SiteOptions, SourceOptions,
         written,
@@ -27,6 +28,7 @@ use serde::Deserialize;
 mod edit;
 mod error;
 mod file;
+mod https;
 mod notation;
 pub mod settings;
 mod template;
@@ -186,6 +188,35 @@ pub struct RunOptions {
     #[arg(long, env = "HORAHORA_HOSTS", value_name = "NAME", value_delimiter = ',', value_parser = written::trimmed)]
     #[serde(deserialize_with = "written::several")]
     pub hosts: Vec<String>,
+    /// Serve HTTPS under this host name. The certificate comes from Let's Encrypt, and you accept its terms of service:
+    /// <https://letsencrypt.org/repository/>
+    #[arg(long, env = "HORAHORA_HTTPS_HOST", value_name = "NAME[:PORT]")]
+    #[serde(deserialize_with = "written::one")]
+    pub https_host: Option<String>,
+    /// Local address for HTTPS [default: all addresses, port 443 or the port in --https-host]
+    #[arg(long, env = "HORAHORA_HTTPS_LISTEN", value_name = "IP:PORT", value_parser = written::read::<SocketAddr>)]
+    #[serde(deserialize_with = "written::one")]
+    pub https_listen: Option<SocketAddr>,
+    /// Local address that redirects HTTP to HTTPS, or none [default: port 80]
+    #[arg(long, env = "HORAHORA_HTTPS_REDIRECT", value_name = "IP:PORT")]
+    #[serde(deserialize_with = "written::one")]
+    pub https_redirect: Option<String>,
+    /// Your own certificate chain in PEM format, instead of one from Let's Encrypt
+    #[arg(long, env = "HORAHORA_HTTPS_CERTIFICATE", value_name = "FILE", value_parser = written::path())]
+    #[serde(deserialize_with = "written::one")]
+    pub https_certificate: Option<PathBuf>,
+    /// Key of your own certificate, in PEM format
+    #[arg(long, env = "HORAHORA_HTTPS_KEY", value_name = "FILE", value_parser = written::path())]
+    #[serde(deserialize_with = "written::one")]
+    pub https_key: Option<PathBuf>,
+    /// ACME directory of another certificate authority [default: Let's Encrypt]
+    #[arg(long, env = "HORAHORA_ACME_DIRECTORY", value_name = "URL")]
+    #[serde(deserialize_with = "written::one")]
+    pub acme_directory: Option<String>,
+    /// Root certificate of the ACME directory, in PEM format [default: the system's root certificates]
+    #[arg(long, env = "HORAHORA_ACME_ROOT", value_name = "FILE", value_parser = written::path())]
+    #[serde(deserialize_with = "written::one")]
+    pub acme_root: Option<PathBuf>,
     /// Write the log as JSON, one object per line
     #[arg(long, env = "HORAHORA_LOG_JSON", value_parser = FalseyValueParser::new())]
     #[serde(deserialize_with = "written::switch")]
@@ -242,6 +273,8 @@ pub struct Config {
     pub name: String,
     /// Host names of the web interface.
     pub hosts: Vec<String>,
+    /// Settings for HTTPS, if it is used.
+    pub https: Option<HttpsOptions>,
     /// Whether the log is written as JSON.
     pub log_json: bool,
     /// URL of the trace collector, if one is used.
@@ -303,6 +336,13 @@ impl RunOptions {
             publish: self.publish.or(other.publish),
             name: self.name.or(other.name),
             hosts: if self.hosts.is_empty() { other.hosts } else { self.hosts },
+            https_host: self.https_host.or(other.https_host),
+            https_listen: self.https_listen.or(other.https_listen),
+            https_redirect: self.https_redirect.or(other.https_redirect),
+            https_certificate: self.https_certificate.or(other.https_certificate),
+            https_key: self.https_key.or(other.https_key),
+            acme_directory: self.acme_directory.or(other.acme_directory),
+            acme_root: self.acme_root.or(other.acme_root),
             log_json: self.log_json || other.log_json,
             traces: self.traces.or(other.traces),
             sites: if self.sites.is_empty() { other.sites } else { self.sites },
@@ -324,6 +364,7 @@ impl Config {
         let started = given.clone();
         let given = given.or(file::options(&data_dir.join("config.toml"), text)?);
         let set = given.clone();
+        let https = https::read(&given)?;
         let sites = given.sites;
         let args = given.ytdlp_args.unwrap_or_default();
         let proxy = given.proxy.filter(|proxy| !proxy.is_empty());
@@ -373,6 +414,7 @@ impl Config {
         let share =
             StorageQuota::new(space.clone(), given.failure_domain.unwrap_or_default(), repair_after_ms);
         let share = if bucket.is_some() { share.boundless() } else { share };
+        let hosts = given.hosts.iter().map(|name| host_of(name).unwrap_or_else(|| name.clone()));
         Ok(Self {
             data_dir: absolute(data_dir),
             http: given.http.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 8080))),
@@ -394,7 +436,8 @@ impl Config {
             adopt: given.adopt.unwrap_or_default(),
             web_archives: given.web_archives,
             name: given.name.unwrap_or_else(machine_name),
-            hosts: given.hosts.iter().map(|name| host_of(name).unwrap_or_else(|| name.clone())).collect(),
+            hosts: hosts.chain(https.as_ref().map(|https| https.host.clone())).collect(),
+            https,
             log_json: given.log_json,
             traces,
             given: started,

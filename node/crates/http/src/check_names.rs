@@ -4,7 +4,7 @@ use horahora_web::tr;
 
 /// Key of the title of each check, and its fixed name. Metrics and the list of known problems use the name, so it stays
 /// the same when the title changes.
-const NAMES: [(&str, &str); 19] = [
+const NAMES: [(&str, &str); 20] = [
     ("health-backup", "Backup"),
     ("health-bucket", "Bucket"),
     ("health-bytes", "What is on it"),
@@ -14,6 +14,7 @@ const NAMES: [(&str, &str); 19] = [
     ("health-database", "Database"),
     ("health-disk", "Disk"),
     ("health-followed", "Followed sources"),
+    ("health-https", "HTTPS"),
     ("health-key", "Key"),
     ("health-lost", "Lost videos"),
     ("health-month", "The line"),

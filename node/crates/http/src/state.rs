@@ -21,6 +21,7 @@ use horahora_replication::{
     storage_check::StorageChecks,
 };
 use horahora_search::Search;
+use horahora_server::https::Https;
 use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{logs::Logs, notify::Notify, opaque::Opaque, tools::Tools};
 use tokio_util::sync::CancellationToken;
@@ -223,6 +224,8 @@ pub struct NodeParts {
     pub accounts: Accounts,
     /// Authentication of requests.
     pub auth: Arc<Auth>,
+    /// Ports and certificate for HTTPS.
+    pub https: Https,
     pub name: String,
     /// Health figures over time.
     pub history: History,

@@ -33,7 +33,8 @@ pub(crate) struct LinkForm {
 /// `POST /groups/{group}/link`
 pub(crate) async fn create(Visit { state, headers, .. }: Visit, Path(group): Path<String>) -> PageResult {
     let view = state.memberships.group(&group)?;
-    let made = state.follow_links.create(&view, &base(&headers))?;
+    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let made = state.follow_links.create(&view, &base)?;
     let warnings = [
         (made.reach == "computer").then(|| tr("group-link-computer")),
         (made.reach == "network").then(|| tr("group-link-network")),

@@ -135,6 +135,9 @@ async fn change_people(
 /// open. The link then has the address in the local network, if the web interface is open to it.
 fn invited(state: &AppState, code: String, headers: &HeaderMap) -> Invited {
     let path = format!("/sign-up?code={code}");
+    if let Some(url) = state.https.url() {
+        return Invited { link: url + &path, code, closed: false };
+    }
     let base = base(headers);
     let own = Url::parse(&base).ok().filter(|url| url.host_str().is_some_and(is_this_computer));
     let Some(mut url) = own else { return Invited { link: base + &path, code, closed: false } };

@@ -88,7 +88,10 @@ pub fn token() -> String {
 }
 
 /// Writes a file that only its owner can read. After a crash the file is either complete or unchanged.
-fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let temporary = path.with_extension("new");
     let mut file =
         fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;

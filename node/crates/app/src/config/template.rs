@@ -12,6 +12,20 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # http = "127.0.0.1:8080"
 ## Host names that open the web interface, besides IP addresses and localhost
 # hosts = ["attic.local"]
+## Host name for HTTPS. The certificate comes from Let's Encrypt, and you accept its terms: https://letsencrypt.org/repository/
+# https_host = "videos.example.org"
+## Local address for HTTPS
+# https_listen = "0.0.0.0:8443"
+## Local address that redirects HTTP to HTTPS, or "none"
+# https_redirect = "0.0.0.0:8081"
+## Your own certificate chain (PEM)
+# https_certificate = "/etc/horahora/fullchain.pem"
+## Key of your own certificate (PEM)
+# https_key = "/etc/horahora/privkey.pem"
+## ACME directory of another certificate authority
+# acme_directory = "https://acme-staging-v02.api.letsencrypt.org/directory"
+## Root certificate of the ACME directory (PEM)
+# acme_root = "/etc/horahora/root.pem"
 ## Listen addresses for other nodes
 # listen = ["/ip4/0.0.0.0/tcp/4150", "/ip4/0.0.0.0/udp/4150/quic-v1"]
 ## Addresses of nodes to connect to

@@ -15,6 +15,7 @@ use horahora_replication::{
     statistics::{History, Sample},
 };
 use horahora_search::Search;
+use horahora_server::https::Https;
 use horahora_sources::CookieState;
 use horahora_storage::{
     blobs::{Blobs, Standing},
@@ -37,6 +38,7 @@ use crate::{
     state::NodeParts,
 };
 
+mod https;
 pub(crate) mod machine;
 
 /// Age at which the latest backup counts as outdated.
@@ -55,6 +57,7 @@ pub struct Health {
     peer_backups: PeerBackups,
     feeds: Feeds,
     history: History,
+    https: Https,
     net: Net,
     notify: Notify,
     requests: Requests,
@@ -76,6 +79,7 @@ impl Health {
             peer_backups: parts.peer_backups.clone(),
             feeds: parts.feeds.clone(),
             history: parts.history.clone(),
+            https: parts.https.clone(),
             net: parts.net.clone(),
             notify: parts.notify.clone(),
             requests: parts.requests.clone(),
@@ -124,6 +128,7 @@ impl Health {
                 .map(|loss| finding(Bad, "health-lost", loss, Some(tr("health-lost-do")))),
         );
         findings.extend(self.check_key());
+        findings.extend(https::check(&self.https));
         findings.extend(machine::search(&self.search));
         findings.extend(machine::permissions(&self.config.data_dir));
         findings.extend(self.check_data_limit());
