@@ -57,6 +57,11 @@ impl PeerStore {
         }
     }
 
+    /// Puts addresses that the node itself has just signed before all others.
+    pub(super) fn prefer(&self, node: &NodeId, addresses: &[String]) {
+        self.change(node, |row| remember(row, addresses));
+    }
+
     /// Marks a node to be connected to and followed.
     pub(super) fn follow(&self, node: &NodeId, addresses: &[String]) {
         self.change(node, |row| {

@@ -15,6 +15,10 @@ use crate::{Place, Reach, node_id, peer_id};
 /// First and longest delay between attempts: for nodes that should always be connected, and for others.
 const REDIAL_MS: [u64; 2] = [5_000, 30_000];
 const REDIAL_LATE_MS: [u64; 2] = [60_000, 5 * 60_000];
+/// Longest delay during the first attempts, and their number. Linux routers close the hole of an unanswered UDP packet
+/// after 30 s. These attempts keep it open, so that the next dial of a node behind another router gets through.
+const REDIAL_EARLY_MS: u64 = 15_000;
+const EARLY_ATTEMPTS: u32 = 12;
 /// Number of failed attempts that [`SwarmTask::callable`] assumes for configured addresses. These are tried all the time, and
 /// their attempts are not counted.
 const CONFIGURED_ATTEMPTS: u32 = 3;
@@ -102,6 +106,7 @@ impl SwarmTask {
                 let _ = self.swarm.dial(DialOpts::peer_id(peer).addresses(addresses).build());
             }
             let [first, longest] = if soon { REDIAL_MS } else { REDIAL_LATE_MS };
+            let longest = if soon && times < EARLY_ATTEMPTS { REDIAL_EARLY_MS } else { longest };
             let pause = clock::jittered((first << times.min(8)).min(longest));
             self.redial.insert(node, (now.plus_ms(pause), times + 1));
         }

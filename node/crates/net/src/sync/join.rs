@@ -11,13 +11,17 @@ use horahora_protocol::{
     preview::{GroupPreview, PreviewRequest},
 };
 use horahora_system::clock::{self, DAY_MS};
-use tokio::time::{interval, timeout};
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::{FeedSync, answer::copies, heads::compare_with};
 use crate::{REQUEST_LIMIT, swarm::Command};
 
 /// Interval between attempts to redeem a ticket.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// After this time, an attempt is made only once in `LATE_TICKS` intervals, or when a node connects. A reply code may take
+/// days to arrive. Meanwhile the swarm dials about twice a minute.
+const EAGER_MS: u64 = 5 * 60_000;
+const LATE_TICKS: u64 = 60;
 /// Time limit for connecting to the nodes of a ticket.
 const REACH: Duration = Duration::from_secs(12);
 /// Number and duration of the waits for the entry that admits this node.
@@ -45,6 +49,7 @@ pub enum Joining {
 /// When the text is not a valid ticket, the ticket has expired, or the disk fails.
 pub async fn join_group(sync: &FeedSync, text: &str) -> Result<Joining, MembershipError> {
     let (id, ticket) = membership::redeem(&sync.deps().feeds, text).await?;
+    sync.deps().net.reach_out().await;
     try_join(sync, &id, &ticket).await
 }
 
@@ -68,14 +73,30 @@ pub async fn preview_group(
 
 pub(super) async fn keep_joining(sync: &FeedSync) {
     let mut again = interval(RETRY_INTERVAL);
+    again.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut peers = sync.deps().net.peers_changed();
+    let mut ticks = 0_u64;
     loop {
-        tokio::select! {
-            _ = again.tick() => {}
-            Ok(()) = peers.changed() => {}
-        }
+        let is_tick = tokio::select! {
+            _ = again.tick() => true,
+            Ok(()) = peers.changed() => false,
+        };
+        let is_late_tick = is_tick && ticks.is_multiple_of(LATE_TICKS);
+        ticks += u64::from(is_tick);
         let joins = membership::joins(&sync.deps().feeds).unwrap_or_default();
         for (id, row) in joins.into_iter().filter(|(_, row)| !row.ended) {
+            let is_connected = |ticket: Ticket| {
+                ticket.invite().is_ok_and(|invite| sync.deps().net.peers().contains_key(&invite.issuer))
+            };
+            if is_late_tick {
+                // The reply code must have the current public address.
+                sync.deps().net.reach_out().await;
+            } else if is_tick
+                && clock::now().ms_since(row.since) > EAGER_MS
+                && !row.ticket.parse::<Ticket>().is_ok_and(is_connected)
+            {
+                continue;
+            }
             if let Ok(ticket) = row.ticket.parse::<Ticket>()
                 && let Err(error) = try_join(sync, &id, &ticket).await
             {
@@ -86,6 +107,8 @@ pub(super) async fn keep_joining(sync: &FeedSync) {
 }
 
 async fn try_join(sync: &FeedSync, id: &Cid, ticket: &Ticket) -> Result<Joining, MembershipError> {
+    // Connecting comes before the lock, so that a user does not also wait for an automatic attempt.
+    let reached = reach(sync, ticket).await?;
     let _one = sync.0.joining.lock().await;
     let deps = sync.deps();
     let (group, issuer) = ticket.invite().map(|invite| (invite.group, invite.issuer))?;
@@ -95,7 +118,7 @@ async fn try_join(sync: &FeedSync, id: &Cid, ticket: &Ticket) -> Result<Joining,
     };
     let redemption = ticket.redeem(&deps.key, row.incarnation)?.block().1;
     let mut last = None;
-    for node in reach(sync, ticket).await? {
+    for node in reached {
         let request = Request::Join {
             invite: ticket.invite.clone(),
             redemption: serde_bytes::ByteBuf::from(redemption.clone()),

@@ -1,0 +1,96 @@
+//! Encrypted contacts as mutable items (BEP 44) of the BitTorrent mainline DHT.
+
+use std::net::Ipv4Addr;
+
+use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
+use futures::StreamExt;
+use horahora_protocol::{
+    Verified,
+    rendezvous::{Contact, Slot},
+};
+use horahora_system::clock;
+use libp2p::Multiaddr;
+use mainline::{Dht, MutableItem, SigningKey, async_dht::AsyncDht};
+
+use super::addresses::PUBLIC;
+use crate::swarm::reach;
+
+const NONCE_BYTES: usize = 24;
+
+/// A client of the DHT. Dropping it ends its thread and closes its socket.
+pub(super) struct Client(AsyncDht);
+
+impl Client {
+    /// Joins the DHT through these hosts, or through the default ones if the list is empty. `None` if no node responds.
+    pub(super) async fn open(bootstrap: Vec<String>) -> Option<Self> {
+        // The builder resolves host names, which blocks.
+        let built = tokio::task::spawn_blocking(move || {
+            let mut builder = Dht::builder();
+            if !bootstrap.is_empty() {
+                builder.bootstrap(bootstrap.as_slice());
+            }
+            builder.port(0).build()
+        });
+        let client = Self(built.await.ok()?.ok()?.as_async());
+        client.is_connected().await.then_some(client)
+    }
+
+    pub(super) async fn is_connected(&self) -> bool {
+        self.0.bootstrapped().await
+    }
+
+    /// This node's IP address according to the nodes that responded to the latest query.
+    pub(super) async fn public_ip(&self) -> Option<Ipv4Addr> {
+        let ip = *self.0.info().await.public_address()?.ip();
+        (reach(&Multiaddr::from(ip)) == PUBLIC).then_some(ip)
+    }
+
+    /// Returns whether the contact was stored.
+    pub(super) async fn put(&self, slot: Slot, contact: &Verified<Contact>) -> bool {
+        let sequence = i64::try_from(contact.at.0).unwrap_or(i64::MAX);
+        let key = SigningKey::from_bytes(&slot.item_key());
+        let item = MutableItem::new(key, &seal(slot, contact), sequence, None);
+        let stored = self.0.put_mutable(item, None).await;
+        stored.inspect_err(|error| tracing::debug!("could not publish addresses in the DHT: {error}")).is_ok()
+    }
+
+    /// The newest valid contact in a slot.
+    pub(super) async fn get(&self, slot: Slot) -> Option<Verified<Contact>> {
+        let key = SigningKey::from_bytes(&slot.item_key()).verifying_key().to_bytes();
+        let items: Vec<MutableItem> = self.0.get_mutable(&key, None, None).collect().await;
+        items.iter().filter_map(|item| unseal(slot, item.value())).max_by_key(|contact| contact.at)
+    }
+}
+
+fn cipher(slot: Slot) -> XChaCha20Poly1305 {
+    XChaCha20Poly1305::new(&slot.cipher_key().into())
+}
+
+fn seal(slot: Slot, contact: &Verified<Contact>) -> Vec<u8> {
+    let nonce = clock::random::<NONCE_BYTES>();
+    let sealed = cipher(slot).encrypt(&XNonce::from(nonce), contact.block().1.as_slice());
+    [nonce.to_vec(), sealed.expect("a contact is far below the cipher's size limit")].concat()
+}
+
+fn unseal(slot: Slot, value: &[u8]) -> Option<Verified<Contact>> {
+    let (nonce, sealed) = value.split_first_chunk::<NONCE_BYTES>()?;
+    Contact::decode(&cipher(slot).decrypt(&XNonce::from(*nonce), sealed).ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{NodeKey, Timestamp};
+
+    use super::*;
+
+    #[test]
+    fn only_the_slot_opens_a_record() {
+        let key = NodeKey::from_secret(&[1; 32]);
+        let node = key.node_id();
+        let contact = key.sign(Contact { v: 1, node, invite: None, at: Timestamp(1), addresses: Vec::new() });
+        let (slot, other) = (Slot::joining(&[2; 32], 0), Slot::joining(&[2; 32], 1));
+        let value = seal(slot, &contact);
+        assert!(!value.windows(32).any(|bytes| bytes == node.public_key()));
+        assert_eq!((unseal(slot, &value), unseal(other, &value)), (Some(contact), None));
+    }
+}

@@ -1,0 +1,67 @@
+//! The tickets that this node created. The rows cannot redeem them.
+
+use horahora_ledger::groups::Groups;
+use horahora_protocol::{
+    Cid, Timestamp,
+    group::{GroupId, Ticket},
+    rendezvous::ticket_secret,
+};
+use horahora_storage::db::{Batch, Store, StoreError, Table};
+use horahora_system::clock;
+use serde::{Deserialize, Serialize};
+
+/// Tickets by the CID of their invitation.
+const ISSUED_TICKETS: Table<IssuedTicket> = Table::named("issued_tickets");
+/// Maximum number of rows. Expired tickets stay until then, so that a late reply gets the right error.
+const MAX_TICKETS: usize = 256;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct IssuedTicket {
+    group: GroupId,
+    pub(super) secret: [u8; 32],
+    pub(super) uses: u32,
+    created: Timestamp,
+    expires: Timestamp,
+}
+
+impl IssuedTicket {
+    /// Whether the ticket can still admit a node.
+    pub(super) fn is_open(&self, invite: &Cid, groups: &Groups) -> bool {
+        let Some(view) = groups.get(&self.group) else { return false };
+        let used = view.group.used.get(invite).map_or(0, |nodes| nodes.len());
+        clock::now() <= self.expires && used < self.uses as usize && groups.role(&self.group).is_some()
+    }
+}
+
+pub(super) fn remember(store: &Store, ticket: &Ticket) -> Result<(), StoreError> {
+    let Ok(invite) = ticket.invite() else { return Ok(()) };
+    let mut rows = store.scan(&ISSUED_TICKETS, b"", None, usize::MAX)?;
+    rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.expires));
+    let mut batch = Batch::default();
+    for (key, _) in rows.iter().skip(MAX_TICKETS - 1) {
+        batch.remove(&ISSUED_TICKETS, key);
+    }
+    let row = IssuedTicket {
+        group: invite.group,
+        secret: ticket_secret(ticket),
+        uses: invite.uses,
+        created: clock::now(),
+        expires: invite.expires,
+    };
+    batch.put(&ISSUED_TICKETS, &invite.block().0.to_bytes(), &row);
+    store.write(batch)
+}
+
+pub(super) fn get(store: &Store, invite: &Cid) -> Result<Option<IssuedTicket>, StoreError> {
+    store.get(&ISSUED_TICKETS, &invite.to_bytes())
+}
+
+/// The tickets that can still admit a node, newest first.
+pub(super) fn open(store: &Store, groups: &Groups) -> Vec<(Cid, IssuedTicket)> {
+    let rows = store.scan(&ISSUED_TICKETS, b"", None, usize::MAX).unwrap_or_default();
+    let mut all: Vec<_> =
+        rows.into_iter().filter_map(|(key, row)| Some((Cid::from_bytes(&key).ok()?, row))).collect();
+    all.retain(|(invite, row)| row.is_open(invite, groups));
+    all.sort_by_key(|(_, row)| std::cmp::Reverse(row.created));
+    all
+}
