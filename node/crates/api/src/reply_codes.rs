@@ -1,0 +1,81 @@
+//! Reply codes, and the attempts to connect that they start.
+
+use axum::{Json, extract::State, http::StatusCode};
+use horahora_http::{
+    error::ApiError,
+    services::reply_codes::{PendingJoin, attempt_text, pending_joins},
+    state::Shared,
+};
+use horahora_net::rendezvous::{Attempt, AttemptState, Obstacle};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::body::Body;
+
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+pub(crate) struct ReplyCode {
+    reply_code: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct ConnectionAttempt {
+    node_id: String,
+    since: u64,
+    state: String,
+    obstacle: Option<String>,
+    message: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct ReplyStatus {
+    rendezvous: String,
+    isolated: bool,
+    joins: Vec<PendingJoin>,
+    attempts: Vec<ConnectionAttempt>,
+}
+
+pub(crate) async fn status(State(state): Shared) -> Result<Json<ReplyStatus>, ApiError> {
+    let rendezvous = state.sync.rendezvous();
+    let dht = match (state.config.settings.now().rendezvous, rendezvous.is_dht_unreachable()) {
+        (false, _) => "off",
+        (true, false) => "on",
+        (true, true) => "unreachable",
+    };
+    Ok(Json(ReplyStatus {
+        rendezvous: dht.to_owned(),
+        isolated: rendezvous.is_isolated(),
+        joins: pending_joins(&state)?,
+        attempts: rendezvous.attempts().iter().map(connection_attempt).collect(),
+    }))
+}
+
+pub(crate) async fn accept(
+    State(state): Shared,
+    body: Body<ReplyCode>,
+) -> Result<(StatusCode, Json<ConnectionAttempt>), ApiError> {
+    let code = body.read("bad-reply-code")?.reply_code;
+    let attempt = state.sync.rendezvous().accept(&code).await?;
+    Ok((StatusCode::ACCEPTED, Json(connection_attempt(&attempt))))
+}
+
+pub(crate) async fn create(State(state): Shared) -> Json<ReplyCode> {
+    Json(ReplyCode { reply_code: state.sync.rendezvous().code_for_members().await })
+}
+
+fn connection_attempt(attempt: &Attempt) -> ConnectionAttempt {
+    let (state, obstacle) = match attempt.state {
+        AttemptState::Connecting => ("connecting", None),
+        AttemptState::Connected => ("connected", None),
+        AttemptState::Failed(Obstacle::OwnAddressUnknown) => ("failed", Some("own-address-unknown")),
+        AttemptState::Failed(Obstacle::OtherAddressUnknown) => ("failed", Some("other-address-unknown")),
+        AttemptState::Failed(Obstacle::NoCommonIpVersion) => ("failed", Some("no-common-ip-version")),
+        AttemptState::Failed(Obstacle::NoResponse) => ("failed", Some("no-response")),
+    };
+    ConnectionAttempt {
+        node_id: attempt.node.to_string(),
+        since: attempt.since.0,
+        state: state.to_owned(),
+        obstacle: obstacle.map(str::to_owned),
+        message: attempt_text(attempt.state).into(),
+    }
+}
