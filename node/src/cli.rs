@@ -32,6 +32,7 @@ mod maintenance;
 mod media;
 mod others;
 mod recover;
+mod reply_codes;
 mod requests;
 mod run;
 mod safety;

@@ -141,6 +141,7 @@ pub async fn run(
     let (mirror, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &fetch);
     let sharing = start_sharing(&sync_deps, &jobs, &requests, is_new)?;
     let (sync, handovers) = start_sync(sync_deps, &jobs, incoming)?;
+    sync.rendezvous().start(config.settings.clone());
     let disk = config.space.clone();
     let recovery = Recovery { catalogue: catalogue.clone(), feeds: feeds.clone(), jobs: jobs.clone(), disk };
     // The state is too large to be a part of every future that passes it on.

@@ -31,6 +31,7 @@ pub mod moderation;
 pub mod placement;
 pub mod preview;
 pub mod rank;
+pub mod rendezvous;
 pub mod request;
 pub mod sign;
 pub mod summary;

@@ -225,6 +225,8 @@ impl Node {
             .arg("--no-updates")
             .args(self.options.iter().filter(|option| !option.starts_with("--with-")))
             .envs(publish)
+            // No test may reach the public DHT, even if it switches the setting on.
+            .env("HORAHORA_RENDEZVOUS_BOOTSTRAP", "127.0.0.1:9")
             .stdout(fs::File::create(&out)?)
             .stderr(fs::OpenOptions::new().create(true).append(true).open(err)?)
             .stdin(Stdio::null())

@@ -34,6 +34,7 @@ mod named_video;
 mod nodes;
 mod people;
 mod qr;
+mod reply_codes;
 mod reports;
 mod request;
 mod safety;
@@ -85,6 +86,7 @@ pub use moderate::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, mod
 pub use named_video::NamedVideo;
 pub use nodes::{Direction, MoveRow, NodeRow, NodesPage, nodes, nodes_live};
 pub use people::{InvitationRow, Invited, PeoplePage, PersonRow, people};
+pub use reply_codes::{AttemptView, RepliesView};
 pub use reports::{Desk, ReportView, ReportsPage, reports};
 pub use request::{RequestPage, request, request_live};
 pub use safety::{Action, SafetyMember, SafetyPage, SafetyRow, SafetySection, safety, safety_live};

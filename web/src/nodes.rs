@@ -35,6 +35,8 @@ pub struct NodesPage {
     pub followed: Vec<FollowedRow>,
     /// Tickets with which this node has not joined yet.
     pub joins: Vec<JoinView>,
+    /// Reply codes. Only admins get them.
+    pub replies: Option<crate::RepliesView>,
     /// A new ticket.
     pub ticket: Option<TicketView>,
     pub forms: GroupForms,

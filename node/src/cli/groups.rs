@@ -5,6 +5,8 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail};
 use clap::Subcommand;
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
+use horahora_protocol::rendezvous::ReplyCode;
+use horahora_system::clock;
 use serde_json::{Value, json};
 
 use super::{
@@ -12,7 +14,7 @@ use super::{
     client::Client,
     follow_links,
     handover::{Handover, confirm_join, depart, print_preview},
-    number_of_videos, print,
+    number_of_videos, print, reply_codes,
     show::{items, size_of, text},
 };
 
@@ -20,6 +22,8 @@ use super::{
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of times that the node is asked.
 const MAX_POLLS: u32 = 60;
+/// Time after which `--json` prints a line with the reply code. A quicker join prints only its result.
+const JSON_WAIT_MS: u64 = 10_000;
 
 /// Subcommands of `horahora group`.
 #[derive(Debug, Subcommand)]
@@ -62,6 +66,11 @@ pub(super) enum GroupCommand {
         /// Do not ask before joining
         #[arg(long, short)]
         yes: bool,
+    },
+    /// Connect to a node behind a router with its reply code, or print this node's code for other members
+    Reply {
+        /// The code that `horahora group join` or `horahora group reply` printed on the other node
+        code: Option<String>,
     },
     /// Print the follow link of a public group, which can be posted anywhere
     Link {
@@ -230,6 +239,12 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let body = json!({ "role": role, "expires_s": expires, "uses": uses });
             client.post(&format!("/api/v1/groups/{group}/invites"), &body).await?
         }
+        GroupCommand::Reply { code } => {
+            return reply_codes::reply(&client, code.as_deref(), global.json).await;
+        }
+        GroupCommand::Join { ticket, dry_run: false, .. } if ReplyCode::is_meant(ticket) => {
+            return reply_codes::reply(&client, Some(ticket.as_str()), global.json).await;
+        }
         GroupCommand::Join { ticket, dry_run: true, .. } => {
             client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?
         }
@@ -317,6 +332,7 @@ fn print_answer(command: &GroupCommand, response: &Value) {
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
         GroupCommand::Invite { .. } => print(text(&response["ticket"])),
+        GroupCommand::Reply { .. } => {}
         GroupCommand::Join { dry_run: true, .. } => print_preview(response),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
         GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&response["name"]))),
@@ -405,7 +421,7 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
     if !quiet && !is_confirmed {
         confirm_join()?;
     }
-    let mut told = false;
+    let (mut told, started) = (false, clock::steady());
     for _ in 0..MAX_POLLS {
         let response = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
         if response["state"] == "joined" {
@@ -413,6 +429,10 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
         }
         if !quiet && !told {
             print(text(&response["reason"]));
+            reply_codes::print_code(&response);
+            told = true;
+        } else if !told && clock::steady().ms_since(started) > JSON_WAIT_MS {
+            print(&response);
             told = true;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -77,6 +77,7 @@ mod network {
     mod mesh;
     mod nat;
     mod private_groups;
+    mod reply_codes;
     mod two_nodes;
 }
 

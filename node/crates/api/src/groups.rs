@@ -72,13 +72,15 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Response, ApiError> {
-    match state.memberships.join(&body.read("bad-ticket")?.ticket).await? {
+    let ticket = body.read("bad-ticket")?.ticket;
+    match state.memberships.join(&ticket).await? {
         Admission::Joined(group) => {
             let name = state.groups.get(&group).map(|view| view.name.clone());
             Ok(Json(Joined { state: "joined".to_owned(), id: group.to_string(), name }).into_response())
         }
         Admission::Waiting(reason) => {
-            let waits = Waits { state: "waiting".to_owned(), reason };
+            let reply_code = state.sync.rendezvous().code_for_ticket(&ticket);
+            let waits = Waits { state: "waiting".to_owned(), reason, reply_code };
             Ok((StatusCode::ACCEPTED, Json(waits)).into_response())
         }
     }

@@ -25,6 +25,7 @@ mod openapi;
 mod people;
 mod progress;
 mod proofs;
+mod reply_codes;
 mod reports;
 mod requests;
 pub mod routes;

@@ -31,7 +31,7 @@ use crate::{
         self,
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
     },
-    people, progress, proofs, reports, requests, safety, search, settings, sharing, sites,
+    people, progress, proofs, reply_codes, reports, requests, safety, search, settings, sharing, sites,
     types::{
         Id, Items, Nothing, Page,
         approvals::{Judged, Queue},
@@ -706,8 +706,11 @@ fn groups() -> Vec<Op> {
             .checks::<bodies::Ticket>()
             .gives::<Joined>(200)
             .gives::<Waits>(202)
-            .fails(400, "bad-ticket, too-many-groups")
-            .fails(409, "ticket-expired, ticket-refused"),
+            .fails(400, "bad-ticket, too-many-groups, bad-reply-code")
+            .fails(
+                409,
+                "ticket-expired, ticket-refused, own-reply-code, foreign-reply-code, reply-code-expired",
+            ),
         post("/api/v1/groups/preview", Admin, groups::preview)
             .checks::<bodies::Ticket>()
             .gives::<TicketPreview>(200)
@@ -718,9 +721,23 @@ fn groups() -> Vec<Op> {
             .fails(409, "still-a-member"),
     ];
     all.extend(follow_links());
+    all.extend(replies());
     all.extend(one_group());
     all.extend(safety_and_sharing());
     all
+}
+
+/// Reply codes of nodes behind routers.
+fn replies() -> Vec<Op> {
+    vec![
+        get("/api/v1/groups/reply", Admin, reply_codes::status).gives::<reply_codes::ReplyStatus>(200),
+        post("/api/v1/groups/reply", Admin, reply_codes::accept)
+            .checks::<reply_codes::ReplyCode>()
+            .gives::<reply_codes::ConnectionAttempt>(202)
+            .fails(400, "bad-reply-code")
+            .fails(409, "own-reply-code, foreign-reply-code, reply-code-expired"),
+        post("/api/v1/groups/reply-code", Admin, reply_codes::create).gives::<reply_codes::ReplyCode>(200),
+    ]
 }
 
 /// Follow links of public groups.

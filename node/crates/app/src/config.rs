@@ -69,6 +69,14 @@ pub struct RunOptions {
     #[arg(long, env = "HORAHORA_PEER", value_name = "MULTIADDR", value_delimiter = ',', value_parser = written::read::<Multiaddr>)]
     #[serde(deserialize_with = "written::several")]
     pub peer: Vec<Multiaddr>,
+    /// Find members through the BitTorrent DHT. Its nodes see this node's IP address and when it is online
+    #[arg(long, env = "HORAHORA_RENDEZVOUS", value_parser = FalseyValueParser::new())]
+    #[serde(deserialize_with = "written::switch")]
+    pub rendezvous: bool,
+    /// First nodes of the BitTorrent DHT [default: well-known public ones]
+    #[arg(long, env = "HORAHORA_RENDEZVOUS_BOOTSTRAP", value_name = "HOST:PORT", value_delimiter = ',', value_parser = written::trimmed)]
+    #[serde(deserialize_with = "written::several")]
+    pub rendezvous_bootstrap: Vec<String>,
     /// Do not search for nodes on the local network
     #[arg(long, env = "HORAHORA_NO_MDNS", value_parser = FalseyValueParser::new())]
     #[serde(deserialize_with = "written::switch")]
@@ -307,6 +315,12 @@ impl RunOptions {
             http: self.http.or(other.http),
             listen: if self.listen.is_empty() { other.listen } else { self.listen },
             peer: if self.peer.is_empty() { other.peer } else { self.peer },
+            rendezvous: self.rendezvous || other.rendezvous,
+            rendezvous_bootstrap: if self.rendezvous_bootstrap.is_empty() {
+                other.rendezvous_bootstrap
+            } else {
+                self.rendezvous_bootstrap
+            },
             no_mdns: self.no_mdns || other.no_mdns,
             no_relay: self.no_relay || other.no_relay,
             keep_free_mb: self.keep_free_mb.or(other.keep_free_mb),
@@ -405,6 +419,8 @@ impl Config {
             quiet_hours: given.quiet_hours,
             notify: given.notify,
             publish: given.publish.unwrap_or_default(),
+            rendezvous: given.rendezvous,
+            rendezvous_bootstrap: given.rendezvous_bootstrap,
             source: Arc::new(source),
         });
         let space = Disk::new(absolute(data_dir), settings.clone());

@@ -23,6 +23,7 @@ pub mod missing_parts;
 pub mod notifier;
 pub mod publishing;
 pub mod remedy;
+pub mod reply_codes;
 pub mod reports;
 pub mod settings;
 pub mod user_uploads;

@@ -38,6 +38,7 @@ mod misbehaviour;
 mod news;
 mod peer_store;
 mod preview;
+pub mod rendezvous;
 mod serve;
 mod swarm;
 mod sync;

@@ -412,6 +412,7 @@ impl SwarmTask {
             texts.sort_by_key(|text| {
                 (text.contains("/p2p-circuit"), !peer.address.starts_with(text.as_str()))
             });
+            crate::rendezvous::keep_observed(&mut texts, remote.as_ref());
             self.book.seen(&node, &texts);
         }
         let first = speaks && !peer.is_compatible;

@@ -37,6 +37,7 @@ use super::{
     Net, NetEvents, REQUEST_LIMIT,
     bandwidth::QuietHours,
     claims::Claims,
+    rendezvous::Rendezvous,
     swarm::{Command, NetEvent},
 };
 
@@ -96,6 +97,7 @@ pub struct Deps {
 #[derive(Debug)]
 struct Inner {
     deps: Deps,
+    rendezvous: Rendezvous,
     presences: Mutex<BTreeMap<(GroupId, NodeId), KnownPresence>>,
     /// Feeds and captures that are being fetched.
     pulling: Mutex<BTreeSet<Vec<u8>>>,
@@ -124,6 +126,7 @@ impl FeedSync {
     pub fn start(deps: Deps, net_events: NetEvents) -> Self {
         let tasks = deps.tasks.clone();
         let sync = Self(Opaque::new(Inner {
+            rendezvous: Rendezvous::new(&deps),
             deps,
             presences: Mutex::default(),
             pulling: Mutex::default(),
@@ -145,6 +148,12 @@ impl FeedSync {
 
     fn deps(&self) -> &Deps {
         &self.0.deps
+    }
+
+    /// Reply codes, and the search for members in the mainline DHT.
+    #[must_use]
+    pub fn rendezvous(&self) -> &Rendezvous {
+        &self.0.rendezvous
     }
 
     /// Latest presence of a node in any group.

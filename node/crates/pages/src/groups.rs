@@ -25,6 +25,7 @@ use horahora_protocol::{
     approval::Rules,
     follow_link::FollowLink,
     group::{Role, Ticket, fold::Gone},
+    rendezvous::ReplyCode,
 };
 use horahora_search::{Page, Query};
 use horahora_storage::tables::{GROUPS, GroupRow};
@@ -94,6 +95,9 @@ pub(crate) struct JoinForm {
 
 /// `POST /groups/join`
 pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<JoinForm>) -> PageResult {
+    if ReplyCode::is_meant(&form.ticket) {
+        return crate::reply_codes::connect(&state, &headers, form.ticket).await;
+    }
     let error = match form.preview.is_some() || FollowLink::find(&form.ticket).is_some() {
         true => match preview(&state, &headers, &form.ticket).await {
             Ok(page) => return Ok(page.into_response()),
@@ -101,7 +105,7 @@ pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<J
         },
         false => match state.memberships.join(&form.ticket).await {
             Ok(Admission::Joined(group)) => return Ok(changed(&state, &format!("/nodes#group-{group}"))),
-            Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/nodes#more-groups")),
+            Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/nodes#replies")),
             Err(error) => error,
         },
     };

@@ -52,6 +52,7 @@ mod people;
 mod popular;
 mod quiet_hours;
 mod replies;
+mod reply_codes;
 mod reports;
 mod request_options;
 mod requests;

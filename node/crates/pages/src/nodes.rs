@@ -125,6 +125,7 @@ pub(super) async fn nodes_page(
         groups: group_views(state, viewer).await?,
         followed: followed_rows(state, viewer)?,
         joins: join_views(state, viewer)?,
+        replies: crate::reply_codes::replies_view(state, viewer)?,
         forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),

@@ -105,6 +105,11 @@ fn nodes_and_groups() -> Routes {
         .get("/groups/join", Watching, groups::to_page)
         .post("/groups/join", Admin, groups::join)
         .post("/groups/joins/forget", Admin, groups::forget_join)
+        .get("/groups/reply", Watching, groups::to_page)
+        .post("/groups/reply", Admin, crate::reply_codes::accept)
+        .get("/groups/reply-code", Watching, groups::to_page)
+        .post("/groups/reply-code", Admin, crate::reply_codes::create)
+        .post("/groups/rendezvous", Admin, crate::reply_codes::switch)
         // The page explains a follow link to people without a node. It contacts other nodes only for admins.
         .get("/groups/follow", Anyone, follow_links::open)
         .post("/groups/follow", Admin, follow_links::follow)

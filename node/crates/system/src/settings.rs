@@ -100,8 +100,10 @@ impl Written for Adopt {
 }
 
 /// Keys of `config.toml` that take effect without a restart. Options for single sites do as well.
-pub const APPLIED_AT_ONCE: [&str; 11] = [
+pub const APPLIED_AT_ONCE: [&str; 13] = [
     "publish",
+    "rendezvous",
+    "rendezvous_bootstrap",
     "keep_free_mb",
     "mirror_gb",
     "up_kb_s",
@@ -132,6 +134,10 @@ pub struct SettingValues {
     pub notify: Vec<String>,
     /// The new videos that go to the node's own public group.
     pub publish: Publish,
+    /// Whether members are found through the mainline DHT.
+    pub rendezvous: bool,
+    /// First nodes of that DHT, as `HOST:PORT`. If empty, the default ones are used.
+    pub rendezvous_bootstrap: Vec<String>,
     /// How video sites are accessed.
     pub source: Arc<SourceOptions>,
 }

@@ -88,6 +88,7 @@ pub(crate) struct Joined {
 pub(crate) struct Waits {
     pub(crate) state: String,
     pub(crate) reason: String,
+    pub(crate) reply_code: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

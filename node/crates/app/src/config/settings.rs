@@ -238,6 +238,12 @@ pub const SETTINGS: [(&str, &[Setting]); 4] = [
                 "Multiaddresses, one per line.",
             ),
             of(
+                "rendezvous",
+                "Find members through the BitTorrent DHT",
+                Kind::Switch,
+                "Other computers in the DHT see this node's IP address and when it is online, but no groups or videos.",
+            ),
+            of(
                 "no_mdns",
                 "Find nodes on the local network",
                 Kind::InvertedSwitch,
@@ -269,6 +275,8 @@ impl RunOptions {
             "http" => self.http.map(|address| address.to_string()),
             "listen" => lines(&self.listen),
             "peer" => lines(&self.peer),
+            "rendezvous" => on(self.rendezvous),
+            "rendezvous_bootstrap" => lines(&self.rendezvous_bootstrap),
             "no_mdns" => on(self.no_mdns),
             "no_relay" => on(self.no_relay),
             "tools_dir" => self.tools_dir.as_ref().map(|dir| dir.display().to_string()),

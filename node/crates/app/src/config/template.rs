@@ -30,6 +30,10 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # listen = ["/ip4/0.0.0.0/tcp/4150", "/ip4/0.0.0.0/udp/4150/quic-v1"]
 ## Addresses of nodes to connect to
 # peer = []
+## true: find members through the BitTorrent DHT. Its nodes see this node's IP address and when it is online
+# rendezvous = false
+## First nodes of that DHT, as HOST:PORT. Empty: well-known public ones
+# rendezvous_bootstrap = []
 ## true: do not search for nodes on the local network
 # no_mdns = false
 ## true: do not relay connections for nodes behind routers

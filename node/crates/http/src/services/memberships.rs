@@ -15,6 +15,7 @@ use horahora_net::{FeedSync, Joining, Net, join_group, preview_group};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::{GroupId, Role, fold::Gone},
+    rendezvous::ReplyCode,
 };
 use horahora_replication::{
     handover::{Handovers, Membership, Progress, Stage},
@@ -163,11 +164,16 @@ impl Memberships {
         }
         addresses.truncate(horahora_protocol::limits::ADDRESSES);
         let ticket = membership::invite(&self.feeds, group, role, expires, uses, addresses)?;
+        self.sync.rendezvous().remember(&ticket)?;
         Ok((ticket.to_string(), expires))
     }
 
-    /// Joins the group of a ticket. A refusal is an error.
+    /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error.
     pub async fn join(&self, ticket: &str) -> Result<Admission, ApiError> {
+        if ReplyCode::is_meant(ticket) {
+            let attempt = self.sync.rendezvous().accept(ticket).await?;
+            return Ok(Admission::Waiting(super::reply_codes::attempt_text(attempt.state).into()));
+        }
         match join_group(&self.sync, ticket).await? {
             Joining::Joined(group) => Ok(Admission::Joined(group)),
             Joining::Waiting(reason) => Ok(Admission::Waiting(reason)),

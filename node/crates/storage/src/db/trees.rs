@@ -105,6 +105,7 @@ pub(super) const TREES: [(&str, Origin); 84] = [
     ("wanted_notes", Database),
     ("user_requests", Database),
     ("list_checks", Machine),
+    ("issued_tickets", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
