@@ -5,13 +5,13 @@ use std::{num::NonZeroUsize, time::Duration};
 use anyhow::{Result, anyhow};
 use horahora_protocol::{limits, message};
 use libp2p::{
-    PeerId, StreamProtocol, Swarm, SwarmBuilder, allow_block_list, autonat, connection_limits, dcutr,
-    gossipsub, identify, identity, kad, mdns, noise, ping, relay, request_response,
+    Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, allow_block_list, autonat, connection_limits,
+    dcutr, gossipsub, identify, identity, kad, mdns, noise, ping, relay, request_response,
     swarm::{NetworkBehaviour, behaviour::toggle::Toggle},
     tcp, yamux,
 };
 
-use super::codec::SyncCodec;
+use super::{codec::SyncCodec, reach::Outside};
 
 pub(super) mod providers;
 
@@ -87,14 +87,18 @@ pub(super) struct Behaviour {
     pub(super) streams: libp2p_stream::Behaviour,
 }
 
-pub(super) fn build(keypair: identity::Keypair, with_mdns: bool) -> Result<Swarm<Behaviour>> {
+pub(super) fn build(
+    keypair: identity::Keypair,
+    with_mdns: bool,
+    outside: Outside,
+) -> Result<Swarm<Behaviour>> {
     Ok(SwarmBuilder::with_existing_identity(keypair)
         .with_tokio()
         .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)?
         .with_quic()
         .with_dns()?
         .with_relay_client(noise::Config::new, yamux::Config::default)?
-        .with_behaviour(|keypair, relayed| behaviour(keypair, relayed, with_mdns))?
+        .with_behaviour(|keypair, relayed| behaviour(keypair, relayed, with_mdns, outside))?
         .with_swarm_config(|config| config.with_idle_connection_timeout(IDLE))
         .build())
 }
@@ -105,6 +109,7 @@ fn behaviour(
     keypair: &identity::Keypair,
     relayed: relay::client::Behaviour,
     with_mdns: bool,
+    outside: Outside,
 ) -> Result<Behaviour, BoxedError> {
     let peer_id = keypair.public().to_peer_id();
     let agent = concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned();
@@ -129,7 +134,7 @@ fn behaviour(
         ping: ping::Behaviour::new(
             ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT),
         ),
-        relay: relay_for_others(peer_id),
+        relay: relay_for_others(peer_id, outside),
         relayed,
         punch: dcutr::Behaviour::new(peer_id),
         reached: reached(peer_id),
@@ -142,8 +147,8 @@ fn behaviour(
 }
 
 /// `swarm/home` decides whether this node relays, so relaying is disabled at first.
-fn relay_for_others(peer_id: PeerId) -> relay::Behaviour {
-    let config = relay::Config {
+fn relay_for_others(peer_id: PeerId, outside: Outside) -> relay::Behaviour {
+    let mut config = relay::Config {
         max_reservations: RELAYED_NODES,
         max_circuits: CIRCUITS,
         max_circuits_per_peer: CIRCUITS_PER_NODE,
@@ -151,6 +156,11 @@ fn relay_for_others(peer_id: PeerId) -> relay::Behaviour {
         max_circuit_bytes: CIRCUIT_BYTES,
         ..relay::Config::default()
     };
+    // A circuit leads to a node with a slot, so this check covers circuits too. It comes first, so that a refused node does
+    // not use up the limit of its address.
+    let is_allowed: Box<dyn relay::RateLimiter> =
+        Box::new(move |peer: PeerId, _: &Multiaddr, _| outside.relays_for(&peer));
+    config.reservation_rate_limiters.insert(0, is_allowed);
     let mut relay = relay::Behaviour::new(peer_id, config);
     relay.set_status(Some(relay::Status::Disable));
     relay

@@ -3,23 +3,31 @@
 //!
 //! Until nodes on the internet have tried, a node counts as reachable only if it has a public IPv4 address of its own.
 //! Global IPv6 addresses prove nothing, because most home routers block incoming connections to them.
+//!
+//! A node at home relays only for members of its groups. It also publishes the addresses that `reach` finds.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
+};
 
 use horahora_protocol::{Timestamp, message};
 use horahora_system::clock;
 use libp2p::{
     Multiaddr, PeerId,
     autonat::v1::{OutboundProbeError, OutboundProbeEvent, ResponseError},
-    core::transport::ListenerId,
+    core::{ConnectedPoint, transport::ListenerId},
     identify,
     multiaddr::Protocol,
     relay,
-    swarm::ConnectionId,
+    swarm::{ConnectionId, FromSwarm, NetworkBehaviour, NewExternalAddrCandidate},
 };
 
 use super::{SwarmTask, dial::reach, lines::is_circuit};
-use crate::node_id;
+use crate::{
+    node_id, peer_id,
+    reach::{Outside, public_ip4},
+};
 
 /// Number of relay reservations: one more than needed, so that the node stays reachable if a relay fails.
 const SLOTS: usize = 2;
@@ -45,6 +53,15 @@ pub(super) struct RelayState {
     slots: BTreeMap<PeerId, ListenerId>,
     /// Time of the next request and number of failures, by relay.
     later: BTreeMap<PeerId, (Timestamp, u32)>,
+    pub(super) outside: Outside,
+    /// Addresses from `outside` that the swarm publishes, best first.
+    published: Vec<Multiaddr>,
+    /// The public address to which the results apply, and whether its port was mapped.
+    tested: (Option<Ipv4Addr>, bool),
+    /// Whether a node on the internet has connected to this one without hole punching.
+    was_reached: bool,
+    /// This node's address as connected nodes see it, with the start of their connections.
+    observed: BTreeMap<PeerId, (Timestamp, Ipv4Addr)>,
 }
 
 /// Results of reachability tests.
@@ -65,8 +82,14 @@ impl Answers {
 }
 
 impl RelayState {
-    pub(super) fn new(relays: bool) -> Self {
-        Self { relays, ..Self::default() }
+    pub(super) fn new(relays: bool, outside: Outside) -> Self {
+        Self { relays, outside, ..Self::default() }
+    }
+
+    /// Sort key that puts the published addresses first, in their order.
+    pub(super) fn rank(&self, address: &Multiaddr) -> usize {
+        let position = self.published.iter().position(|published| address.starts_with(published));
+        position.unwrap_or(usize::MAX)
     }
 
     /// Delays the next request to a relay without a free slot.
@@ -103,22 +126,41 @@ impl SwarmTask {
         tracing::info!(reachable = self.is_reachable(), "determined whether other nodes can reach this one");
         let found = std::mem::take(&mut self.home.found);
         if reached {
+            if let Some(ip) = found.iter().find_map(public_ip4) {
+                self.home.outside.report(ip);
+            }
             found.into_iter().for_each(|address| self.swarm.add_external_address(address));
         } else {
-            let wrong: Vec<_> =
-                self.swarm.external_addresses().filter(|address| !is_circuit(address)).cloned().collect();
-            for address in &wrong {
-                self.swarm.remove_external_address(address);
-            }
+            self.home.was_reached = false;
+            self.withdraw_addresses(|_| true);
         }
         self.update_relaying();
+    }
+
+    /// Takes a new connection as evidence that this node is reachable, if it came from the internet over IPv4.
+    pub(super) fn check_incoming(&mut self, peer: &PeerId, endpoint: &ConnectedPoint) {
+        if self.home.was_reached || endpoint.is_dialer() || endpoint.is_relayed() {
+            return;
+        }
+        let (remote, facts) = (endpoint.get_remote_address(), self.home.outside.facts());
+        let is_outside = public_ip4(remote).is_some_and(|ip| Some(ip) != facts.public_ip());
+        // Hole punching also causes incoming QUIC connections, but only from nodes that this one knows.
+        let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
+        let is_stranger = || node_id(peer).is_some_and(|node| self.book.get(&node).is_none());
+        if is_outside && (is_tcp || facts.is_mapped() || is_stranger()) {
+            self.home.was_reached = true;
+            if self.home.answers.believed == Some(false) {
+                self.home.answers = Answers::default();
+            }
+            self.update_relaying();
+        }
     }
 
     /// Checks an address that one node has confirmed. The library would already publish it, but a single node must not
     /// decide.
     pub(super) fn on_address_confirmed(&mut self, address: Multiaddr) {
         let is_sure = self.is_reachable() || is_circuit(&address) || is_public_ip4(&address);
-        if is_sure {
+        if is_sure || self.home.published.contains(&address) {
             self.update_relaying();
         } else {
             self.swarm.remove_external_address(&address);
@@ -133,6 +175,9 @@ impl SwarmTask {
         info: &identify::Info,
     ) {
         let Some(line) = self.lines.get(&peer, connection).filter(|line| !line.relayed) else { return };
+        if let Some(ip) = public_ip4(&info.observed_addr).filter(|_| reach(&line.address) == 2) {
+            self.home.observed.insert(peer, (line.since, ip));
+        }
         let speaks = |name: &str| info.protocols.iter().any(|protocol| protocol.as_ref() == name);
         let called = line.outgoing.then_some(&line.address);
         let known = info.listen_addrs.iter().chain(called);
@@ -152,6 +197,7 @@ impl SwarmTask {
     pub(super) fn remove_relay_offer(&mut self, peer: &PeerId) {
         self.home.offers.remove(peer);
         self.home.later.remove(peer);
+        self.home.observed.remove(peer);
     }
 
     /// Handles the end of a listener. If it was a relay reservation, looks for another one.
@@ -173,6 +219,9 @@ impl SwarmTask {
 
     /// Adjusts relaying, relay reservations and the list of addresses to the current reachability.
     pub(super) fn update_relaying(&mut self) {
+        self.follow_outside();
+        let is_at_home = !self.swarm.listeners().any(is_public_ip4);
+        self.home.outside.limit_relaying(is_at_home.then(|| self.fellows.iter().map(peer_id).collect()));
         let reachable = self.is_reachable();
         if reachable {
             self.publish_own_addresses();
@@ -200,7 +249,53 @@ impl SwarmTask {
 
     /// Whether other nodes can connect to this one. `None` until it was tested, unless this node has a public address.
     pub(super) fn is_open(&self) -> Option<bool> {
-        self.home.answers.believed.or_else(|| self.swarm.listeners().any(is_public_ip4).then_some(true))
+        let has_evidence = self.home.was_reached || self.swarm.listeners().any(is_public_ip4);
+        self.home.answers.believed.or(has_evidence.then_some(true))
+    }
+
+    /// Passes the swarm's view to `reach`, and publishes the addresses that result. Connected nodes get changes at once.
+    fn follow_outside(&mut self) {
+        // A stranger must not choose the address in this node's tickets.
+        let is_member = |peer: &PeerId| node_id(peer).is_some_and(|node| self.fellows.contains(&node));
+        let newest =
+            self.home.observed.iter().filter(|(peer, _)| is_member(peer)).map(|(_, seen)| *seen).max();
+        self.home.outside.observe(self.swarm.listeners(), newest.map(|(_, ip)| ip));
+        let facts = self.home.outside.facts();
+        let (ip, is_mapped) = (facts.public_ip(), facts.is_mapped());
+        let (old_ip, was_mapped) = std::mem::replace(&mut self.home.tested, (ip, is_mapped));
+        let has_moved = old_ip.is_some() && old_ip != ip;
+        let is_outdated = if is_mapped { self.is_open() == Some(false) && !was_mapped } else { was_mapped };
+        if has_moved || is_outdated {
+            (self.home.answers, self.home.was_reached) = (Answers::default(), false);
+            self.home.found.clear();
+        }
+        let addresses = facts.addresses();
+        if addresses == self.home.published && !has_moved {
+            return;
+        }
+        let old = std::mem::replace(&mut self.home.published, addresses.clone());
+        self.withdraw_addresses(|address| {
+            old.contains(address) || (has_moved && public_ip4(address) == old_ip)
+        });
+        for address in addresses {
+            // Hole punching and the reachability tests use only candidates, and a published address never becomes one.
+            let candidate = NewExternalAddrCandidate { addr: &address };
+            self.swarm.behaviour_mut().on_swarm_event(FromSwarm::NewExternalAddrCandidate(candidate));
+            self.swarm.add_external_address(address);
+        }
+        let peers: Vec<_> = self.swarm.connected_peers().copied().collect();
+        self.swarm.behaviour_mut().identify.push(peers);
+    }
+
+    /// Removes direct external addresses, except those from `reach`.
+    fn withdraw_addresses(&mut self, is_wrong: impl Fn(&Multiaddr) -> bool) {
+        let mut wrong: Vec<_> = self.swarm.external_addresses().cloned().collect();
+        wrong.retain(|address| {
+            !is_circuit(address) && !self.home.published.contains(address) && is_wrong(address)
+        });
+        for address in &wrong {
+            self.swarm.remove_external_address(address);
+        }
     }
 
     /// Publishes this node's public IPv4 addresses. The library only publishes addresses that were added explicitly.
@@ -267,7 +362,8 @@ mod tests {
 
     #[test]
     fn the_delay_for_a_full_relay_increases() {
-        let (mut home, relay, mut now) = (RelayState::new(true), PeerId::random(), Timestamp(0));
+        let (mut home, relay, mut now) =
+            (RelayState::new(true, Outside::default()), PeerId::random(), Timestamp(0));
         let pauses = [30, 60, 120, 240, 480, 900, 900].map(|seconds| seconds * 1_000);
         for pause in pauses {
             home.delay_request(relay, now);
