@@ -39,6 +39,7 @@ mod safety;
 mod sharing;
 mod show;
 mod site_test;
+mod tickets;
 mod tools;
 mod wanted;
 mod web_archives;

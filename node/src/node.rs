@@ -336,12 +336,14 @@ async fn run_until_exit(
     state.cleaner.start(tasks);
     state.notifier.start(tasks);
     state.wanted.start(tasks, &state.notifier);
+    let net = state.net.clone();
     let serve = crate::router::serve(listener, state, stop.clone());
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
     announce(&page, &login);
     serve_until(serve, ends, &stop).await;
     let _ = fs::remove_file(file);
     tasks.stop().await;
+    net.close_port().await;
     if let Err(error) = meter.keep() {
         tracing::warn!("could not save the data usage: {error}");
     }
@@ -351,7 +353,7 @@ async fn run_until_exit(
 fn net_options(config: &Config, quiet_hours: &QuietHours) -> NetOptions {
     let (listen, peers) = (config.listen.clone(), config.peers.clone());
     let limits = Limits::new(config.settings.clone(), Some(quiet_hours.clone()));
-    NetOptions { listen, peers, mdns: config.mdns, relay: config.relay, limits }
+    NetOptions { listen, peers, mdns: config.mdns, relay: config.relay, reach: config.reach.clone(), limits }
 }
 
 /// Serves requests until the shutdown. Open requests then get a short time to finish.

@@ -26,6 +26,9 @@ const INSTALL: Duration = Duration::from_secs(900);
 
 /// Options of the test nodes unless a test sets others: a listen address and a name.
 const DEFAULTS: [[&str; 2]; 2] = [["--listen", "/ip4/127.0.0.1/tcp/0"], ["--name", "testnode"]];
+/// Environment that keeps a node away from the real router and public STUN servers. `--stun-servers` overrides it.
+pub const NO_ROUTER_OR_STUN: [(&str, &str); 2] =
+    [("HORAHORA_NO_PORT_MAPPING", "true"), ("HORAHORA_STUN_SERVERS", "none")];
 
 /// A node's data folder.
 #[derive(Debug)]
@@ -227,6 +230,7 @@ impl Node {
             .envs(publish)
             // No test may reach the public DHT, even if it switches the setting on.
             .env("HORAHORA_RENDEZVOUS_BOOTSTRAP", "127.0.0.1:9")
+            .envs(NO_ROUTER_OR_STUN)
             .stdout(fs::File::create(&out)?)
             .stderr(fs::OpenOptions::new().create(true).append(true).open(err)?)
             .stdin(Stdio::null())

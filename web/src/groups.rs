@@ -101,6 +101,11 @@ pub struct TicketView {
     pub group: String,
     /// `The ticket admits one member. It is valid for 7 days.`
     pub what: String,
+    pub link: String,
+    /// Changes that the node has made on the router.
+    pub notes: Vec<String>,
+    /// Reasons why the ticket may not work, and the next steps.
+    pub warnings: Vec<String>,
 }
 
 /// Input of the group forms, to show it again after an error, and the errors.

@@ -47,6 +47,7 @@ mod state;
 mod talk;
 mod text;
 mod thumbnail;
+mod ticket_link;
 mod upload;
 mod video_history;
 mod wanted;
@@ -100,6 +101,7 @@ pub use sites::{SiteRow, SitesPage, sites};
 pub use state::StateView;
 pub use talk::{Comment, Origin, Talk, possible_mentions};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
+pub use ticket_link::{TicketLinkPage, ticket_link};
 pub use upload::{
     UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,
 };

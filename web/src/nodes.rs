@@ -18,6 +18,8 @@ pub struct NodesPage {
     pub nodes: Vec<NodeRow>,
     /// Addresses of this node for others, the most useful first.
     pub addresses: Vec<String>,
+    /// Whether other nodes can connect, and the next step.
+    pub situation: Vec<String>,
     /// The address that was entered before an error.
     pub address: String,
     pub error: Option<String>,

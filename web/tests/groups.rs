@@ -124,9 +124,11 @@ fn a_fork_is_marked_and_explained() {
 fn a_ticket_has_a_text_and_a_qr_code_but_is_not_in_the_updated_part() {
     let ticket = |text: String| NodesPage {
         ticket: Some(TicketView {
+            link: format!("http://attic/groups/ticket#{text}"),
             text,
             group: "Keepers".into(),
             what: "The ticket admits one member.".into(),
+            ..TicketView::default()
         }),
         ..page(true, vec![group(1)])
     };
@@ -224,7 +226,7 @@ fn text_of_other_nodes_is_escaped() {
     let html = nodes(&NodesPage {
         joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
         followed: vec![FollowedRow { id: text(), name: text(), what: text() }],
-        ticket: Some(TicketView { text: text(), group: text(), what: text() }),
+        ticket: Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() }),
         forms: GroupForms {
             join_ticket: text(),
             make_name: text(),

@@ -16,6 +16,7 @@ use super::{
     handover::{Handover, confirm_join, depart, print_preview},
     number_of_videos, print, reply_codes,
     show::{items, size_of, text},
+    tickets::print_ticket,
 };
 
 /// Interval at which the node is asked again whether the ticket was accepted.
@@ -55,10 +56,16 @@ pub(super) enum GroupCommand {
         /// Number of nodes that can use the ticket
         #[arg(long, default_value_t = 1)]
         uses: u32,
+        /// Print the ticket as a link
+        #[arg(long)]
+        link: bool,
+        /// Print the link and its QR code. The code needs a large window
+        #[arg(long)]
+        qr: bool,
     },
-    /// Join a group with a ticket
+    /// Join a group with a ticket. The node asks the router to open its port for other nodes
     Join {
-        /// The ticket that `horahora group invite` printed
+        /// The ticket that `horahora group invite` printed, or its link
         ticket: String,
         /// Only show the group's size and the disk space that it would take
         #[arg(long)]
@@ -234,7 +241,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let body = json!({ "name": name, "private": private, "copies": copies });
             client.post("/api/v1/groups", &body).await?
         }
-        GroupCommand::Invite { group, role, expires, uses } => {
+        GroupCommand::Invite { group, role, expires, uses, .. } => {
             let group = find(&client, group.as_deref()).await?;
             let body = json!({ "role": role, "expires_s": expires, "uses": uses });
             client.post(&format!("/api/v1/groups/{group}/invites"), &body).await?
@@ -331,7 +338,7 @@ fn print_answer(command: &GroupCommand, response: &Value) {
             print("`horahora group invite` creates a ticket for another node.");
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
-        GroupCommand::Invite { .. } => print(text(&response["ticket"])),
+        GroupCommand::Invite { link, qr, .. } => print_ticket(response, *link, *qr),
         GroupCommand::Reply { .. } => {}
         GroupCommand::Join { dry_run: true, .. } => print_preview(response),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}

@@ -165,6 +165,8 @@ impl FromStr for Ticket {
 
     fn from_str(text: &str) -> Result<Self, TicketError> {
         let text: String = text.chars().filter(|letter| !letter.is_whitespace()).collect();
+        // The link of a ticket has the ticket as its fragment.
+        let text = text.split_once("/groups/ticket#").map_or(text.as_str(), |(_, fragment)| fragment);
         let rest = text.strip_prefix(PREFIX).ok_or(TicketError::NotATicket)?;
         if rest.len() > limits::TICKET_BYTES * 2 {
             return Err(TicketError::Damaged);

@@ -238,6 +238,7 @@ async fn rooms(
         peers: peers.iter().map(|peer| peer.parse()).collect::<Result<_, _>>()?,
         mdns: false,
         relay: true,
+        reach: horahora_net::ReachOptions::default(),
         limits: Limits::new(LiveSettings::new(SettingValues { up: rate, ..SettingValues::default() }), None),
     };
     let tasks = Tasks::default();

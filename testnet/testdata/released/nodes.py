@@ -147,6 +147,7 @@ class Node:
         command = [*before, binary, '--data-dir', data, 'run', *flags, *(part for option in options.items() for part in option)]
         command += [part for peer in peers for part in ('--peer', peer)]
         plain = {key: value for key, value in os.environ.items() if not key.startswith('HORAHORA_') and not key.lower().endswith('_proxy')}
+        plain.update(HORAHORA_NO_PORT_MAPPING='true', HORAHORA_STUN_SERVERS='none')
         with open(self.log, 'w', encoding='utf-8') as log:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, start_new_session=True, env=plain

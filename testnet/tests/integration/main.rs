@@ -78,6 +78,7 @@ mod network {
     mod nat;
     mod private_groups;
     mod reply_codes;
+    mod tickets;
     mod two_nodes;
 }
 

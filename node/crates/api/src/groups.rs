@@ -98,13 +98,23 @@ pub(crate) async fn members(
 pub(crate) async fn invite(
     State(state): Shared,
     Path(group): Path<String>,
+    headers: HeaderMap,
     body: Body<NewTicket>,
 ) -> Result<(StatusCode, Json<MadeTicket>), ApiError> {
     let asked = body.read_strictly("bad-invitation")?;
     let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
-    let (ticket, expires) = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses)?;
-    Ok((StatusCode::CREATED, Json(MadeTicket { ticket, expires_at: expires.0 })))
+    let issued =
+        state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses, &base(&headers)).await?;
+    let made = MadeTicket {
+        ticket: issued.text,
+        link: issued.link,
+        expires_at: issued.expires.0,
+        situation: state.net.diagnosis().situation.name().to_owned(),
+        notes: issued.notes,
+        warnings: issued.warnings,
+    };
+    Ok((StatusCode::CREATED, Json(made)))
 }
 
 pub(crate) async fn rule(

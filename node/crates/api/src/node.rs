@@ -52,6 +52,7 @@ pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentVie
         name: state.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         addresses: state.net.addresses(),
+        situation: state.net.diagnosis().situation.name().to_owned(),
         connected: state.net.peers().len() as u64,
         announced: Announced { keys: keys as u64, told: told as u64 },
         groups: state.visibility.groups_for(viewer).iter().map(|view| group_in_short(&state, view)).collect(),

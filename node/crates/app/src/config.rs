@@ -10,7 +10,7 @@ use std::{
 
 use clap::{Args, builder::FalseyValueParser};
 use horahora_archive::jobs;
-use horahora_net::Multiaddr;
+use horahora_net::{Multiaddr, PublicAddress, ReachOptions, stun_servers};
 use horahora_protocol::limits;
 use horahora_storage::blobs::Bucket;
 use horahora_system::{
@@ -85,6 +85,18 @@ pub struct RunOptions {
     #[arg(long, env = "HORAHORA_NO_RELAY", value_parser = FalseyValueParser::new())]
     #[serde(deserialize_with = "written::switch")]
     pub no_relay: bool,
+    /// Do not ask the router to open the port for other nodes
+    #[arg(long, env = "HORAHORA_NO_PORT_MAPPING", value_parser = FalseyValueParser::new())]
+    #[serde(deserialize_with = "written::switch")]
+    pub no_port_mapping: bool,
+    /// Address of this node on the internet: a host name or IP address with an optional port, or a multiaddr
+    #[arg(long, env = "HORAHORA_PUBLIC_ADDRESS", value_name = "ADDRESS")]
+    #[serde(deserialize_with = "written::one")]
+    pub public_address: Option<String>,
+    /// STUN servers that report the public address, or none [default: three public servers; none with a proxy]
+    #[arg(long, env = "HORAHORA_STUN_SERVERS", value_name = "HOST:PORT", value_delimiter = ',')]
+    #[serde(deserialize_with = "written::several")]
+    pub stun_servers: Vec<String>,
     /// Folder for yt-dlp and ffmpeg. Several nodes can share it [default: DATA/tools]
     #[arg(long, env = "HORAHORA_TOOLS_DIR", value_name = "DIR", value_parser = written::path())]
     #[serde(deserialize_with = "written::one")]
@@ -252,6 +264,8 @@ pub struct Config {
     pub mdns: bool,
     /// Whether to relay connections for nodes behind routers.
     pub relay: bool,
+    /// Port mapping and the sources of the public address.
+    pub reach: ReachOptions,
     /// Folder for yt-dlp and ffmpeg.
     pub tools_dir: PathBuf,
     /// Disk of the data folder, with its free space.
@@ -308,6 +322,18 @@ pub fn default_data_dir() -> PathBuf {
 }
 
 impl RunOptions {
+    fn reach(&self) -> Result<ReachOptions, ConfigError> {
+        let wrong = |label: &'static str| move |why: String| ConfigError::Value { label, why };
+        let address = self.public_address.as_deref().filter(|address| !address.trim().is_empty());
+        let address = address.map(str::parse::<PublicAddress>).transpose();
+        let has_proxy = self.proxy.as_ref().is_some_and(|proxy| !proxy.is_empty());
+        Ok(ReachOptions {
+            port_mapping: !self.no_port_mapping,
+            public_address: address.map_err(wrong("Public address"))?,
+            stun_servers: stun_servers(&self.stun_servers, has_proxy).map_err(wrong("STUN servers"))?,
+        })
+    }
+
     /// These options, with missing ones taken from `other`.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
@@ -323,6 +349,9 @@ impl RunOptions {
             },
             no_mdns: self.no_mdns || other.no_mdns,
             no_relay: self.no_relay || other.no_relay,
+            no_port_mapping: self.no_port_mapping || other.no_port_mapping,
+            public_address: self.public_address.or(other.public_address),
+            stun_servers: if self.stun_servers.is_empty() { other.stun_servers } else { self.stun_servers },
             keep_free_mb: self.keep_free_mb.or(other.keep_free_mb),
             total_gb: self.total_gb.or(other.total_gb),
             mirror_gb: self.mirror_gb.or(other.mirror_gb),
@@ -379,6 +408,7 @@ impl Config {
         let given = given.or(file::options(&data_dir.join("config.toml"), text)?);
         let set = given.clone();
         let https = https::read(&given)?;
+        let reach = given.reach()?;
         let sites = given.sites;
         let args = given.ytdlp_args.unwrap_or_default();
         let proxy = given.proxy.filter(|proxy| !proxy.is_empty());
@@ -438,6 +468,7 @@ impl Config {
             peers: given.peer,
             mdns: !given.no_mdns,
             relay: !given.no_relay,
+            reach,
             space,
             share,
             bucket,

@@ -22,6 +22,7 @@ pub mod memberships;
 pub mod missing_parts;
 pub mod notifier;
 pub mod publishing;
+pub mod reachability;
 pub mod remedy;
 pub mod reply_codes;
 pub mod reports;

@@ -4,7 +4,7 @@
 //! `behaviour` configures the protocols, `swarm` runs them, and `codec` encodes messages. `exchange` fetches blobs,
 //! `serve` sends them, and `ask_many` queries several nodes at once. `sync` synchronises feeds, and `forks` notifies
 //! nodes of forks in their feeds. `announce` publishes keys in the DHT, and `peer_store` stores addresses.
-//! `listen` opens the listen addresses.
+//! `listen` opens the listen addresses, and `reach` opens their ports on the router.
 //! `misbehaviour` counts offences of peers, `news` checks gossip, and `traffic` counts the transferred data.
 
 use std::{collections::BTreeMap, time::Duration};
@@ -39,6 +39,7 @@ mod news;
 mod peer_store;
 mod preview;
 pub mod rendezvous;
+mod reach;
 mod serve;
 mod swarm;
 mod sync;
@@ -50,6 +51,7 @@ pub use exchange::BlobFailure;
 pub use limits::Limits;
 pub use listen::{ListenError, PORT};
 pub use peer_store::PeerStore;
+pub use reach::{Diagnosis, PublicAddress, ReachOptions, Situation, for_ticket, is_public, stun_servers};
 
 pub use misbehaviour::{Misbehaviour, Offence};
 pub use serve::{BlobProvider, PendingRemoval};
@@ -128,6 +130,7 @@ struct Inner {
     me: NodeId,
     commands: mpsc::Sender<Command>,
     place: watch::Receiver<Place>,
+    outside: reach::Outside,
     port_changes: bool,
     peers: watch::Receiver<Peers>,
     links: exchange::Links,
@@ -149,6 +152,8 @@ pub struct NetOptions {
     pub mdns: bool,
     /// Whether to act as a relay for nodes behind routers.
     pub relay: bool,
+    /// Port mapping and the sources of the public address.
+    pub reach: ReachOptions,
     /// Bandwidth limits for blobs.
     pub limits: Limits,
 }
@@ -196,7 +201,8 @@ impl Net {
     ) -> Result<(Self, NetEvents)> {
         let keypair = identity::Keypair::ed25519_from_bytes(key.secret())
             .context("could not use the key of this node")?;
-        let mut swarm = behaviour::build(keypair, options.mdns)?;
+        let outside = reach::Outside::start(options.reach, store, tasks);
+        let mut swarm = behaviour::build(keypair, options.mdns, outside.clone())?;
         let port_changes = listen::open(&mut swarm, options.listen)?;
         let control = swarm.behaviour().streams.new_control();
         let (commands, inbox) = mpsc::channel(COMMANDS);
@@ -210,6 +216,7 @@ impl Net {
             swarm,
             options.peers,
             options.relay,
+            outside.clone(),
             inbox,
             news,
             tell_place,
@@ -222,6 +229,7 @@ impl Net {
             me: key.node_id(),
             commands,
             place,
+            outside,
             port_changes,
             peers,
             links: exchange::Links::new(control.clone(), traffic.clone(), tasks.clone()),
@@ -251,6 +259,45 @@ impl Net {
     #[must_use]
     pub fn reach(&self) -> Reach {
         Reach { port_changes: self.0.port_changes, ..self.0.place.borrow().reach }
+    }
+
+    /// The situation of this node as seen from the internet.
+    #[must_use]
+    pub fn diagnosis(&self) -> Diagnosis {
+        self.0.outside.facts().diagnosis(self.reach().is_open)
+    }
+
+    /// Lets [`Net::reach_out`] and later starts open the port, unless a setting forbids it. The caller makes sure that an
+    /// open port shows nothing that the user has not chosen.
+    pub fn allow_port_mapping(&self) {
+        self.0.outside.allow_mapping();
+    }
+
+    /// Opens the port if that is allowed, and finds the public address. Takes a few seconds at most.
+    pub async fn reach_out(&self) {
+        self.0.outside.reach_out(self.0.place.clone()).await;
+    }
+
+    /// Removes the port mappings, after the tasks have stopped.
+    pub async fn close_port(&self) {
+        self.0.outside.close().await;
+    }
+
+    /// Records the public address that another source has seen.
+    pub fn report_public_ip(&self, ip: std::net::Ipv4Addr) {
+        self.0.outside.report(ip);
+    }
+
+    /// Waits until [`Net::addresses`] differs from its value at the time of this call.
+    pub fn addresses_changed(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut place = self.0.place.clone();
+        let before = place.borrow().addresses.clone();
+        async move {
+            let has_stopped = place.wait_for(|place| place.addresses != before).await.is_err();
+            if has_stopped {
+                std::future::pending::<()>().await;
+            }
+        }
     }
 
     /// Waits until this node has an address.
@@ -314,13 +361,17 @@ impl Net {
         Ok(node)
     }
 
-    /// Addresses that could be reachable: those with at least the widest scope of this node's own addresses. Private
-    /// addresses of another network are useless, and trying them delays the others.
+    /// [`Net::addresses`] without those that need hole punching, which a stranger cannot arrange.
+    fn addresses_for_strangers(&self) -> Vec<String> {
+        let (guesses, place) = (self.0.outside.facts().guesses(), self.0.place.borrow());
+        let is_open = place.reach.is_open == Some(true);
+        let works = |address: &&Multiaddr| is_open || !guesses.iter().any(|guess| address.starts_with(guess));
+        place.addresses.iter().filter(works).map(ToString::to_string).collect()
+    }
+
+    /// The addresses of another node that could be reachable from this one.
     fn usable(&self, addresses: &[String]) -> Vec<String> {
-        let own = self.0.place.borrow().addresses.iter().map(swarm::reach).max().unwrap_or(0);
-        let leads =
-            |text: &&String| text.parse().is_ok_and(|address: Multiaddr| swarm::reach(&address) >= own);
-        addresses.iter().filter(leads).cloned().collect()
+        reach::usable(&self.0.place.borrow().addresses, addresses)
     }
 
     /// Stays connected to some of these nodes, the other members of this node's groups.

@@ -25,6 +25,7 @@ use super::{
     behaviour::{Behaviour, BehaviourEvent, providers::ADDRESSES},
     news::News,
     node_id, peer_id,
+    reach::Outside,
 };
 
 mod ask;
@@ -142,6 +143,7 @@ impl SwarmTask {
         swarm: Swarm<Behaviour>,
         configured: Vec<Multiaddr>,
         relays: bool,
+        outside: Outside,
         inbox: mpsc::Receiver<Command>,
         news: mpsc::Sender<NetEvent>,
         tell_place: watch::Sender<Place>,
@@ -158,7 +160,7 @@ impl SwarmTask {
             next_fellow: Timestamp(0),
             called: BTreeSet::new(),
             lines: Connections::default(),
-            home: RelayState::new(relays),
+            home: RelayState::new(relays, outside),
             redial: BTreeMap::new(),
             topics: Topics::default(),
             buckets: BTreeMap::new(),
@@ -176,10 +178,12 @@ impl SwarmTask {
 
     pub(super) async fn run(mut self) {
         let (mut redial, mut tend) = (tokio::time::interval(REDIAL), tokio::time::interval(TEND));
+        let mut outside = self.home.outside.subscribe();
         loop {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.handle_event(event),
                 Some(command) = self.inbox.recv() => self.handle_command(command),
+                Ok(()) = outside.changed() => self.update_relaying(),
                 _ = redial.tick() => {
                     self.dial_missing();
                     self.update_relaying();
@@ -239,6 +243,7 @@ impl SwarmTask {
                     let peers = fellows.iter().map(peer_id).collect();
                     self.swarm.behaviour_mut().kad.store_mut().set_fellows(&peers);
                     self.fellows = fellows;
+                    self.update_relaying();
                     self.dial_missing();
                 }
             }
@@ -259,6 +264,7 @@ impl SwarmTask {
                 if endpoint.is_dialer() && self.configured.contains(&address) {
                     self.reached.insert(address, peer_id);
                 }
+                self.check_incoming(&peer_id, &endpoint);
                 self.lines.opened(peer_id, connection_id, Connection::new(&endpoint, clock::now()));
                 self.on_connected(peer_id);
             }

@@ -107,6 +107,10 @@ pub(super) async fn preview(
 
 /// The path of the page for a follow link in a pasted text, if the text has one.
 pub(super) fn path_for_text(text: &str) -> Option<String> {
+    // A ticket is secret, so it must not become a search or a request.
+    if text.contains("/groups/ticket#") {
+        return Some("/groups/ticket".to_owned());
+    }
     FollowLink::find(text).map(|code| format!("/groups/follow?link={code}"))
 }
 

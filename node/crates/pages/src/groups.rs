@@ -10,9 +10,10 @@ use horahora_accounts::Rank;
 use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_http::{
+    auth::client::base,
     error::ApiError,
     format::{ago, count, date, translated},
-    services::memberships::Admission,
+    services::memberships::{Admission, IssuedTicket},
     state::{AppState, Shared},
 };
 use horahora_ledger::{
@@ -140,10 +141,10 @@ pub(crate) struct InviteForm {
     videos: Option<String>,
 }
 
-/// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of an address.
+/// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of a request's address.
 pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form<InviteForm>) -> PageResult {
     let forms = GroupForms { invite_group: form.group.clone(), ..GroupForms::default() };
-    let ticket = ticket_view(&state, &form);
+    let ticket = ticket_view(&state, &form, &base(&headers)).await;
     let brings = ticket.is_ok() && form.videos.is_some();
     let forms = if brings { add_videos(&state, &form.group, forms).await? } else { forms };
     match ticket {
@@ -289,13 +290,14 @@ pub(super) async fn respond(
     }
 }
 
-fn ticket_view(state: &AppState, form: &InviteForm) -> Result<TicketView, ApiError> {
+async fn ticket_view(state: &AppState, form: &InviteForm, base: &str) -> Result<TicketView, ApiError> {
     let view = state.memberships.group(&form.group)?;
     let days: u32 = form.days.parse().unwrap_or(0);
     let uses = form.uses.trim().parse().ok().filter(|uses: &u32| *uses > 0);
     let uses =
         uses.ok_or_else(|| ApiError::bad("bad-invitation", "A ticket must admit at least one node."))?;
-    let (text, expires) = state.memberships.ticket(&view.id, form.role, u64::from(days) * 24 * 3600, uses)?;
+    let IssuedTicket { text, link, expires, notes, warnings } =
+        state.memberships.ticket(&view.id, form.role, u64::from(days) * 24 * 3600, uses, base).await?;
     let who = match form.role.name() {
         "admin" => tr("ticket-admins"),
         "follower" => tr("ticket-followers"),
@@ -303,7 +305,7 @@ fn ticket_view(state: &AppState, form: &InviteForm) -> Result<TicketView, ApiErr
     };
     let what = tr("ticket-what").with("who", who.with("n", uses));
     let what = what.with("days", count(days as usize, "count-days")).with("date", date(expires.0));
-    Ok(TicketView { text, group: view.name.clone(), what: what.into() })
+    Ok(TicketView { text, link, group: view.name.clone(), what: what.into(), notes, warnings })
 }
 
 /// The groups of this node that the viewer may see. The node's own group comes last.

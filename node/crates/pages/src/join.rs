@@ -5,6 +5,7 @@ use horahora_http::{
     error::ApiError,
     state::{AppState, frame::page_frame},
 };
+use horahora_net::Situation;
 use horahora_protocol::follow_link::FollowLink;
 use horahora_system::disk::size;
 use horahora_web::{JoinPage, tr};
@@ -25,6 +26,13 @@ pub(super) async fn preview(
         ticket: ticket.to_owned(),
         ..JoinPage::default()
     };
+    let found = state.net.diagnosis();
+    if found.may_map
+        && !found.asks_router
+        && matches!(found.situation, Situation::Unknown | Situation::BehindRouter)
+    {
+        page.warnings.push(tr("preview-port").into());
+    }
     let Some(group) = preview.group else {
         page.warnings.push(tr("preview-unknown").into());
         return Ok(Html(horahora_web::join(&page)));
@@ -51,6 +59,6 @@ pub(super) async fn preview(
         (!group.private).then(|| tr("preview-public")),
         (group.copies == 0).then(|| tr("group-no-copies")),
     ];
-    page.warnings = warnings.into_iter().flatten().map(Into::into).collect();
+    page.warnings.extend(warnings.into_iter().flatten().map(String::from));
     Ok(Html(horahora_web::join(&page)))
 }

@@ -66,6 +66,7 @@ pub mod share;
 mod shared_links;
 mod sharing;
 mod sites;
+mod ticket_link;
 mod tokens;
 mod uploads;
 mod wanted;

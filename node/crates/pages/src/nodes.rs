@@ -9,6 +9,7 @@ use horahora_app::services::{peers::KnownNode, visibility::Viewer};
 use horahora_http::{
     error::ApiError,
     format::{ago, count},
+    services::reachability::describe,
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_ledger::{catalogue::Totals, groups::Visibility};
@@ -117,11 +118,13 @@ pub(super) async fn nodes_page(
     let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
     let refused = state.net.refusals().counts();
     let has_videos = state.search.total(Visibility::Trusted)? > 0;
+    let reach = describe(&state.net);
     Ok(NodesPage {
         frame: page_frame(state, headers),
         lede,
         here,
         addresses: state.net.addresses(),
+        situation: std::iter::once(reach.message).chain(reach.next_step).collect(),
         groups: group_views(state, viewer).await?,
         followed: followed_rows(state, viewer)?,
         joins: join_views(state, viewer)?,

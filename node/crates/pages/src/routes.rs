@@ -110,6 +110,8 @@ fn nodes_and_groups() -> Routes {
         .get("/groups/reply-code", Watching, groups::to_page)
         .post("/groups/reply-code", Admin, crate::reply_codes::create)
         .post("/groups/rendezvous", Admin, crate::reply_codes::switch)
+        // The page only explains the link of a ticket, also to people without a node.
+        .get("/groups/ticket", Anyone, crate::ticket_link::open)
         // The page explains a follow link to people without a node. It contacts other nodes only for admins.
         .get("/groups/follow", Anyone, follow_links::open)
         .post("/groups/follow", Admin, follow_links::follow)

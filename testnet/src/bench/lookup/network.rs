@@ -129,6 +129,7 @@ impl Member {
             peers: first.iter().map(|address| address.parse()).collect::<Result<_, _>>()?,
             mdns: false,
             relay: false,
+            reach: horahora_net::ReachOptions::default(),
             limits: Limits::new(settings.clone(), None),
         };
         let (tasks, home) = (Tasks::default(), feeds.home());

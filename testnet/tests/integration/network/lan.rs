@@ -61,6 +61,7 @@ impl Lan {
     fn start(&self, side: usize, name: &str, data: &TempDir) -> Child {
         let log = std::fs::File::create(data.path().join("log")).unwrap();
         let mut command = self.inside(side, data);
+        command.envs(horahora_testnet::cluster::NO_ROUTER_OR_STUN);
         command.args(["run", "--http", "127.0.0.1:8080", "--name", name, "--tools-dir"]);
         command.arg(shared_dir().unwrap().join("tools")).stderr(log).stdout(std::process::Stdio::null());
         command.kill_on_drop(true).spawn().unwrap()

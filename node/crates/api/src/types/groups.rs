@@ -18,6 +18,7 @@ pub(crate) struct NodeInfo {
     pub(crate) version: String,
     pub(crate) addresses: Vec<String>,
     pub(crate) connected: u64,
+    pub(crate) situation: String,
     pub(crate) announced: Announced,
     pub(crate) groups: Vec<Group>,
     #[schema(value_type = Disk)]
@@ -95,6 +96,10 @@ pub(crate) struct Waits {
 pub(crate) struct MadeTicket {
     pub(crate) ticket: String,
     pub(crate) expires_at: u64,
+    pub(crate) link: String,
+    pub(crate) situation: String,
+    pub(crate) notes: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -38,6 +38,12 @@ pub const TEMPLATE: &str = r#"# Settings of this node. Options on the command li
 # no_mdns = false
 ## true: do not relay connections for nodes behind routers
 # no_relay = false
+## true: do not ask the router to open the port for other nodes
+# no_port_mapping = false
+## Address of this node on the internet, with an optional port
+# public_address = "attic.example:4150"
+## STUN servers that report the public address. "none" turns them off
+# stun_servers = ["stun.cloudflare.com:3478"]
 ## Folder for yt-dlp and ffmpeg. Several nodes can share it
 # tools_dir = "/var/lib/horahora-tools"
 ## Minimum free disk space (MB)

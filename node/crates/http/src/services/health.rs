@@ -6,7 +6,7 @@ use horahora_archive::{
     safety::{SafetyState, Summary},
 };
 use horahora_ledger::feeds::Feeds;
-use horahora_net::{FeedSync, Net, PORT, bandwidth::QuietHours};
+use horahora_net::{FeedSync, Net, bandwidth::QuietHours};
 use horahora_protocol::Timestamp;
 use horahora_replication::{
     backup::StoredBackup,
@@ -34,7 +34,10 @@ use crate::{
     error::ApiError,
     format::{date, host, translated},
     params::ROWS,
-    services::copies::Copies,
+    services::{
+        copies::Copies,
+        reachability::{Description, describe},
+    },
     state::NodeParts,
 };
 
@@ -206,21 +209,9 @@ impl Health {
 
     /// Checks whether other nodes can connect to this one.
     fn check_reachability(&self) -> Finding {
-        let reach = self.net.reach();
-        let port = reach.port.unwrap_or(PORT);
-        let todo = if reach.port_changes {
-            tr("health-reach-port").with("port", PORT.to_string()).with("other", port.to_string())
-        } else {
-            tr("health-reach-do").with("port", port.to_string())
-        };
-        let (severity, message) = match (reach.is_open, reach.relays) {
-            (Some(true), _) if reach.port_changes => (Warning, tr("health-reach-open")),
-            (Some(true), _) => return finding(Good, "health-reach", tr("health-reach-open"), None),
-            (_, n) if n > 0 => (Good, tr("health-reach-through").with("n", n)),
-            (Some(false), _) => (Warning, tr("health-reach-closed")),
-            (None, _) => (Good, tr("health-reach-unknown")),
-        };
-        finding(severity, "health-reach", message, Some(todo))
+        let Description { severity, message, next_step } = describe(&self.net);
+        let title = "health-reach";
+        Finding { name: name_of(title), severity, title: tr(title).into(), message, todo: next_step }
     }
 
     /// Checks whether another computer uses this node's key.

@@ -11,7 +11,7 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
     groups::View,
 };
-use horahora_net::{FeedSync, Joining, Net, join_group, preview_group};
+use horahora_net::{FeedSync, Joining, Net, for_ticket, is_public, join_group, preview_group};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::{GroupId, Role, fold::Gone},
@@ -28,7 +28,12 @@ use serde::Serialize;
 use tokio::time::timeout;
 use utoipa::ToSchema;
 
-use crate::{error::ApiError, params::node_id, state::NodeParts};
+use crate::{
+    error::ApiError,
+    params::node_id,
+    services::reachability::{open_port_note, ticket_warnings},
+    state::NodeParts,
+};
 
 /// Number of other members whose addresses a ticket has. If this node is offline, new nodes can join through them.
 const MORE_NODES: usize = 3;
@@ -49,6 +54,18 @@ pub struct GroupSize {
     pub copies: u64,
     pub share_bytes: u64,
     pub free_bytes: u64,
+}
+
+/// A new ticket.
+#[derive(Debug)]
+pub struct IssuedTicket {
+    pub text: String,
+    pub link: String,
+    pub expires: Timestamp,
+    /// Changes that the node has made on the router.
+    pub notes: Vec<String>,
+    /// Reasons why the ticket may not work, and the next steps.
+    pub warnings: Vec<String>,
 }
 
 /// Result of a ticket that was not refused.
@@ -135,14 +152,15 @@ impl Memberships {
         }
     }
 
-    /// Creates a ticket for `uses` nodes, and returns it with the time at which it expires.
-    pub fn ticket(
+    /// Creates a ticket for `uses` nodes. `base` is the address of this node's web interface.
+    pub async fn ticket(
         &self,
         group: &GroupId,
         role: Role,
         expires_s: u64,
         uses: u32,
-    ) -> Result<(String, horahora_protocol::Timestamp), ApiError> {
+        base: &str,
+    ) -> Result<IssuedTicket, ApiError> {
         if !(1..=MAX_TICKET_S).contains(&expires_s) {
             return Err(ApiError::bad(
                 "bad-invitation",
@@ -150,22 +168,52 @@ impl Memberships {
             ));
         }
         let expires = clock::now().plus_ms(expires_s * 1000);
-        let mut addresses = for_others(self.net.addresses());
         let view = self.catalogue.groups().get(group).ok_or(MembershipError::UnknownGroup)?;
+        let mut ticket = membership::invite(&self.feeds, group, role, expires, uses, Vec::new())?;
+        let waits_for_review = self.reach_out().await?;
+        let own = for_ticket(&self.net.addresses());
         let peers = self.net.peers();
-        let fellows = view.group.members.keys().filter(|node| peers.contains_key(node)).take(MORE_NODES);
-        for node in fellows {
-            let known = self.net.book().get(node).unwrap_or_default();
-            let named = known.addresses.iter().take(2).map(|address| match address.contains("/p2p/") {
-                true if address.ends_with(&node.to_string()) => address.clone(),
-                _ => format!("{address}/p2p/{node}"),
-            });
-            addresses.extend(named);
+        let is_helper = |node: &NodeId| {
+            peers.get(node).is_some_and(|peer| peer.outgoing && !peer.relayed && is_public(&peer.address))
+        };
+        let mut fellows: Vec<_> = view.group.members.keys().filter(|node| peers.contains_key(node)).collect();
+        fellows.sort_by_key(|node| !is_helper(node));
+        fellows.truncate(MORE_NODES);
+        let mut warnings = ticket_warnings(&self.net, &own, fellows.iter().any(|node| is_helper(node)));
+        if waits_for_review && !warnings.is_empty() {
+            warnings.insert(1, tr("ticket-review").into());
         }
-        addresses.truncate(horahora_protocol::limits::ADDRESSES);
-        let ticket = membership::invite(&self.feeds, group, role, expires, uses, addresses)?;
+        ticket.addresses = own;
+        // Each member gets one address before any gets a second one.
+        for index in 0..2 {
+            for node in &fellows {
+                let known = self.net.book().get(node).unwrap_or_default();
+                ticket.addresses.extend(known.addresses.get(index).map(|address| {
+                    let is_complete = address.ends_with(&format!("/p2p/{node}"));
+                    if is_complete { address.clone() } else { format!("{address}/p2p/{node}") }
+                }));
+            }
+        }
+        ticket.addresses.truncate(horahora_protocol::limits::ADDRESSES);
         self.sync.rendezvous().remember(&ticket)?;
-        Ok((ticket.to_string(), expires))
+        Ok(IssuedTicket {
+            text: ticket.to_string(),
+            link: format!("{base}/groups/ticket#{ticket}"),
+            expires,
+            notes: open_port_note(&self.net).into_iter().collect(),
+            warnings,
+        })
+    }
+
+    /// Opens the port and finds the public address. Returns whether the port stays closed until the admin has reviewed the
+    /// videos that an earlier version made public, because strangers could copy them.
+    async fn reach_out(&self) -> Result<bool, ApiError> {
+        let needs_review = self.sharing.needs_review()?;
+        if !needs_review {
+            self.net.allow_port_mapping();
+        }
+        self.net.reach_out().await;
+        Ok(needs_review && self.net.diagnosis().may_map)
     }
 
     /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error.
@@ -174,6 +222,8 @@ impl Memberships {
             let attempt = self.sync.rendezvous().accept(ticket).await?;
             return Ok(Admission::Waiting(super::reply_codes::attempt_text(attempt.state).into()));
         }
+        membership::read_ticket(ticket)?;
+        self.reach_out().await?;
         match join_group(&self.sync, ticket).await? {
             Joining::Joined(group) => Ok(Admission::Joined(group)),
             Joining::Waiting(reason) => Ok(Admission::Waiting(reason)),
@@ -268,19 +318,6 @@ impl Memberships {
         let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;
         Ok(progress.borrow().clone())
     }
-}
-
-/// Addresses for a ticket: no loopback addresses if there are others, and always a relayed one.
-fn for_others(all: Vec<String>) -> Vec<String> {
-    let (relayed, mut direct): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|address| address.contains("/p2p-circuit"));
-    let here = |address: &String| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/");
-    if !direct.iter().all(here) {
-        direct.retain(|address| !here(address));
-    }
-    direct.truncate(4);
-    direct.extend(relayed.into_iter().take(2));
-    direct
 }
 
 /// The reason why a handover failed, if it did.

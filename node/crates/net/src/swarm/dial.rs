@@ -36,7 +36,9 @@ impl SwarmTask {
         let all: BTreeSet<Multiaddr> =
             known.filter_map(|address| address.clone().with_p2p(own).ok()).collect();
         let mut all: Vec<_> = all.into_iter().collect();
-        all.sort_by_key(|address| (is_circuit(address), Reverse(reach(address)), address.to_string()));
+        all.sort_by_key(|address| {
+            (is_circuit(address), self.home.rank(address), Reverse(reach(address)), address.to_string())
+        });
         let port = |address: &Multiaddr| {
             address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
         };

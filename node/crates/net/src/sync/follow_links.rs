@@ -60,7 +60,7 @@ pub fn nodes_for_link(sync: &FeedSync, group: &Group) -> Option<(Nodes, AddressS
     let net = &sync.deps().net;
     let (me, peers) = (net.me(), net.peers());
     let addresses_of = |node: &NodeId| match sync.presence(node) {
-        _ if *node == me => net.addresses(),
+        _ if *node == me => net.addresses_for_strangers(),
         Some(presence) if !presence.addresses.is_empty() => presence.addresses,
         _ => net.book().get(node).unwrap_or_default().addresses,
     };

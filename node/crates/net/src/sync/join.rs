@@ -49,7 +49,6 @@ pub enum Joining {
 /// When the text is not a valid ticket, the ticket has expired, or the disk fails.
 pub async fn join_group(sync: &FeedSync, text: &str) -> Result<Joining, MembershipError> {
     let (id, ticket) = membership::redeem(&sync.deps().feeds, text).await?;
-    sync.deps().net.reach_out().await;
     try_join(sync, &id, &ticket).await
 }
 

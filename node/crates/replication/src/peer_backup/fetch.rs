@@ -51,6 +51,7 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
         peers,
         mdns: true,
         relay: false,
+        reach: horahora_net::ReachOptions::default(),
         limits: Limits::default(),
     };
     let tasks = Tasks::default();

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 84] = [
+pub(super) const TREES: [(&str, Origin); 85] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
