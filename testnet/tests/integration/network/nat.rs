@@ -1,40 +1,15 @@
-//! Two home nodes behind routers with address translation, and one node that is reachable for all. The test creates the
-//! networks itself. Needs root, `ip` and `nft`, which are also needed to install the packages for the tests.
+//! Two home nodes behind routers with address translation, and one node that is reachable for all. Needs root.
 
-use std::{
-    path::Path,
-    process::Stdio,
-    sync::atomic::{AtomicU32, Ordering},
+use std::time::Duration;
+
+use horahora_testnet::{
+    cluster::{Node, binary, fixture, shared_dir},
+    homes::{Home, HomeNode, Internet, Kind},
 };
-
-use horahora_testnet::cluster::{Node, binary, fixture, shared_dir};
 use serde_json::Value;
-use tempfile::TempDir;
-use tokio::{
-    io::AsyncWriteExt,
-    process::{Child, Command},
-};
 
 /// Maximum waiting time.
-const TRIES: u32 = 600;
-const PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
-
-/// Public addresses of the reachable node and of the two routers. They are real addresses, but nothing leaves the
-/// namespaces.
-const RELAY: &str = "9.9.77.1";
-const ROUTERS: [&str; 2] = ["9.9.77.11", "9.9.77.12"];
-
-/// Indexes in [`Internet`].
-const MIDDLE: usize = 0;
-const HOMES: [usize; 2] = [1, 2];
-
-static MADE: AtomicU32 = AtomicU32::new(0);
-
-/// A network with a public node and two homes, each with a router and a computer. Dropping this value deletes it.
-struct Internet {
-    /// The public node, the two computers, and their routers.
-    names: [String; 5],
-}
+const LIMIT: Duration = Duration::from_secs(120);
 
 /// The connection between the two homes.
 #[derive(Clone, Copy, PartialEq)]
@@ -45,206 +20,81 @@ enum Way {
     Shut,
 }
 
-impl Internet {
-    async fn new(way: Way) -> Self {
-        let id = format!("horahora-{}-{}", std::process::id(), MADE.fetch_add(1, Ordering::Relaxed));
-        let net = Self { names: ["r", "a", "b", "ra", "rb"].map(|name| format!("{id}-{name}")) };
-        for name in &net.names {
-            ip(&format!("netns add {name}")).await;
-            ip(&format!("-n {name} link set lo up")).await;
-        }
-        let middle = &net.names[MIDDLE];
-        ip(&format!("-n {middle} link add public type bridge")).await;
-        ip(&format!("-n {middle} addr add {RELAY}/24 dev public")).await;
-        ip(&format!("-n {middle} link set public up")).await;
-        for home in 0..2 {
-            let (machine, router) = (&net.names[HOMES[home]], &net.names[HOMES[home] + 2]);
-            let (public, other) = (ROUTERS[home], ROUTERS[1 - home]);
-            for line in [
-                format!("link add home{home} netns {middle} type veth peer name wan netns {router}"),
-                format!("link add lan netns {router} type veth peer name eth netns {machine}"),
-                format!("-n {middle} link set home{home} master public"),
-                format!("-n {middle} link set home{home} up"),
-                format!("-n {router} addr add {public}/24 dev wan"),
-                // Both homes use the same private addresses, as is common.
-                format!("-n {router} addr add 192.168.1.1/24 dev lan"),
-                format!("-n {router} link set wan up"),
-                format!("-n {router} link set lan up"),
-                format!("-n {machine} addr add 192.168.1.5/24 dev eth"),
-                format!("-n {machine} link set eth up"),
-                format!("-n {machine} route add default via 192.168.1.1"),
-            ] {
-                ip(&line).await;
-            }
-            inside(router, "sh", &["-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"], "").await;
-            let shut = if way == Way::Shut {
-                format!("ip daddr {other} drop; ip saddr {other} drop;")
-            } else {
-                String::new()
-            };
-            let rules = format!(
-                "table ip home {{
-                    chain out {{ type nat hook postrouting priority srcnat; oifname wan masquerade; }}
-                    chain through {{
-                        type filter hook forward priority filter; policy drop;
-                        {shut} iifname lan accept; ct state established,related accept;
-                    }}
-                    chain in {{
-                        type filter hook input priority filter;
-                        iifname wan ct state established,related accept; iifname wan drop;
-                    }}
-                }}"
-            );
-            inside(router, "nft", &["-f", "-"], &rules).await;
-        }
-        net
+/// A server and two homes.
+async fn network(way: Way) -> (Internet, [Home; 3]) {
+    let mut internet = Internet::new().await.unwrap();
+    let server = internet.add_home(Kind::Server).await.unwrap();
+    let attic = internet.add_home(Kind::Plain).await.unwrap();
+    let cellar = internet.add_home(Kind::Plain).await.unwrap();
+    if way == Way::Shut {
+        internet.separate([&attic, &cellar]).await.unwrap();
     }
-
-    fn command(&self, place: usize, data: &Path) -> Command {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.names[place]]).arg(binary().unwrap());
-        command.arg("--data-dir").arg(data);
-        command
-    }
-
-    fn start(&self, place: usize, name: &str, data: &Path, peers: &[&str]) -> Child {
-        let log = std::fs::File::create(data.join("log")).unwrap();
-        let mut command = self.command(place, data);
-        command.args(["run", "--http", "127.0.0.1:8080", "--name", name, "--tools-dir"]);
-        command.arg(shared_dir().unwrap().join("tools")).stderr(log).stdout(Stdio::null());
-        for peer in peers {
-            command.args(["--peer", peer]);
-        }
-        command.kill_on_drop(true).spawn().unwrap()
-    }
-
-    /// Runs a command on a node and returns its output, or null if it fails.
-    async fn cli_json(&self, place: usize, data: &Path, args: &[&str]) -> Value {
-        let output = self.command(place, data).arg("--json").args(args).output().await.unwrap();
-        serde_json::from_slice(&output.stdout).unwrap_or_default()
-    }
-
-    /// Waits until the output of a command contains what `wanted` searches for, and returns it.
-    async fn until<T>(
-        &self,
-        place: usize,
-        data: &Path,
-        args: &[&str],
-        wanted: impl Fn(&Value) -> Option<T>,
-    ) -> T {
-        let mut last = Value::Null;
-        for _ in 0..TRIES {
-            last = self.cli_json(place, data, args).await;
-            if let Some(found) = wanted(&last) {
-                return found;
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
-        panic!("{args:?} never said it: {last:#}\n{}", log(data));
-    }
+    (internet, [server, attic, cellar])
 }
 
-impl Drop for Internet {
-    fn drop(&mut self) {
-        for name in &self.names {
-            let _ = std::process::Command::new("ip").args(["netns", "del", name]).status();
-        }
-    }
-}
-
-async fn ip(line: &str) {
-    let done = Command::new("ip").args(line.split(' ')).output().await.expect("iproute2 is installed");
-    assert!(done.status.success(), "ip {line}: {}", String::from_utf8_lossy(&done.stderr));
-}
-
-async fn inside(place: &str, program: &str, args: &[&str], input: &str) {
-    let mut command = Command::new("ip");
-    command.args(["netns", "exec", place, program]).args(args);
-    let mut child = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(input.as_bytes()).await.unwrap();
-    let done = child.wait_with_output().await.unwrap();
-    assert!(done.status.success(), "{program} {args:?}: {}", String::from_utf8_lossy(&done.stderr));
-}
-
-fn log(data: &Path) -> String {
-    std::fs::read_to_string(data.join("log")).unwrap_or_default()
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value["items"].as_array().into_iter().flatten()
-}
-
-/// A direct address of the node, with this transport.
-fn direct(status: &Value, transport: &str) -> Option<String> {
-    let addresses = status["node"]["addresses"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let mut usable = addresses.filter(|a| a.contains(RELAY) && !a.contains("/p2p-circuit"));
+/// A direct IPv4 address of the server's node, with this transport.
+fn direct(node: &Value, server: &Home, transport: &str) -> Option<String> {
+    let ip = server.public_ip().to_string();
+    let addresses = node["addresses"].as_array()?.iter().filter_map(Value::as_str);
+    let mut usable = addresses.filter(|a| a.contains(&ip) && !a.contains("/p2p-circuit"));
     usable.find(|a| a.contains(transport)).map(str::to_owned)
 }
 
-/// The node's address through the relay, which is the last one in its list.
-fn circuit(status: &Value) -> Option<String> {
-    let last = status["node"]["addresses"].as_array()?.last()?.as_str()?;
-    (last.contains("/p2p-circuit/p2p/") && last.contains(RELAY)).then(|| last.to_owned())
+/// The node's IPv4 address through the relay. Such addresses are the last ones in its list.
+fn circuit(node: &Value) -> Option<String> {
+    let addresses = node["addresses"].as_array()?.iter().rev().filter_map(Value::as_str);
+    let mut circuits = addresses.take_while(|address| address.contains("/p2p-circuit/p2p/"));
+    circuits.find(|address| address.starts_with("/ip4/")).map(str::to_owned)
 }
 
-/// Type of the connection between two nodes.
-fn link(nodes: &Value, id: &str) -> Option<String> {
-    let node = items(nodes).find(|node| node["node_id"] == id)?;
-    node["link"].as_str().map(str::to_owned)
+/// Type of the connection to `other`.
+fn link<'a>(nodes: &'a Value, other: &HomeNode) -> Option<&'a str> {
+    other.connection_in(nodes)?["link"].as_str()
 }
 
 /// A home node archives a video, and a node in another home gets a copy. Both know only the public node, to which they
 /// connect over `transport`. The connection between them must become `expected`.
 async fn from_home_to_home(way: Way, transport: &str, expected: &str) {
-    let (data_r, data_a, data_b) =
-        (TempDir::new().unwrap(), TempDir::new().unwrap(), TempDir::new().unwrap());
     let fixture = fixture().await.unwrap();
+    let (_internet, [server, attic, cellar]) = network(way).await;
+    let r = HomeNode::start(&server, "middle", &[]).await.unwrap();
+    let relay = r.until(LIMIT, "node", |node| direct(node, &server, transport)).await.unwrap();
+    let tools = shared_dir().unwrap().join("tools");
+    let options = ["--peer", relay.as_str(), "--tools-dir", tools.to_str().unwrap()];
+    let mut a = HomeNode::new(&binary().unwrap(), &attic, "attic", &options).unwrap();
+
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
-    let options = ["--allow-private-sources", "--proxy", &proxy, &args];
-    let mut maker = Node::start_in(data_a.path(), &options).await.unwrap();
+    let mut maker =
+        Node::start_in(a.data(), &["--allow-private-sources", "--proxy", &proxy, &args]).await.unwrap();
     maker.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     maker.stop().await.unwrap();
     drop(maker);
 
-    let net = Internet::new(way).await;
-    let [a, b] = HOMES;
-    let mut r = net.start(MIDDLE, "middle", data_r.path(), &[]);
-    let relay = net.until(MIDDLE, data_r.path(), &["status"], |s| direct(s, transport)).await;
-    let mut at_a = net.start(a, "attic", data_a.path(), &[&relay]);
-    let circuit = net.until(a, data_a.path(), &["status"], circuit).await;
-    let id_a = circuit.rsplit('/').next().unwrap().to_owned();
-
-    let mut at_b = net.start(b, "cellar", data_b.path(), &[&relay]);
-    net.until(b, data_b.path(), &["status"], |status| (status["node"]["connected"] == 1).then_some(())).await;
-    net.cli_json(b, data_b.path(), &["nodes", "--add", &circuit]).await;
-    net.until(b, data_b.path(), &["nodes"], |nodes| {
-        (link(nodes, &id_a).as_deref() == Some(expected)).then_some(())
-    })
-    .await;
-    net.until(b, data_b.path(), &["videos"], |videos| {
-        items(videos).find(|video| video["id"] == "fixtube:fx1" && video["manifest"].is_string()).map(|_| ())
-    })
-    .await;
-    let kept = net.command(b, data_b.path()).args(["keep", "fixtube:fx1", "--wait"]).output().await.unwrap();
-    assert!(kept.status.success(), "{}\n{}", String::from_utf8_lossy(&kept.stderr), log(data_b.path()));
-    let report = net.cli_json(b, data_b.path(), &["verify", "fixtube:fx1"]).await;
+    a.restart().await.unwrap();
+    let to_a = a.until(LIMIT, "node", circuit).await.unwrap();
+    let b = HomeNode::start(&cellar, "cellar", &options).await.unwrap();
+    b.until(LIMIT, "node", |node| (node["connected"] == 1).then_some(())).await.unwrap();
+    b.cli(&["nodes", "--add", &to_a]).await.unwrap();
+    b.until(LIMIT, "nodes", |nodes| (link(nodes, &a)? == expected).then_some(())).await.unwrap();
+    let is_listed = |videos: &Value| {
+        let mut items = videos["items"].as_array()?.iter();
+        items.any(|video| video["id"] == "fixtube:fx1" && video["manifest"].is_string()).then_some(())
+    };
+    b.until(LIMIT, "videos", is_listed).await.unwrap();
+    b.cli(&["keep", "fixtube:fx1", "--wait"]).await.unwrap();
+    let report: Value = serde_json::from_str(&b.cli(&["verify", "fixtube:fx1"]).await.unwrap()).unwrap();
     assert!(report["problems"].as_array().unwrap().is_empty(), "{report}");
     assert!(report["blobs"].as_u64().unwrap() > 10, "{report}");
 
-    let nodes = net.cli_json(b, data_b.path(), &["nodes"]).await;
-    assert_eq!(link(&nodes, &id_a).as_deref(), Some(expected), "{nodes:#}\n{}", log(data_b.path()));
-    let from_a = items(&nodes).find(|node| node["node_id"] == *id_a).unwrap();
+    let nodes = b.get("nodes").await.unwrap();
+    assert_eq!(link(&nodes, &a), Some(expected), "{nodes:#}\n{}", b.log());
+    let from_a = a.connection_in(&nodes).unwrap();
     assert!(from_a["bytes_in"].as_u64().unwrap() > 100_000, "{from_a}");
-    let id_b =
-        net.cli_json(b, data_b.path(), &["status"]).await["node"]["node_id"].as_str().unwrap().to_owned();
-    let nodes = net.cli_json(a, data_a.path(), &["nodes"]).await;
-    assert_eq!(link(&nodes, &id_b).as_deref(), Some(expected), "{nodes:#}\n{}", log(data_a.path()));
-    for data in [&data_r, &data_a, &data_b] {
-        let log = log(data.path());
+    let nodes = a.get("nodes").await.unwrap();
+    assert_eq!(link(&nodes, &b), Some(expected), "{nodes:#}\n{}", a.log());
+    for node in [&r, &a, &b] {
+        let log = node.log();
         assert!(!log.contains("panicked") && !log.contains("task crashed"), "{log}");
-    }
-    for node in [&mut r, &mut at_a, &mut at_b] {
-        node.kill().await.unwrap();
     }
 }
 
@@ -265,32 +115,24 @@ async fn relay_carries_all_traffic_when_hole_punching_fails() {
 
 #[tokio::test]
 async fn relay_reservation_is_renewed_after_a_restart_and_known_peers_reconnect() {
-    let (data_r, data_a, data_b) =
-        (TempDir::new().unwrap(), TempDir::new().unwrap(), TempDir::new().unwrap());
-    let net = Internet::new(Way::Shut).await;
-    let [a, b] = HOMES;
-    let mut r = net.start(MIDDLE, "middle", data_r.path(), &[]);
-    let relay = net.until(MIDDLE, data_r.path(), &["status"], |s| direct(s, "/tcp/")).await;
-    let mut at_a = net.start(a, "attic", data_a.path(), &[&relay]);
-    let to_a = net.until(a, data_a.path(), &["status"], circuit).await;
-    let mut at_b = net.start(b, "cellar", data_b.path(), &[&relay]);
-    net.until(b, data_b.path(), &["status"], circuit).await;
-    net.cli_json(b, data_b.path(), &["nodes", "--add", &to_a]).await;
-    let id_a = to_a.rsplit('/').next().unwrap().to_owned();
-    let relayed = |nodes: &Value| (link(nodes, &id_a)? == "relayed").then_some(());
-    net.until(b, data_b.path(), &["nodes"], relayed).await;
+    let (_internet, [server, attic, cellar]) = network(Way::Shut).await;
+    let mut r = HomeNode::start(&server, "middle", &[]).await.unwrap();
+    let relay = r.until(LIMIT, "node", |node| direct(node, &server, "/tcp/")).await.unwrap();
+    let a = HomeNode::start(&attic, "attic", &["--peer", &relay]).await.unwrap();
+    let to_a = a.until(LIMIT, "node", circuit).await.unwrap();
+    let b = HomeNode::start(&cellar, "cellar", &["--peer", &relay]).await.unwrap();
+    b.until(LIMIT, "node", circuit).await.unwrap();
+    b.cli(&["nodes", "--add", &to_a]).await.unwrap();
+    let relayed = |nodes: &Value| (link(nodes, &a)? == "relayed").then_some(());
+    b.until(LIMIT, "nodes", relayed).await.unwrap();
 
-    r.kill().await.unwrap();
-    let away = |nodes: &Value| link(nodes, &id_a).is_none().then_some(());
-    net.until(b, data_b.path(), &["nodes"], away).await;
-    net.until(a, data_a.path(), &["status"], |status| circuit(status).is_none().then_some(())).await;
-    let mut r = net.start(MIDDLE, "middle", data_r.path(), &[]);
-    let again = net.until(a, data_a.path(), &["status"], circuit).await;
+    r.kill();
+    b.until(LIMIT, "nodes", |nodes| link(nodes, &a).is_none().then_some(())).await.unwrap();
+    a.until(LIMIT, "node", |node| circuit(node).is_none().then_some(())).await.unwrap();
+    r.restart().await.unwrap();
+    let again = a.until(LIMIT, "node", circuit).await.unwrap();
     // Either TCP or QUIC can win, depending on which connects first.
     let through = |address: &str| address.split_once("/p2p/").map(|(_, nodes)| nodes.to_owned());
     assert_eq!(through(&again), through(&to_a));
-    net.until(b, data_b.path(), &["nodes"], relayed).await;
-    for node in [&mut r, &mut at_a, &mut at_b] {
-        node.kill().await.unwrap();
-    }
+    b.until(LIMIT, "nodes", relayed).await.unwrap();
 }
