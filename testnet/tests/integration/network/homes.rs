@@ -1,0 +1,220 @@
+//! Two homes form a group without a server: by port mapping, by a reply code and by rendezvous. Needs root.
+
+use std::time::Duration;
+
+use horahora_system::clock;
+use horahora_testnet::homes::{Home, HomeNode, Internet, Joining, Kind, create_group, invite};
+use serde_json::Value;
+
+/// The time within which two homes must connect.
+const LIMIT: Duration = Duration::from_secs(60);
+/// The time within which they must connect again after a change of address.
+const CHANGE_LIMIT: Duration = Duration::from_secs(300);
+/// The time within which a node must notice that the router has lost its mappings.
+const RENEWAL_LIMIT: Duration = Duration::from_secs(90);
+/// The node's port, mapped for TCP and for UDP. The web interface has another port.
+const NODE_PORTS: [u16; 2] = [4150, 4150];
+
+async fn home_with_node(
+    internet: &mut Internet,
+    kind: Kind,
+    name: &str,
+    options: &[&str],
+) -> (Home, HomeNode) {
+    let home = internet.add_home(kind).await.unwrap();
+    let node = HomeNode::start(&home, name, options).await.unwrap();
+    (home, node)
+}
+
+async fn first_ticket(node: &HomeNode) -> String {
+    create_group(node).await.unwrap();
+    invite(node).await.unwrap()
+}
+
+/// Waits for a condition. A failure shows the text of `logs`.
+async fn until(limit: Duration, logs: impl Fn() -> String, condition: impl AsyncFn() -> bool) {
+    let start = clock::steady();
+    while !condition().await {
+        assert!(
+            Duration::from_millis(clock::steady().ms_since(start)) < limit,
+            "after {limit:?}: {}",
+            logs()
+        );
+        tokio::time::sleep(Duration::from_millis(500)).await;
+    }
+}
+
+async fn until_mapped(limit: Duration, home: &Home, node: &HomeNode) {
+    let logs = || format!("the port is not mapped\n{}{}", node.log_tail(), home.router_log());
+    until(limit, logs, async || home.mapped_ports().await.unwrap() == NODE_PORTS).await;
+}
+
+/// Waits until `guest` is a member, and returns its direct connection to `inviter`.
+async fn until_joined(inviter: &HomeNode, guest: &HomeNode, joining: &Joining) -> Value {
+    let logs = || format!("not joined: {}\n{}{}", joining.output(), inviter.log_tail(), guest.log_tail());
+    until(LIMIT, logs, async || Joining::has_succeeded(&guest.get("groups").await.unwrap())).await;
+    let connection =
+        guest.until(LIMIT, "nodes", |nodes| inviter.connection_in(nodes).cloned()).await.unwrap();
+    assert_eq!(connection["link"], "direct", "{connection}");
+    connection
+}
+
+async fn join(inviter: &HomeNode, guest: &HomeNode, ticket: &str) -> Value {
+    until_joined(inviter, guest, &Joining::start(guest, ticket).unwrap()).await
+}
+
+async fn until_situation(node: &HomeNode, situation: &str) {
+    node.until(LIMIT, "node", |node| (node["situation"] == situation).then_some(())).await.unwrap();
+}
+
+fn has_relay(node: &Value) -> bool {
+    node["addresses"].to_string().contains("/p2p-circuit")
+}
+
+/// The guest has random ports, so only the mapping can connect the two.
+async fn port_is_mapped_from_the_first_ticket_until_exit(kind: Kind) {
+    let mut internet = Internet::new().await.unwrap();
+    let (home, mut inviter) = home_with_node(&mut internet, kind, "attic", &["--http", "0.0.0.0:8080"]).await;
+    let (_other, guest) = home_with_node(&mut internet, Kind::Random, "barn", &[]).await;
+    create_group(&inviter).await.unwrap();
+    assert!(home.mapped_ports().await.unwrap().is_empty(), "{}", home.router_log());
+
+    let ticket = invite(&inviter).await.unwrap();
+    until_mapped(LIMIT, &home, &inviter).await;
+    join(&inviter, &guest, &ticket).await;
+    until_situation(&inviter, "reachable").await;
+    assert_eq!(home.mapped_ports().await.unwrap(), NODE_PORTS);
+
+    inviter.stop().await.unwrap();
+    assert!(home.mapped_ports().await.unwrap().is_empty(), "{}{}", inviter.log_tail(), home.router_log());
+    inviter.restart().await.unwrap();
+    until_mapped(LIMIT, &home, &inviter).await;
+}
+
+#[tokio::test]
+async fn upnp_maps_the_port_from_the_first_ticket_until_exit() {
+    port_is_mapped_from_the_first_ticket_until_exit(Kind::UpnpOnly).await;
+}
+
+#[tokio::test]
+async fn pcp_maps_the_port_from_the_first_ticket_until_exit() {
+    port_is_mapped_from_the_first_ticket_until_exit(Kind::PcpOnly).await;
+}
+
+#[tokio::test]
+async fn mappings_return_after_the_router_has_lost_them() {
+    let mut internet = Internet::new().await.unwrap();
+    let mut homes = Vec::new();
+    for kind in [Kind::UpnpOnly, Kind::PcpOnly] {
+        let (mut home, node) = home_with_node(&mut internet, kind, "attic", &[]).await;
+        first_ticket(&node).await;
+        until_mapped(LIMIT, &home, &node).await;
+        home.restart_port_mapper().await.unwrap();
+        homes.push((home, node));
+    }
+    for (home, node) in &homes {
+        until_mapped(RENEWAL_LIMIT, home, node).await;
+    }
+}
+
+#[tokio::test]
+async fn router_gets_no_request_with_mapping_off_or_from_a_loopback_node() {
+    let mut internet = Internet::new().await.unwrap();
+    let cases: [(&[&str], &str); 2] =
+        [(&["--no-port-mapping"], "behind-router"), (&["--listen", "/ip4/127.0.0.1/tcp/4150"], "local-only")];
+    for (options, situation) in cases {
+        let (home, node) = home_with_node(&mut internet, Kind::Upnp, "attic", options).await;
+        first_ticket(&node).await;
+        until_situation(&node, situation).await;
+        assert!(home.mapped_ports().await.unwrap().is_empty(), "{options:?}");
+        assert!(!home.router_log().contains("192.168.1.5"), "{options:?}: {}", home.router_log());
+    }
+}
+
+/// With a private outer address, miniupnpd reports an empty address by UPnP, and a network failure by NAT-PMP.
+#[tokio::test]
+async fn node_distinguishes_a_router_from_a_carriers_nat() {
+    let mut internet = Internet::new().await.unwrap();
+    for (kind, situation) in [(Kind::Plain, "behind-router"), (Kind::Double, "behind-carrier-nat")] {
+        let (home, node) = home_with_node(&mut internet, kind, "attic", &[]).await;
+        first_ticket(&node).await;
+        until_situation(&node, situation).await;
+        let addresses = node.get("node").await.unwrap()["addresses"].to_string();
+        assert!(addresses.contains(&format!("/ip4/{}/", home.public_ip())), "{addresses}");
+    }
+}
+
+#[tokio::test]
+async fn mapped_home_relays_only_for_members() {
+    let mut internet = Internet::new().await.unwrap();
+    let (home, relay) = home_with_node(&mut internet, Kind::Upnp, "attic", &[]).await;
+    let (_second, mut member) = home_with_node(&mut internet, Kind::Random, "barn", &[]).await;
+    join(&relay, &member, &first_ticket(&relay).await).await;
+    member.until(LIMIT, "node", |node| has_relay(node).then_some(())).await.unwrap();
+
+    let address = format!("/ip4/{}/tcp/4150/p2p/{}", home.public_ip(), relay.id());
+    let (_third, stranger) =
+        home_with_node(&mut internet, Kind::Random, "cellar", &["--peer", &address]).await;
+    stranger.until(LIMIT, "nodes", |nodes| relay.connection_in(nodes).map(drop)).await.unwrap();
+    // The member now connects later than the stranger, so the stranger has had enough time for a reservation.
+    member.restart().await.unwrap();
+    member.until(LIMIT, "node", |node| has_relay(node).then_some(())).await.unwrap();
+    let node = stranger.get("node").await.unwrap();
+    assert!(!has_relay(&node), "{node}");
+}
+
+/// Returns the address at which the guest is connected to the inviter.
+async fn join_with_reply_code(kind: Kind) -> String {
+    let mut internet = Internet::new().await.unwrap();
+    let (_first, inviter) = home_with_node(&mut internet, kind, "attic", &[]).await;
+    let (_second, guest) = home_with_node(&mut internet, kind, "barn", &[]).await;
+    let joining = Joining::start(&guest, &first_ticket(&inviter).await).unwrap();
+    let logs = || format!("no reply code: {}\n{}", joining.output(), guest.log_tail());
+    until(LIMIT, logs, async || joining.reply_code().is_some()).await;
+    assert!(!Joining::has_succeeded(&guest.get("groups").await.unwrap()));
+    inviter.cli(&["group", "reply", &joining.reply_code().unwrap()]).await.unwrap();
+    let connection = until_joined(&inviter, &guest, &joining).await;
+    connection["address"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn reply_code_connects_two_homes_through_plain_nat() {
+    join_with_reply_code(Kind::Plain).await;
+}
+
+#[tokio::test]
+async fn reply_code_connects_two_homes_through_ipv6_firewalls() {
+    let address = join_with_reply_code(Kind::Ipv6).await;
+    assert!(address.starts_with("/ip6/"), "{address}");
+}
+
+/// Two members behind plain NAT, which have joined without a reply code.
+async fn join_by_rendezvous() -> (Internet, [Home; 2], [HomeNode; 2]) {
+    let mut internet = Internet::new().await.unwrap();
+    internet.start_dht().await.unwrap();
+    let (first, inviter) = home_with_node(&mut internet, Kind::Plain, "attic", &["--rendezvous"]).await;
+    let (second, guest) = home_with_node(&mut internet, Kind::Plain, "barn", &["--rendezvous"]).await;
+    join(&inviter, &guest, &first_ticket(&inviter).await).await;
+    (internet, [first, second], [inviter, guest])
+}
+
+#[tokio::test]
+async fn rendezvous_connects_two_homes_without_a_reply_code() {
+    join_by_rendezvous().await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; test.sh --long runs it"]
+async fn rendezvous_reconnects_members_after_both_addresses_change() {
+    let (_internet, mut homes, [inviter, guest]) = join_by_rendezvous().await;
+    for home in &mut homes {
+        home.change_address().await.unwrap();
+    }
+    let new_ip = format!("/ip4/{}/", homes[0].public_ip());
+    let logs = || format!("not connected again\n{}{}", inviter.log_tail(), guest.log_tail());
+    until(CHANGE_LIMIT, logs, async || {
+        let nodes = guest.get("nodes").await.unwrap();
+        inviter.connection_in(&nodes).is_some_and(|node| node["address"].to_string().contains(&new_ip))
+    })
+    .await;
+}
