@@ -24,6 +24,13 @@ for package in btrfs-progs chromium chromium-headless-shell debootstrap e2fsprog
   fonts-noto-cjk iproute2 mergerfs mount mpv nftables nginx-light pebble python3-seccomp qemu-user systemd; do
   dpkg --status "$package" >/dev/null 2>&1 || missing+=("$package")
 done
+for package in conntrack curl; do command -v "$package" >/dev/null || missing+=("$package"); done
+# These packages would start a STUN server and a port mapper on this computer, so they are only unpacked.
+servers=target/testnet/servers
+unpacked=()
+[ -x /usr/bin/turnserver ] || [ -x $servers/usr/bin/turnserver ] || unpacked+=(coturn)
+[ -x /usr/sbin/miniupnpd ] || [ -x $servers/usr/sbin/miniupnpd ] || unpacked+=(miniupnpd-nftables)
+[ ${#unpacked[@]} -eq 0 ] || missing+=(libnftnl11)
 as_root=()
 if [ ${#missing[@]} -gt 0 ]; then
   command -v apt-get >/dev/null || { echo "this is not Debian; install these packages yourself: ${missing[*]}" >&2; exit 1; }
@@ -37,13 +44,23 @@ install_packages() {
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
+unpack_servers() {
+  local package libraries
+  for package in "${unpacked[@]}"; do
+    mapfile -t libraries < <(apt-cache depends --important "$package" | sed -n 's/^ *Depends: \(lib.*\)/\1/p')
+    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${libraries[@]}" >/dev/null &&
+      (cd "$TMPDIR" && apt-get download -qq "$package") && mkdir -p $servers &&
+      dpkg-deb --extract "$TMPDIR/$package"_*.deb $servers || return 1
+  done
+}
+
 # Installs the npm packages of the lock file, unless they are already installed.
 npm_packages() {
   [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] || (cd "$1" && npm ci --no-audit --no-fund)
 }
 
 # Only the tests need these packages, so they are installed during the build.
-{ install_packages && npm_packages testnet; } >"$TMPDIR/packages" 2>&1 &
+{ install_packages && unpack_servers && npm_packages testnet; } >"$TMPDIR/packages" 2>&1 &
 packages=$!
 
 cargo fmt --all --check
@@ -52,7 +69,7 @@ cargo fmt --all --check
 # takes a fifth of the time until the tests begin.
 checked() { RUSTC_WORKSPACE_WRAPPER=$PWD/testnet/rustc.sh CLIPPY_ARGS=-Dwarnings cargo "$@"; }
 # A first build needs no incremental data and no debug information.
-[ -d target ] || export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=none
+[ -d target/debug ] || [ -d target/release ] || export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=none
 
 # A long run has up to twenty busy nodes at once. As debug builds, they would use all of the processor.
 profile=()
@@ -98,10 +115,11 @@ if [ "${1:-}" = --long ]; then
   # Skips tests that damage or share files on the disk, need a full disk, or cannot reach a bucket.
   HORAHORA_TEST_BUCKET=1 step "the tests once more, with all blobs in a bucket" \
     integration --test-threads=3 --skip repository::conventions:: \
-    --skip network::nat:: --skip storage::storage_checks:: --skip storage::scrub:: --skip verify_finds --skip low_disks_drop_surplus --skip clocks_jump \
+    --skip network::nat:: --skip network::homes:: --skip storage::storage_checks:: --skip storage::scrub:: --skip verify_finds --skip low_disks_drop_surplus --skip clocks_jump \
     --skip blobs_from_a_shared_folder --skip malicious_site_cannot_harm --skip pipelined_responses
   HORAHORA_HOUSES=300 step "ten nodes in three houses with 300 videos, of which one house is gone" \
     integration --ignored storage::failure_domains::
+  step "two homes whose addresses change" integration --ignored network::homes::
   step "twenty nodes on a network that fails" integration --ignored --test-threads=1 \
     network::mesh::twenty_nodes_agree network::mesh::twenty_nodes_fetch_two_hundred_videos_once_while
   HORAHORA_DANMAKU=100000 step "a video with a hundred thousand danmaku" integration ten_thousand_comments

@@ -6,6 +6,7 @@ pub mod cluster;
 mod cpu_time;
 pub mod fixture;
 pub mod histories;
+pub mod homes;
 pub mod hostile;
 pub mod mesh;
 pub mod ports;

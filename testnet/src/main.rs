@@ -14,7 +14,7 @@ use horahora_testnet::{
     },
     chaos, chart,
     fixture::{Fixture, Media},
-    hostile,
+    homes, hostile,
     sim::{
         self,
         claims::{shrink::same_kind, table},
@@ -67,6 +67,11 @@ enum Command {
     },
     /// Damage real nodes and check that they recover
     Chaos(chaos::Options),
+    /// Connect real nodes through different routers, and print the results as a Markdown table. Needs root
+    Homes(homes::table::Options),
+    /// Run the DHT of an isolated internet (used by `homes` and by tests)
+    #[command(hide = true)]
+    HomesDht { ready: PathBuf },
     /// Run one process of a benchmark (used by the benchmark itself)
     #[command(hide = true)]
     BenchSide(SideArguments),
@@ -185,6 +190,8 @@ async fn main() -> anyhow::Result<()> {
         Command::Sim { what: Sim::ClaimsFigures { out } } => claims_figures(&out),
         Command::Sim { what: Sim::Model(bound) } => check_model(&bound),
         Command::Chaos(options) => break_things(&options).await,
+        Command::Homes(options) => homes::table::run(&options, std::io::stdout()).await,
+        Command::HomesDht { ready } => homes::dht::serve(&ready).await,
         Command::BenchSide(arguments) => side(arguments).await,
         Command::Up { dir, port } => up::up(dir, port).await,
     }

@@ -72,6 +72,7 @@ mod network {
     mod claims_sim;
     mod follow_links;
     mod groups;
+    mod homes;
     mod lan;
     mod malicious_peers;
     mod mesh;
