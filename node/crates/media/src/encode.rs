@@ -12,6 +12,7 @@ use horahora_storage::{
     tables::{Code, Failure},
 };
 use horahora_system::{
+    linux::streams::enlarge_pipe,
     process::{Invocation, ProcessError, tail},
     tools::{Toolset, hardware::Hardware},
 };
@@ -35,8 +36,6 @@ const UNKNOWN_LIMIT: f64 = 12.0 * 3600.0;
 const READ_BYTES: usize = 1 << 18;
 /// Segments up to this size are stored while the next one arrives. Larger ones are stored first, to limit memory use.
 const AHEAD_BYTES: usize = 2 << 20;
-/// Size of the pipe from ffmpeg: the largest that Linux allows every user (pipe(7)).
-const PIPE_BYTES: usize = 1 << 20;
 /// Queue size between two threads of ffmpeg. With the default of 8, copying spends half of its time on waking
 /// threads.
 const WAITING_PACKETS: &str = "64";
@@ -101,8 +100,7 @@ pub async fn encode(
         .start()
         .map_err(broken)?;
     let (stdout, stderr) = running.pipes();
-    // A larger pipe needs fewer context switches. It also works if this fails.
-    let _ = rustix::pipe::fcntl_setpipe_size(&stdout, PIPE_BYTES);
+    enlarge_pipe(&stdout);
     let (position, mut positions) = tokio::sync::watch::channel(0.0);
     let mut in_progress = RenditionInProgress { recipe: recipe(tools, &args), job, rendition: None };
     let ((pieces, mut cut), kept) = (mpsc::channel(1), Notify::new());

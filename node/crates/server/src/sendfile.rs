@@ -6,7 +6,7 @@
 use std::{
     collections::VecDeque,
     fs,
-    io::{self, IoSlice, IoSliceMut},
+    io::{self, IoSlice},
     ops::Range,
     os::unix::fs::FileExt as _,
     pin::Pin,
@@ -19,13 +19,12 @@ use axum::{
     response::Response,
 };
 use bytes::Bytes;
+use horahora_system::linux::{
+    files::copy_cached,
+    streams::{send_file, send_with_next},
+};
 use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
-use rustix::{
-    fs::sendfile,
-    io::{ReadWriteFlags, preadv2},
-    net::{SendFlags, send},
-};
 use tokio::{
     io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::TcpStream,
@@ -46,10 +45,7 @@ static PLACEHOLDER: LazyLock<Bytes> = LazyLock::new(|| Bytes::from(vec![0; LARGE
 #[must_use]
 pub fn is_in_memory(file: &fs::File, range: &Range<u64>) -> bool {
     let mut ends = range.clone().step_by(STEP as usize).map(|at| range.end.min(at + STEP));
-    ends.all(|end| {
-        preadv2(file, &mut [IoSliceMut::new(&mut [0])], end - 1, ReadWriteFlags::NOWAIT)
-            .is_ok_and(|read| read == 1)
-    })
+    ends.all(|end| copy_cached(file, &mut [0], end - 1) == 1)
 }
 
 /// Marks an answer whose body is this range of a file. The file is in the page cache.
@@ -137,7 +133,7 @@ impl FileQueue {
             return Err(io::Error::other("there is no file for the body of an answer"));
         };
         let length = length.min((range.end - range.start) as usize);
-        let sent = sendfile(stream, &*file, Some(&mut range.start), length)?;
+        let sent = send_file(stream, file, &mut range.start, length)?;
         if range.is_empty() {
             parts.pop_front();
         }
@@ -173,7 +169,7 @@ impl AsyncWrite for Connection {
             let sent = stream.try_io(Interest::WRITABLE, || match before {
                 0 => files.send(stream, parts[0].len()),
                 // Sends the head of the answer together with the start of the file.
-                _ => Ok(send(stream, &parts[0], SendFlags::MORE | SendFlags::NOSIGNAL)?),
+                _ => send_with_next(stream, &parts[0]),
             });
             match sent {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}

@@ -13,10 +13,9 @@ use std::{
 
 use horahora_protocol::Timestamp;
 use parking_lot::Mutex;
-use rustix::fs::FallocateFlags;
 use tokio::sync::Notify;
 
-use super::{clock, settings::LiveSettings};
+use super::{clock, linux, settings::LiveSettings};
 
 mod label;
 mod usage;
@@ -332,7 +331,7 @@ impl Disk {
     pub fn can_write(&self, bytes: u64) -> bool {
         let reserve = || {
             let file = tempfile::tempfile_in(&*self.dir)?;
-            Ok(rustix::fs::fallocate(file, FallocateFlags::empty(), 0, bytes)?)
+            linux::files::reserve(&file, bytes)
         };
         !reserve().is_err_and(|error: io::Error| is_full(&error))
     }

@@ -1,30 +1,16 @@
 //! File operations that differ between file systems, such as exFAT, mergerfs and encrypted folders.
 
 use std::{
-    fs::{self, File},
+    fs,
     io::{self, ErrorKind},
     os::unix::fs::MetadataExt as _,
     path::Path,
 };
 
-use rustix::fs::StatVfsMountFlags;
 use tempfile::NamedTempFile;
 
 use super::file_name;
-
-/// Type of the file systems that run as a program, see statfs(2).
-const FUSE: rustix::fs::FsWord = 0x6573_5546;
-
-/// Waits until all data of the file system with `dir` is on the disk.
-pub fn sync(dir: &Path) -> io::Result<()> {
-    let folder = File::open(dir)?;
-    rustix::fs::syncfs(&folder)?;
-    // With FUSE, the data has now only reached a program, which wrote it to the cache of another file system or device.
-    if rustix::fs::fstatfs(&folder)?.f_type == FUSE {
-        rustix::fs::sync();
-    }
-    Ok(())
-}
+pub use super::linux::files::{is_noexec, sync};
 
 /// Moves a file to another folder. It appears there complete or not at all.
 pub fn move_file(from: &Path, to: &Path) -> io::Result<()> {
@@ -68,12 +54,6 @@ pub fn max_name_bytes(dir: &Path) -> usize {
     }
     let lengths: Vec<usize> = (SHORTEST + 1..file_name::MAX_BYTES).collect();
     SHORTEST + lengths.partition_point(|bytes| fits(*bytes))
-}
-
-/// Whether `path` is on a file system that is mounted with `noexec`.
-#[must_use]
-pub fn is_noexec(path: &Path) -> bool {
-    rustix::fs::statvfs(path).is_ok_and(|found| found.f_flag.contains(StatVfsMountFlags::NOEXEC))
 }
 
 /// Whether all users of this computer can read a file. File systems such as exFAT give all files the same permissions.

@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::disk::entries;
+use super::{disk::entries, linux::files::mount_table};
 
 /// The mount point above `dir` that has no disk now, if there is one.
 #[must_use]
@@ -59,7 +59,7 @@ fn record_of(point: &Path) -> Option<PathBuf> {
 }
 
 fn mounted() -> Option<Vec<PathBuf>> {
-    Some(column(&fs::read("/proc/self/mountinfo").ok()?, 4))
+    Some(column(&mount_table().ok()?, 4))
 }
 
 /// The path without links, as far as it exists.

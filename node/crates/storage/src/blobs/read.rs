@@ -1,16 +1,10 @@
 //! Reads blobs from files, patches or the bucket.
 
-use std::{
-    fs,
-    io::{self, IoSliceMut},
-    ops::Range,
-    os::unix::fs::FileExt as _,
-    sync::Arc,
-};
+use std::{fs, io, ops::Range, os::unix::fs::FileExt as _, sync::Arc};
 
 use bytes::Bytes;
 use horahora_protocol::Cid;
-use rustix::io::ReadWriteFlags;
+use horahora_system::linux::files::copy_cached;
 
 use super::{BlobError, Blobs, Buffer, blocking, delta, unread};
 
@@ -116,9 +110,4 @@ async fn part(cid: Cid, file: Arc<fs::File>, start: u64, length: u64) -> Result<
         read.map(|()| part.into()).map_err(|error| unread(&cid, error))
     };
     blocking(rest).await
-}
-
-/// Copies the beginning of a range, as far as it is in the page cache. Returns the number of bytes copied.
-fn copy_cached(file: &fs::File, part: &mut [u8], start: u64) -> usize {
-    rustix::io::preadv2(file, &mut [IoSliceMut::new(part)], start, ReadWriteFlags::NOWAIT).unwrap_or(0)
 }

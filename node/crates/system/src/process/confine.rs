@@ -12,28 +12,13 @@ use std::{
 };
 
 use clap::Args;
-use landlock::{
-    ABI, Access, AccessFs, AccessNet, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr,
-    path_beneath_rules,
-};
-use rustix::process::{
-    Pid, Resource, Rlimit, Signal, getppid, nice, set_parent_process_death_signal, setrlimit,
-};
+use rustix::process::{Pid, Resource, Rlimit, getppid, nice, setrlimit};
 use serde::Serialize;
 
-/// This program. The path stays valid after the file was replaced by a newer version (proc(5)).
-const OWN: &str = "/proc/self/exe";
-/// Folders with programs and their libraries.
-const SYSTEM: [&str; 8] = [
-    "/usr",
-    "/lib",
-    "/lib64",
-    "/bin",
-    "/etc/ld.so.cache",
-    "/etc/localtime",
-    "/proc",
-    "/sys/devices/system/cpu",
-];
+use crate::linux::{
+    process::{OWN_PROGRAM, end_with_parent},
+    sandbox,
+};
 
 /// Amount by which the priority of a sandboxed program is lowered, see nice(2).
 const NICER: i32 = 10;
@@ -74,14 +59,9 @@ impl Strength {
     /// The features on this computer.
     #[must_use]
     pub fn here() -> Self {
-        let files = || {
-            let ruleset = Ruleset::default().set_compatibility(CompatLevel::HardRequirement);
-            ruleset.handle_access(AccessFs::from_all(ABI::V1))
-        };
-        let network = files().and_then(|ruleset| ruleset.handle_access(AccessNet::from_all(ABI::V4)));
-        if network.and_then(Ruleset::create).is_ok() {
+        if sandbox::can_block_network() {
             Self::Whole
-        } else if files().and_then(Ruleset::create).is_ok() {
+        } else if sandbox::can_block_files() {
             Self::Files
         } else {
             Self::Limits
@@ -123,7 +103,7 @@ impl Confinement {
     }
 
     pub(super) fn command(&self, program: &Path) -> tokio::process::Command {
-        let mut command = tokio::process::Command::new(OWN);
+        let mut command = tokio::process::Command::new(OWN_PROGRAM);
         // A preloaded library may need files that the sandbox blocks.
         command.arg0("horahora").env_remove("LD_PRELOAD");
         command.arg("confine").arg("--memory").arg(self.memory.to_string());
@@ -145,7 +125,7 @@ impl Confinement {
 /// # Errors
 /// If a limit could not be set or the program could not be started.
 pub fn exec(args: &ConfineArgs) -> anyhow::Result<Infallible> {
-    set_parent_process_death_signal(Some(Signal::KILL))?;
+    end_with_parent()?;
     anyhow::ensure!(getppid() == Pid::from_raw(args.confinement.parent), "the node is no longer running");
     let limit = |value| Rlimit { current: Some(value), maximum: Some(value) };
     setrlimit(Resource::As, limit(args.confinement.memory))?;
@@ -153,18 +133,7 @@ pub fn exec(args: &ConfineArgs) -> anyhow::Result<Infallible> {
     setrlimit(Resource::Fsize, limit(args.confinement.output))?;
     // The web interface, playback and other programs have priority.
     nice(NICER)?;
-    let abi = ABI::V4;
-    // Apply as many of these rules as the kernel supports.
-    Ruleset::default()
-        .set_compatibility(CompatLevel::BestEffort)
-        .handle_access(AccessFs::from_all(abi))?
-        .handle_access(AccessNet::from_all(abi))?
-        .create()?
-        .add_rules(path_beneath_rules(SYSTEM, AccessFs::from_read(abi)))?
-        .add_rules(path_beneath_rules(&args.confinement.read, AccessFs::from_read(abi)))?
-        .add_rules(path_beneath_rules(&args.confinement.device, AccessFs::from_all(abi)))?
-        .add_rules(path_beneath_rules(["/dev/null", "/dev/urandom"], AccessFs::from_all(abi)))?
-        .restrict_self()?;
+    sandbox::restrict(&args.confinement.read, &args.confinement.device)?;
     let (program, rest) = args.command.split_first().expect("clap requires one");
     Err(std::process::Command::new(program).args(rest).exec().into())
 }

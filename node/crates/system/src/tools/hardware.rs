@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::Toolset;
 use crate::{
+    linux::graphics::{DEVICES, NVIDIA, RENDERER, SYSTEM},
     process::{Confinement, Invocation},
     settings::written,
 };
@@ -21,21 +22,6 @@ const TRY: &str = "testsrc2=s=640x360:r=25:d=1";
 const TRY_BYTES: usize = 1_000;
 const MAX_TRY_BYTES: usize = 16 << 20;
 const TRY_LIMIT: Duration = Duration::from_secs(20);
-/// Device files that show whether there is a graphics card.
-const RENDERER: &str = "/dev/dri/renderD128";
-const NVIDIA: &str = "/dev/nvidiactl";
-/// Device files that a hardware encoder opens.
-const DEVICES: [&str; 7] = [
-    "/dev/dri",
-    NVIDIA,
-    "/dev/nvidia0",
-    "/dev/nvidia-uvm",
-    "/dev/nvidia-uvm-tools",
-    "/dev/nvidia-modeset",
-    "/dev/nvidia-caps",
-];
-/// Drivers read the details of the hardware here.
-const SYSTEM: &str = "/sys";
 /// CUDA reserves addresses for the memory of the computer and the graphics card together. The memory in use is still limited by
 /// the card.
 const ADDRESSES: u64 = 1 << 42;

@@ -1,0 +1,9 @@
+//! All calls and paths that exist only on Linux. A port to another system replaces this module.
+//!
+//! Other modules use only POSIX and BSD calls. The test `repository::conventions` checks this.
+
+pub mod files;
+pub(crate) mod graphics;
+pub mod process;
+pub(crate) mod sandbox;
+pub mod streams;
