@@ -333,7 +333,7 @@ login-new-open = New here? <a href="/sign-up">Sign up</a>.
 login-new-invited = New here? You need an invitation from this node's admin. <a href="/sign-up">Sign up with an invitation</a>.
 login-closed = Sign-up is closed on this node.
 login-forgot = Forgot your password? This node's admin can set a new one.
-login-operator = Is this your node? Open the login link that was printed when it started, or run <code>horahora login</code> on its computer for a new one.
+login-operator = Is this your node? Open the login link that was printed when it started, or run <code>horahora login</code> on its computer for a new one. On a NAS, the link is in the log of the container. Replace <code>127.0.0.1</code> in the link with the address of this page.
 account-name = Name
 password = Password
 sign-up-operator = This is the admin account. Use it to log in from any device.

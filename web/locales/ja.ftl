@@ -313,7 +313,7 @@ login-new-open = はじめての方は<a href="/sign-up">アカウントを作�
 login-new-invited = はじめての方へ: このノードは招待制です。<a href="/sign-up">招待コードを使う</a>か、運営者にお問い合わせください。
 login-closed = このノードは現在、新規登録を受け付けていません。
 login-forgot = パスワードを忘れた場合は、ノードの運営者が再設定できます。
-login-operator = このノードの運営者ですか？起動時に表示されたリンクを開くか、そのマシンで <code>horahora login</code> を実行して新しいリンクを発行してください。
+login-operator = このノードの運営者ですか？起動時に表示されたリンクを開くか、そのマシンで <code>horahora login</code> を実行して新しいリンクを発行してください。NAS では、リンクはコンテナのログにあります。リンク内の <code>127.0.0.1</code> をこのページのアドレスに置き換えてください。
 account-name = ユーザー名
 password = パスワード
 sign-up-operator = 管理者のアカウントです。どの端末からでもログインできます。

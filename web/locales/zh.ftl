@@ -313,7 +313,7 @@ login-new-open = 第一次来？<a href="/sign-up">注册账号</a>。
 login-new-invited = 第一次来？本节点采用邀请制：<a href="/sign-up">使用注册邀请码</a>，或联系站长。
 login-closed = 本节点目前不开放注册。
 login-forgot = 忘记密码？站长可以为你重设。
-login-operator = 你是本节点的站长？请打开节点启动时显示的链接，或在运行节点的电脑上执行 <code>horahora login</code> 获取新链接。
+login-operator = 你是本节点的站长？请打开节点启动时显示的链接，或在运行节点的电脑上执行 <code>horahora login</code> 获取新链接。在 NAS 上，链接位于容器日志中。请将链接中的 <code>127.0.0.1</code> 替换为本页面的地址。
 account-name = 用户名
 password = 密码
 sign-up-operator = 你的管理员账号，可在任何设备上登录。

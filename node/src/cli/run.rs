@@ -44,13 +44,16 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let config = Config::load(&data_dir, options)?;
     let (logs, traces) = start_logging(&config)?;
     let listener = open_web_interface(global, &config).await?;
-    let json = global.json;
+    let (json, is_open) = (global.json, config.http.ip().is_unspecified());
     let announce = move |page: &str, login: &str| {
         if json {
             print(serde_json::json!({ "page": page, "login": login }));
         } else {
             print(format_args!("Web interface: {page}"));
             print(format_args!("One-time login link: {login}"));
+            if is_open {
+                print("On another device, replace 127.0.0.1 with the IP address of this computer.");
+            }
         }
     };
     let (reloads, shutdown) = (reload_on_hangup(config.clone())?, shutdown()?);

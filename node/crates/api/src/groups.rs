@@ -104,8 +104,8 @@ pub(crate) async fn invite(
     let asked = body.read_strictly("bad-invitation")?;
     let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
-    let issued =
-        state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses, &base(&headers)).await?;
+    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let issued = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses, &base).await?;
     let made = MadeTicket {
         ticket: issued.text,
         link: issued.link,

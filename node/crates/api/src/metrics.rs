@@ -1,6 +1,6 @@
 //! Metrics for Prometheus (OpenMetrics 1.0). Open to programs on this computer, and to admins from elsewhere.
 
-use std::{collections::BTreeMap, fs};
+use std::collections::BTreeMap;
 
 use axum::{
     extract::State,
@@ -14,7 +14,7 @@ use horahora_http::{
 };
 use horahora_net::Flow;
 use horahora_storage::tables;
-use horahora_system::clock;
+use horahora_system::{clock, linux};
 use prometheus_client::{
     encoding::text::encode,
     metrics::{
@@ -106,7 +106,7 @@ fn measure(state: &AppState) -> Result<String, ApiError> {
     let findings = findings.map(|finding| (finding.name.to_owned(), finding.severity as i64)).collect();
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
     measure_work(state, &mut all)?;
-    let (memory, files) = own_process();
+    let (memory, files) = (linux::process::memory_bytes() as f64, linux::process::open_files() as f64);
     all.put_bytes("resident_memory", "Memory used by the process", memory);
     all.put("open_files", "Open files and connections", files);
     let mut text = String::new();
@@ -146,12 +146,4 @@ fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
         all.put("bucket_up", "Whether the S3 bucket answers", f64::from(u8::from(bucket.trouble.is_none())));
     }
     Ok(())
-}
-
-/// Memory in bytes and number of open files of this process (proc(5)).
-fn own_process() -> (f64, f64) {
-    let pages = fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages = pages.split(' ').nth(1).and_then(|pages| pages.parse::<f64>().ok()).unwrap_or_default();
-    let files = fs::read_dir("/proc/self/fd").map_or(0, Iterator::count);
-    (pages * rustix::param::page_size() as f64, files as f64)
 }

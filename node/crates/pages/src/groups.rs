@@ -144,7 +144,8 @@ pub(crate) struct InviteForm {
 /// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of a request's address.
 pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form<InviteForm>) -> PageResult {
     let forms = GroupForms { invite_group: form.group.clone(), ..GroupForms::default() };
-    let ticket = ticket_view(&state, &form, &base(&headers)).await;
+    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let ticket = ticket_view(&state, &form, &base).await;
     let brings = ticket.is_ok() && form.videos.is_some();
     let forms = if brings { add_videos(&state, &form.group, forms).await? } else { forms };
     match ticket {

@@ -9,6 +9,7 @@ pub mod file_system;
 pub mod https;
 pub mod identity;
 pub mod links;
+pub mod linux;
 pub mod logs;
 pub mod mounts;
 pub mod notify;

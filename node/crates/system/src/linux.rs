@@ -5,5 +5,6 @@
 pub mod files;
 pub(crate) mod graphics;
 pub mod process;
+pub mod routes;
 pub(crate) mod sandbox;
 pub mod streams;

@@ -163,6 +163,20 @@ fn kubernetes_starts_nodes_with_real_options() {
 }
 
 #[test]
+fn the_examples_for_one_home_node_agree() {
+    let home = &read_yaml(&root().join("docs/examples/home.yml"))[0]["services"]["horahora"];
+    assert_eq!(home["network_mode"], "host");
+    // node/release/finish.sh replaces this name.
+    assert_eq!(home["image"], "horahora:dev");
+    let address = home["environment"]["HORAHORA_HTTP"].as_str().unwrap();
+    let port = address.strip_prefix("0.0.0.0:").expect("other devices can open the web interface");
+    let unraid = fs::read_to_string(root().join("docs/examples/unraid.xml")).unwrap();
+    for part in [">horahora:dev<", ">host<", &format!(">{address}<"), &format!("[PORT:{port}]")] {
+        assert!(unraid.contains(part), "unraid.xml lacks {part}");
+    }
+}
+
+#[test]
 fn dockerfile_copies_only_files_that_exist() {
     let text = fs::read_to_string(root().join("node/Dockerfile")).unwrap();
     assert!(!text.contains("latest"), "node/Dockerfile pins every image");

@@ -59,6 +59,41 @@ const RESTRICTED_PATHS: [(&str, &[&str], &str); 8] = [
     ("tokio::time::Instant", &["node/crates/system/src/clock.rs"], "use system::clock"),
 ];
 
+/// Crates and modules that exist only on Linux, or whose calls this test cannot check.
+const LINUX_PATHS: [&str; 7] = [
+    "landlock",
+    "libc",
+    "std::os::linux",
+    "rustix::event",
+    "rustix::mount",
+    "rustix::param",
+    "rustix::thread",
+];
+
+/// Items of `rustix` that exist only on Linux, or differ on other systems.
+const LINUX_ITEMS: [&str; 16] = [
+    "MORE",
+    "NOEXEC",
+    "copy_file_range",
+    "fallocate",
+    "fcntl_setpipe_size",
+    "fstatfs",
+    "inotify",
+    "memfd_create",
+    "pidfd_open",
+    "preadv2",
+    "pwritev2",
+    "sendfile",
+    "set_parent_process_death_signal",
+    "splice",
+    "statx",
+    "syncfs",
+];
+
+/// Beginnings of strings that name files of Linux.
+const LINUX_FILES: [&str; 6] =
+    ["\"/proc/", "\"/proc\"", "\"/sys/", "\"/sys\"", "\"/dev/dri", "\"/dev/nvidia"];
+
 /// Licences that npm packages can have, besides those that `.deny.toml` allows for crates.
 const NPM_LICENCES: [&str; 2] = ["0BSD", "BlueOak-1.0.0"];
 
@@ -174,6 +209,28 @@ fn each_external_api_is_used_in_one_module() {
                     broken.push(format!("{file}:{line}: {path} belongs to {}; {advice}", modules.join(", ")));
                 }
             }
+        }
+    }
+    assert_no_violations(&broken);
+}
+
+#[test]
+fn calls_that_exist_only_on_linux_are_in_one_module() {
+    let is_outside =
+        |file: &String| file.starts_with("node/") && !file.starts_with("node/crates/system/src/linux");
+    let is_linux = |path: &str| {
+        let is_rustix = ["rustix", "SendFlags", "StatVfsMountFlags"].iter().any(|outer| is_in(path, outer));
+        LINUX_PATHS.iter().any(|outer| is_in(path, outer))
+            || (is_rustix && path.split("::").any(|item| LINUX_ITEMS.contains(&item)))
+    };
+    let mut broken = vec![];
+    for file in sources().into_iter().filter(is_outside).filter(|file| !file.ends_with("/tests.rs")) {
+        let mut code = code_of(&file);
+        let tests = code.iter().find(|(_, code)| code == "mod tests {").map_or(usize::MAX, |(line, _)| *line);
+        code.retain(|(_, code)| LINUX_FILES.iter().any(|name| code.contains(name)));
+        let paths = paths_in(&file).into_iter().filter(|(_, path)| is_linux(path));
+        for (line, found) in paths.chain(code).filter(|(line, _)| *line < tests) {
+            broken.push(format!("{file}:{line}: `{found}` works only on Linux; move it to system::linux"));
         }
     }
     assert_no_violations(&broken);

@@ -136,7 +136,7 @@ impl Facts {
         let situation = match is_open {
             Some(true) => Situation::Reachable,
             _ if !self.is_on_network() && self.set.is_none() => Situation::LocalOnly,
-            _ if self.mapping.outer.is_some() && self.router_ip().is_none() => Situation::BehindCarrierNat,
+            _ if self.is_behind_second_nat() => Situation::BehindCarrierNat,
             Some(false) => Situation::BehindRouter,
             None if self.public_ip().is_some() || self.mapping.ports != [None; 2] => Situation::BehindRouter,
             None => Situation::Unknown,
@@ -168,6 +168,13 @@ impl Facts {
             || self.reported_at.is_some_and(|at| now.ms_since(at) < CURRENT_MS)
     }
 
+    /// Whether the router has a private address, or none although the internet can be reached.
+    fn is_behind_second_nat(&self) -> bool {
+        let hides_address =
+            self.mapping.has_responded && self.mapping.ports == [None; 2] && self.public_ip().is_some();
+        self.router_ip().is_none() && (self.mapping.outer.is_some() || hides_address)
+    }
+
     fn has_own_address(&self) -> bool {
         self.listeners.iter().any(|one| one.ip.is_ipv4() && is_public_ip(one.ip))
     }
@@ -185,7 +192,7 @@ mod tests {
         let listeners = ["/ip4/192.168.1.5/tcp/4150", "/ip4/192.168.1.5/udp/4150/quic-v1"];
         Facts {
             listeners: listeners.iter().filter_map(|text| Endpoint::of(&text.parse().unwrap())).collect(),
-            mapping: Mapping { outer: outer.map(Ipv4Addr::from), ports },
+            mapping: Mapping { outer: outer.map(Ipv4Addr::from), has_responded: outer.is_some(), ports },
             ..Facts::default()
         }
     }

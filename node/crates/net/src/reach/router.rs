@@ -42,6 +42,8 @@ const ELSEWHERE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 pub(super) struct Mapping {
     /// The router's outer address, which can be private.
     pub(super) outer: Option<Ipv4Addr>,
+    /// Whether the router has responded. Behind another NAT, miniupnpd does so without an address.
+    pub(super) has_responded: bool,
     /// The external ports.
     pub(super) ports: Ports,
 }
@@ -92,7 +94,7 @@ impl Router {
         // A restarted router often has another port for UPnP, so a known one is searched again.
         let Some(found) = search(request).await else { return first };
         let second = self.by_upnp(found, request).await;
-        Mapping { outer: second.outer.or(first.outer), ports: second.ports }
+        Mapping { outer: second.outer.or(first.outer), ..second }
     }
 
     pub(super) async fn close(&mut self) {
@@ -132,7 +134,8 @@ impl Router {
             self.leases = leases.into_iter().flatten().collect();
             self.upnp = None;
         }
-        Mapping { outer: of_pcp.or(outer.ok().and_then(|ip| ip4(ip.into()))), ports }
+        let has_responded = matches!(outer, Ok(_) | Err(natpmp::Failure::NetworkFailure));
+        Mapping { outer: of_pcp.or(outer.ok().and_then(|ip| ip4(ip.into()))), has_responded, ports }
     }
 
     async fn by_upnp(&mut self, gateway: Gateway<Tokio>, request: Request) -> Mapping {
@@ -141,7 +144,7 @@ impl Router {
         if ports != [None; 2] {
             self.upnp = Some((gateway, ports));
         }
-        Mapping { outer, ports }
+        Mapping { outer, has_responded: true, ports }
     }
 }
 
