@@ -1,10 +1,11 @@
 # Builds a Horahora node, and the made-up video sites for trying it. Needs BuildKit (Docker 23 or later). See docker-compose.yml.
 #   docker build --file node/Dockerfile --tag horahora:dev .                            the node
 #   docker build --file node/Dockerfile --target testnet --tag horahora-testnet:dev .   the sites
+# node/release/image.sh builds the stages `base` and `node` with a program that is already built.
 
 FROM node:20.20.2-bookworm-slim AS npm
 
-FROM debian:bookworm-slim AS base
+FROM docker.io/library/debian:bookworm-slim AS base
 # hadolint ignore=DL3008
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends ca-certificates fonts-droid-fallback python3 python3-venv \
@@ -18,7 +19,7 @@ RUN ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm
 WORKDIR /src
 COPY web/package.json web/package-lock.json web/
 RUN npm --prefix web ci --no-audit --no-fund
-COPY Cargo.toml Cargo.lock ./
+COPY Cargo.toml Cargo.lock LICENSE ./
 COPY protocol protocol
 COPY web web
 COPY node node
@@ -27,7 +28,8 @@ COPY testnet testnet
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
     touch web/node_modules/.package-lock.json web/build.rs ./*/src/*.rs node/crates/*/src/lib.rs testnet/sim/src/lib.rs \
  && cargo build --profile dist --locked --workspace \
- && install -D --target-directory /out target/dist/horahora target/dist/testnet
+ && install -D --target-directory /out target/dist/horahora target/dist/testnet \
+ && node/debian/licences.py >/out/copyright
 
 # The made-up video sites. They create their samples from a film that pip downloads.
 FROM base AS testnet
@@ -48,10 +50,12 @@ ENTRYPOINT ["testnet"]
 FROM base AS node
 RUN install --directory --owner horahora --group horahora /data /tools
 COPY LICENSE /usr/share/doc/horahora/
-COPY --from=build /out/horahora /usr/local/bin/
+COPY --from=build /out/copyright /usr/share/doc/horahora/
+COPY --from=build /out/horahora /usr/local/libexec/
+# This script starts as root and runs the program as PUID and PGID.
+COPY node/container/horahora.sh /usr/local/bin/horahora
 ENV HORAHORA_DATA_DIR=/data \
     HORAHORA_HTTP=0.0.0.0:8080
-USER 10001:10001
 VOLUME /data
 EXPOSE 8080 4150/tcp 4150/udp
 # The node writes the address of its web interface to a file, so this check works with every --http.
