@@ -23,6 +23,7 @@ for compiler in cc gcc rustc; do
   ! command -v "$compiler"
 done
 test -s /usr/lib/systemd/system/horahora.service
+test -L /etc/systemd/system/multi-user.target.wants/horahora.service
 zgrep -q MIT /usr/share/doc/horahora/copyright || grep -q MIT /usr/share/doc/horahora/copyright
 
 # The service has a user without rights and these variables.

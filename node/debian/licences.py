@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Prints the file `copyright` of the Debian package: the licence of Horahora, and those of all libraries in the program.
 
+usage: licences.py [amd64|arm64]
+
 Needs `cargo fetch` and `npm ci` in web, as every build does."""
 
 import json
@@ -13,11 +15,12 @@ ROOT = Path(__file__).resolve().parents[2]
 # Names of licence files, in the folder of a library or one level below it, where bundled C code has its own.
 NAMES = re.compile(r"(licen[sc]es?|copying|notice|unlicense|copyright)([-_.].*)?", re.IGNORECASE)
 CODE = {".rs", ".py", ".c", ".h", ".html", ".json", ".toml"}
+TARGETS = {"amd64": "x86_64-unknown-linux-gnu", "arm64": "aarch64-unknown-linux-gnu"}
 
 
 def crates() -> list[tuple[str, str, str, Path]]:
     """Name, licence, authors and folder of each crate that is linked into the program."""
-    command = ["cargo", "metadata", "--format-version", "1", "--locked", "--filter-platform", host()]
+    command = ["cargo", "metadata", "--format-version", "1", "--locked", "--filter-platform", target()]
     found = json.loads(subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout)
     packages = {package["id"]: package for package in found["packages"]}
     links = {node["id"]: node["deps"] for node in found["resolve"]["nodes"]}
@@ -35,7 +38,9 @@ def crates() -> list[tuple[str, str, str, Path]]:
     ]
 
 
-def host() -> str:
+def target() -> str:
+    if len(sys.argv) > 1:
+        return TARGETS[sys.argv[1]]
     version = subprocess.run(["rustc", "-vV"], stdout=subprocess.PIPE, check=True, text=True).stdout
     return re.search(r"host: (\S+)", version)[1]
 

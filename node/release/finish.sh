@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Completes target/publish: adds the Compose file and the Unraid template with the image's name, and the checksums.
+#   node/release/finish.sh IMAGE    such as REGISTRY/OWNER/NAME, without a tag
+set -euo pipefail
+image=${1:?name the image}
+cd "$(dirname "$0")/../.."
+source node/release/common.sh
+
+# Registries refuse capital letters, which names of repositories may have.
+image=${image,,}
+[[ $image =~ ^[a-z0-9][a-z0-9._:/-]*$ ]] || fail "$image is not the name of an image"
+sed "s|horahora:dev|$image:latest|" docs/examples/home.yml >"$out/compose.yml"
+sed "s|horahora:dev|$image:latest|" docs/examples/unraid.xml >"$out/unraid.xml"
+
+cd "$out"
+files=(compose.yml unraid.xml)
+for architecture in amd64 arm64; do
+  files+=(horahora-"$version"-{linux,image}-"$architecture".tar.gz "horahora_$version-1_$architecture.deb")
+done
+sha256sum "${files[@]}" >"$work/SHA256SUMS"
+mv "$work/SHA256SUMS" .
