@@ -67,7 +67,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// The group that a user named, or that the setting `publish` names for everything.
+    /// The group that a user has named or joined, or that the setting `publish` names for everything.
     #[must_use]
     pub fn choice(&self, audience: &Audience) -> Option<GroupId> {
         let is_default = [audience.feeds.home(), audience.local()].contains(&self.group);

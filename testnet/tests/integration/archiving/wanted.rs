@@ -96,7 +96,7 @@ async fn private_import_fulfils_no_request_of_another_group_until_a_user_shares_
     let [owner, member] = &members;
     form_group(&members).await;
     owner.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
-    owner.request(URL).await.unwrap();
+    owner.post("/api/v1/requests", &json!({ "url": URL, "group": "public" })).await.unwrap();
     request_in_group(member, URL).await;
     let asked_twice = async || {
         Ok(owner.get_as_admin(WANTED).await?["items"][0]["requests"].as_array().map(Vec::len) == Some(2))
@@ -110,6 +110,11 @@ async fn private_import_fulfils_no_request_of_another_group_until_a_user_shares_
     until_page_has(owner, "/wanted", "Recovered:").await;
     let is_idle = async || Ok(owner.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
     owner.until("all jobs are done", is_idle).await.unwrap();
+    // Pasting the link is no decision to share the file.
+    let other = owner.cli_json(&["group", "create", "Club", "--copies", "0"]).await.unwrap();
+    let pasted = owner.post("/api/v1/requests", &json!({ "url": URL, "group": other["id"] })).await.unwrap();
+    let pasted: Value = pasted.json().await.unwrap();
+    owner.settled(pasted["id"].as_str().unwrap(), &["done"]).await.unwrap();
     let video = owner.get_as_admin("/api/v1/videos/niconico%3Asm9").await.unwrap();
     assert!(video["visibility"] == "group" && video["groups"].as_array().map(Vec::len) == Some(1), "{video}");
     until_wanted(member, 1).await;

@@ -97,10 +97,11 @@ async fn certificates_are_renewed_and_failures_are_reported() {
     // The port for TLS alone is enough.
     node.set_options(&borrowed(&offline(pebble.options(NAME, "none"))));
     node.restart().await.unwrap();
-    let (client, url) = (client(&pebble.root().await), format!("https://{NAME}:{}", pebble.tls_port));
+    let (root, url) = (pebble.root().await, format!("https://{NAME}:{}", pebble.tls_port));
     let mut first = None;
     let is_renewed = async || {
-        let Ok(current) = served(&client, &url).await else { return Ok(false) };
+        // A client that resumes its session would report the old certificate.
+        let Ok(current) = served(&client(&root), &url).await else { return Ok(false) };
         Ok(*first.get_or_insert_with(|| current.clone()) != current)
     };
     node.until_within(DEADLINE, "the certificate is renewed", is_renewed).await.unwrap();

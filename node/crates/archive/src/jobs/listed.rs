@@ -24,7 +24,12 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::{
-    Deps, availability::Availability, local::same::Matcher, local_io, publish::Publisher, queue::Queue,
+    Deps,
+    availability::Availability,
+    local::{is_imported, same::Matcher},
+    local_io,
+    publish::Publisher,
+    queue::Queue,
     rows::video_row,
 };
 
@@ -135,7 +140,7 @@ impl ListedVideos {
             for item in items.iter().filter(|item| seen.insert(&item.id)) {
                 self.want_capture(&mut tx, item, group, listing_reason)?;
                 if self.add_to_request(&mut tx, &mut row, item, *group)? {
-                    shared.push(item.id.clone());
+                    shared.push(item);
                 }
                 // This request may pause the video, or end its pause.
                 let approvals = self.deps.catalogue.approvals();
@@ -152,7 +157,21 @@ impl ListedVideos {
             (shared, self.deps.audience.placement_of(&row)?.choice(&self.deps.audience).filter(|_| is_own))
         };
         self.queue.wake();
-        self.publisher.share(&shared, chosen).await
+        let (mut offered, mut others) = (Vec::new(), Vec::new());
+        for item in shared {
+            if chosen.is_some() && self.is_offered(item)? { &mut offered } else { &mut others }
+                .push(item.id.clone());
+        }
+        self.publisher.share(&offered, chosen).await?;
+        self.publisher.share(&others, None).await
+    }
+
+    /// Whether a new download would give what this node has. Only then may a request take a private capture into its group,
+    /// which is often just the default one. The item of a dead link has no title.
+    fn is_offered(&self, item: &Item) -> Result<bool, StoreError> {
+        Ok(item.title.is_some()
+            && self.deps.catalogue.video(&item.id)?.is_some_and(|video| video.gone.is_none())
+            && !is_imported(&self.deps.store, &self.queue, &item.id)?)
     }
 
     /// Adds videos that were found apart from a complete listing, and publishes them in the group.
