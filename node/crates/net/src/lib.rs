@@ -288,18 +288,6 @@ impl Net {
         self.0.outside.report(ip);
     }
 
-    /// Waits until [`Net::addresses`] differs from its value at the time of this call.
-    pub fn addresses_changed(&self) -> impl Future<Output = ()> + Send + use<> {
-        let mut place = self.0.place.clone();
-        let before = place.borrow().addresses.clone();
-        async move {
-            let has_stopped = place.wait_for(|place| place.addresses != before).await.is_err();
-            if has_stopped {
-                std::future::pending::<()>().await;
-            }
-        }
-    }
-
     /// Waits until this node has an address.
     pub async fn listening(&self) {
         let _ = self.0.place.clone().wait_for(|place| !place.addresses.is_empty()).await;

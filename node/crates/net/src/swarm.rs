@@ -122,8 +122,7 @@ pub(super) struct SwarmTask {
     called: BTreeSet<NodeId>,
     lines: Connections,
     home: RelayState,
-    /// Time of the next attempt and number of failed attempts, by node.
-    redial: BTreeMap<NodeId, (Timestamp, u32)>,
+    redial: BTreeMap<NodeId, dial::Redial>,
     topics: Topics,
     buckets: BTreeMap<NodeId, Bucket>,
     requests: Requests,
@@ -242,6 +241,8 @@ impl SwarmTask {
                 if fellows != self.fellows {
                     let peers = fellows.iter().map(peer_id).collect();
                     self.swarm.behaviour_mut().kad.store_mut().set_fellows(&peers);
+                    // The first attempt after a start comes before the members are known, and got the long delay of others.
+                    self.redial.retain(|node, _| self.fellows.contains(node) || !fellows.contains(node));
                     self.fellows = fellows;
                     self.update_relaying();
                     self.dial_missing();

@@ -47,6 +47,8 @@ impl Client {
 
     /// Returns whether the contact was stored.
     pub(super) async fn put(&self, slot: Slot, contact: &Verified<Contact>) -> bool {
+        // The library would reuse write tokens for five minutes, but they are bound to an IP address that may have changed.
+        self.get(slot).await;
         let sequence = i64::try_from(contact.at.0).unwrap_or(i64::MAX);
         let key = SigningKey::from_bytes(&slot.item_key());
         let item = MutableItem::new(key, &seal(slot, contact), sequence, None);

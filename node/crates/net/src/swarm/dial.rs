@@ -4,7 +4,11 @@ use std::{cmp::Reverse, collections::BTreeSet, net::Ipv4Addr};
 
 use horahora_protocol::{NodeId, Timestamp, limits};
 use horahora_system::clock;
-use libp2p::{Multiaddr, PeerId, multiaddr::Protocol, swarm::dial_opts::DialOpts};
+use libp2p::{
+    Multiaddr, PeerId,
+    multiaddr::Protocol,
+    swarm::dial_opts::{DialOpts, PeerCondition},
+};
 
 use super::{
     NetEvent, SwarmTask,
@@ -28,6 +32,15 @@ const ENOUGH: usize = 8;
 /// separated parts of a group, each with enough connections, would never find each other again.
 const ONE_MORE_MS: u64 = 60_000;
 
+/// The failed attempts to reach a node.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Redial {
+    next: Timestamp,
+    times: u32,
+    /// The addresses that were tried. A new one is tried at once.
+    addresses: Vec<String>,
+}
+
 impl SwarmTask {
     pub(super) fn list_addresses(&self) {
         let own = *self.swarm.local_peer_id();
@@ -42,7 +55,7 @@ impl SwarmTask {
         let port = |address: &Multiaddr| {
             address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
         };
-        let relays = all.iter().filter(|address| is_circuit(address)).count();
+        let relays = all.iter().filter_map(through).collect::<BTreeSet<_>>().len();
         let port = all.iter().filter(|address| !is_circuit(address)).find_map(port);
         let reach = Reach { is_open: self.is_open(), relays, port, port_changes: false };
         let place = Place { addresses: all, reach };
@@ -94,7 +107,10 @@ impl SwarmTask {
         let random_fellow = self.random_fellow(now);
         for (node, row) in known.into_iter().take(limits::FEEDS) {
             let peer = peer_id(&node);
-            let (next, times) = self.redial.get(&node).copied().unwrap_or_default();
+            let is_current =
+                |tried: &&Redial| row.addresses.iter().all(|address| tried.addresses.contains(address));
+            let tried = self.redial.get(&node).filter(is_current);
+            let (next, times) = tried.map(|tried| (tried.next, tried.times)).unwrap_or_default();
             let lonely = self.announce_peers.borrow().len() < ENOUGH;
             let fellow = self.fellows.contains(&node) && fellows < ENOUGH;
             let soon = row.followed || fellow || self.called.contains(&node);
@@ -102,15 +118,36 @@ impl SwarmTask {
             if self.swarm.is_connected(&peer) || row.addresses.is_empty() || !due {
                 continue;
             }
-            let addresses = row.addresses.iter().filter_map(|address| address.parse().ok()).collect();
-            let addresses = self.callable(addresses, times, now);
-            if !addresses.is_empty() {
-                let _ = self.swarm.dial(DialOpts::peer_id(peer).addresses(addresses).build());
-            }
+            self.dial_known(&node, &row.addresses, times, now);
             let [first, longest] = if soon { REDIAL_MS } else { REDIAL_LATE_MS };
             let longest = if soon && times < EARLY_ATTEMPTS { REDIAL_EARLY_MS } else { longest };
             let pause = clock::jittered((first << times.min(8)).min(longest));
-            self.redial.insert(node, (now.plus_ms(pause), times + 1));
+            self.redial.insert(
+                node,
+                Redial { next: now.plus_ms(pause), times: times + 1, addresses: row.addresses },
+            );
+        }
+    }
+
+    fn dial_known(&mut self, node: &NodeId, known: &[String], times: u32, now: Timestamp) {
+        let peer = peer_id(node);
+        let mut addresses: Vec<_> = known.iter().filter_map(|address| address.parse().ok()).collect();
+        if self.fellows.contains(node) {
+            // Members use each other as relays, and the news of a reservation takes up to a minute.
+            let is_member =
+                |relay: &PeerId| node_id(relay).is_some_and(|relay| self.fellows.contains(&relay));
+            addresses.extend(self.home.circuits_to(peer, is_member));
+        }
+        let addresses = self.callable(addresses, times, now);
+        // An earlier attempt may still wait for a closed router. That must not use up one of the few turns at a relay.
+        let condition = if addresses.iter().any(is_circuit) {
+            PeerCondition::Disconnected
+        } else {
+            PeerCondition::DisconnectedAndNotDialing
+        };
+        if !addresses.is_empty() {
+            let _ =
+                self.swarm.dial(DialOpts::peer_id(peer).condition(condition).addresses(addresses).build());
         }
     }
 

@@ -51,6 +51,8 @@ pub(super) struct RelayState {
     offers: BTreeMap<PeerId, Multiaddr>,
     /// Relays with an active or requested reservation.
     slots: BTreeMap<PeerId, ListenerId>,
+    /// Relays that have accepted their last request.
+    accepted: BTreeSet<PeerId>,
     /// Time of the next request and number of failures, by relay.
     later: BTreeMap<PeerId, (Timestamp, u32)>,
     pub(super) outside: Outside,
@@ -90,6 +92,13 @@ impl RelayState {
     pub(super) fn rank(&self, address: &Multiaddr) -> usize {
         let position = self.published.iter().position(|published| address.starts_with(published));
         position.unwrap_or(usize::MAX)
+    }
+
+    /// Addresses of a node through the connected relays for which `may_ask` is true.
+    pub(super) fn circuits_to(&self, node: PeerId, may_ask: impl Fn(&PeerId) -> bool) -> Vec<Multiaddr> {
+        let relays = self.offers.iter().filter(|(relay, _)| may_ask(relay));
+        let relays = relays.filter_map(|(relay, address)| address.clone().with_p2p(*relay).ok());
+        relays.map(|address| address.with(Protocol::P2pCircuit).with(Protocol::P2p(node))).collect()
     }
 
     /// Delays the next request to a relay without a free slot.
@@ -215,6 +224,7 @@ impl SwarmTask {
     /// Handles an accepted relay reservation.
     pub(super) fn on_reservation_accepted(&mut self, relay: &PeerId) {
         self.home.later.remove(relay);
+        self.home.accepted.insert(*relay);
     }
 
     /// Adjusts relaying, relay reservations and the list of addresses to the current reachability.
@@ -234,8 +244,11 @@ impl SwarmTask {
         };
         self.swarm.behaviour_mut().relay.set_status(Some(status));
         if reachable {
-            for (_, listener) in std::mem::take(&mut self.home.slots) {
-                self.swarm.remove_listener(listener);
+            // libp2p-relay 0.22 panics if a reservation is accepted after its listener was removed.
+            for relay in std::mem::take(&mut self.home.accepted) {
+                if let Some(listener) = self.home.slots.remove(&relay) {
+                    self.swarm.remove_listener(listener);
+                }
             }
         } else if self.swarm.listeners().any(|address| !is_circuit(address) && reach(address) > 0) {
             self.look_for_relays();
@@ -325,6 +338,7 @@ impl SwarmTask {
                 Ok(listener) => {
                     tracing::debug!(relay = ?node_id(&peer), "requesting a relay reservation");
                     self.home.slots.insert(peer, listener);
+                    self.home.accepted.remove(&peer);
                 }
                 Err(error) => {
                     tracing::debug!("could not request a relay reservation: {error}");

@@ -24,8 +24,6 @@ const ROUNDS: usize = 1_000;
 const MAX_REQUESTED_GROUPS: usize = limits::GROUPS - 1;
 /// Time for which a node repeats the same presence.
 const PRESENCE_MS: u64 = 10_000;
-/// Maximum number of own addresses in a presence.
-const ADDRESSES: usize = 8;
 
 /// Compares everything with a node: feeds, claims and copies.
 pub(super) async fn compare_with(sync: &FeedSync, node: NodeId) {
@@ -145,7 +143,7 @@ fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
         parts: totals.part,
         bytes: totals.bytes,
         free: sync.free(),
-        addresses: deps.net.addresses().into_iter().take(ADDRESSES).collect(),
+        addresses: crate::for_ticket(&deps.net.addresses()),
     });
     let block = presence.block().1;
     deps.feeds.key_use().record_own(now);
