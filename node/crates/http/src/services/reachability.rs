@@ -35,7 +35,10 @@ pub fn describe(net: &Net) -> Description {
         (!is_reachable && found.has_pinhole).then(|| tr("health-reach-pinhole")),
         (!is_reachable && reach.relays > 0).then(|| tr("health-reach-through").with("n", reach.relays)),
     ];
-    let is_closed = reach.is_open == Some(false) || found.situation == Situation::BehindCarrierNat;
+    let is_refused =
+        found.situation == Situation::BehindRouter && found.asks_router && found.mapped_port.is_none();
+    let is_closed =
+        reach.is_open == Some(false) || is_refused || found.situation == Situation::BehindCarrierNat;
     let is_warning = if is_reachable { port_changes(reach, found) } else { is_closed && reach.relays == 0 };
     Description {
         severity: if is_warning { Severity::Warning } else { Severity::Good },
