@@ -6,7 +6,6 @@ use anyhow::{Context, Result, bail};
 use clap::Subcommand;
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
 use horahora_protocol::rendezvous::ReplyCode;
-use horahora_system::clock;
 use serde_json::{Value, json};
 
 use super::{
@@ -23,8 +22,6 @@ use super::{
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of times that the node is asked.
 const MAX_POLLS: u32 = 60;
-/// Time after which `--json` prints a line with the reply code. A quicker join prints only its result.
-const JSON_WAIT_MS: u64 = 10_000;
 
 /// Subcommands of `horahora group`.
 #[derive(Debug, Subcommand)]
@@ -428,7 +425,7 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
     if !quiet && !is_confirmed {
         confirm_join()?;
     }
-    let (mut told, started) = (false, clock::steady());
+    let mut told = false;
     for _ in 0..MAX_POLLS {
         let response = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
         if response["state"] == "joined" {
@@ -436,10 +433,9 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
         }
         if !quiet && !told {
             print(text(&response["reason"]));
+        }
+        if !told {
             reply_codes::print_code(&response);
-            told = true;
-        } else if !told && clock::steady().ms_since(started) > JSON_WAIT_MS {
-            print(&response);
             told = true;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -42,10 +42,11 @@ pub(super) async fn reply(client: &Client, code: Option<&str>, is_json: bool) ->
     Ok(if attempt["state"] == "connected" { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Prints the reply code of a ticket that waits.
+/// Prints the reply code of a ticket that waits. It goes to stderr, because scripts read one result from stdout.
 pub(super) fn print_code(waiting: &Value) {
     if let Some(code) = waiting["reply_code"].as_str() {
-        print("Send this reply code to the person who invited you, who runs `horahora group reply CODE`:");
-        print(code);
+        eprintln!(
+            "Send this reply code to the person who invited you, who runs `horahora group reply CODE`:\n{code}"
+        );
     }
 }

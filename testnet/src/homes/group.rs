@@ -43,7 +43,6 @@ impl Joining {
     /// When it cannot be started.
     pub fn start(node: &HomeNode, ticket: &str) -> Result<Self> {
         let output = node.data().join("test-join");
-        // With `--json`, the command would wait before it prints the reply code.
         let command = Daemon::start(node.command(&["group", "join", "--yes", ticket]), &output)?;
         Ok(Self { _command: command, reply: None, output })
     }
