@@ -23,7 +23,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError, Table},
-    tables::{CAPTURES, RequestRow, VideoRow},
+    tables::{CAPTURES, JobKey, JobRow, RequestRow, VideoRow},
 };
 use horahora_system::{
     secrets::has_secret,
@@ -35,25 +35,26 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 /// public group, or if the request itself stays on this node because of its secret link.
 const CHOSEN: Table<GroupId> = Table::named("request_groups");
 
-/// The groups into which files of a video were imported, under the video's id. Its next capture from a file goes there.
-const FILE_GROUPS: Table<Vec<GroupId>> = Table::named("file_groups");
+/// The groups for the capture of a file or of a better version. The key is `video ‖ 0 ‖ link of the job`.
+const PLANNED: Table<Vec<GroupId>> = Table::named("planned_groups");
 
 /// The occasion on which a capture of this node gets its groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Occasion {
+pub enum Occasion<'a> {
     /// It is new, and comes from a site or another node.
     Download,
-    /// It is new, and comes from a file on this node.
-    File,
+    /// It is new, and comes from the file with this link, or replaces a capture. See [`Audience::plan`].
+    Planned(&'a str),
     /// It is published already. A user of this node may have chosen a further group.
     Update(Option<GroupId>),
 }
 
-impl Occasion {
-    /// The occasion of a new capture whose job has this link.
+impl<'a> Occasion<'a> {
+    /// The occasion of the new capture that a job makes.
     #[must_use]
-    pub fn of_new(url: &str) -> Self {
-        if requests::is_local(url) { Self::File } else { Self::Download }
+    pub fn of_new(job: &'a JobRow) -> Self {
+        let is_planned = requests::is_local(&job.url) || matches!(job.key, JobKey::Look { .. });
+        if is_planned { Self::Planned(&job.url) } else { Self::Download }
     }
 }
 
@@ -198,18 +199,30 @@ impl Audience {
         self.withdrawn(group).set_video(video, false, batch);
     }
 
-    /// Makes the next capture of a video from a file go to a group. Groups that have a capture of this node do not get it unasked.
-    pub fn send_files_to(
+    /// Sends the capture of a job with this link to some groups. Earlier plans for the link stay until they are fulfilled.
+    pub fn plan(
         &self,
         video: &VideoRow,
-        group: GroupId,
+        url: &str,
+        groups: &[GroupId],
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
-        let (key, served) = (video.id.as_str().as_bytes(), self.groups_of_own_captures(video)?);
-        let mut groups = self.catalogue.store.get_after(batch, &FILE_GROUPS, key)?.unwrap_or_default();
-        groups.retain(|known| *known != group && !served.contains(known));
-        groups.push(group);
-        batch.put(&FILE_GROUPS, key, &groups);
+        let (key, served) = (planned_key(&video.id, url), self.groups_of_own_captures(video)?);
+        let mut planned = self.catalogue.store.get_after(batch, &PLANNED, &key)?.unwrap_or_default();
+        planned.retain(|group| !groups.contains(group) && !served.contains(group));
+        planned.extend(groups);
+        batch.put(&PLANNED, &key, &planned);
+        Ok(())
+    }
+
+    /// Sends the files of a video that wait for their import to a further group.
+    pub fn extend_plans(&self, video: &VideoId, group: GroupId, batch: &mut Batch) -> Result<(), StoreError> {
+        for (key, mut planned) in
+            self.catalogue.store.scan(&PLANNED, &planned_key(video, ""), None, usize::MAX)?
+        {
+            planned.extend((!planned.contains(&group)).then_some(group));
+            batch.put(&PLANNED, &key, &planned);
+        }
         Ok(())
     }
 
@@ -224,13 +237,13 @@ impl Audience {
         &self,
         video: &VideoRow,
         current: &[GroupId],
-        occasion: Occasion,
+        occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, StoreError> {
         let mut wanted = current.to_vec();
         wanted.extend(match occasion {
             Occasion::Download => video.groups.clone(),
-            Occasion::File => {
-                self.catalogue.store.get(&FILE_GROUPS, video.id.as_str().as_bytes())?.unwrap_or_default()
+            Occasion::Planned(url) => {
+                self.catalogue.store.get(&PLANNED, &planned_key(&video.id, url))?.unwrap_or_default()
             }
             // A capture without a group was made before groups existed, and is public.
             Occasion::Update(chosen) => {
@@ -341,4 +354,8 @@ impl Audience {
     fn withdrawn(&self, group: &GroupId) -> Withdrawn<'_> {
         Withdrawn::of(&self.catalogue.store, group, &self.feeds.me())
     }
+}
+
+fn planned_key(video: &VideoId, url: &str) -> Vec<u8> {
+    [video.as_str().as_bytes(), &[0], url.as_bytes()].concat()
 }

@@ -126,7 +126,7 @@ impl Sharing {
                 video.groups.retain(|known| *known != group);
                 video.groups.push(group);
                 if video.manifest.is_none() {
-                    self.jobs.audience().send_files_to(&video, group, &mut tx)?;
+                    self.jobs.audience().extend_plans(id, group, &mut tx)?;
                 }
                 tx.put_video(&video);
             }

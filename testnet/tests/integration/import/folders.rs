@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     html::{Html, ReadHtml},
+    imports::write_audio_folder,
     long_runs::{env_or, record_measurement},
 };
 
@@ -484,4 +485,26 @@ with zipfile.ZipFile(sys.argv[1], 'w', zipfile.ZIP_DEFLATED) as archive:
     let mut python = tokio::process::Command::new(tools().await.unwrap().python);
     assert!(python.args(["-c", SCRIPT]).arg(&path).status().await.unwrap().success());
     fs::read(path).unwrap()
+}
+
+#[tokio::test]
+async fn public_import_of_another_file_leaves_a_private_copy_private() {
+    let node = Node::at(&fixture().await.unwrap()).await.unwrap();
+    node.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
+    let path = "/api/v1/videos/niconico%3Asm9";
+    let captures = |video: &Value| video["captures"].as_array().map_or(0, Vec::len);
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    for (index, (title, group)) in
+        [("Private cut", "--group=Family"), ("Public cut", "--public")].into_iter().enumerate()
+    {
+        write_audio_folder(dirs[index].path(), &[("sm9", title, &[])]).await;
+        node.cli_json(&["import", dirs[index].path().to_str().unwrap(), group]).await.unwrap();
+        let is_done = async || {
+            let is_idle = node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]);
+            Ok(is_idle && node.get_as_admin(path).await.is_ok_and(|video| captures(&video) > index))
+        };
+        node.until("the file is imported", is_done).await.unwrap();
+    }
+    let seen: Value = node.http_request(Method::GET, path).send().await.unwrap().json().await.unwrap();
+    assert!(seen["title"] == "Public cut" && captures(&seen) == 1, "{seen}");
 }

@@ -293,7 +293,7 @@ impl CarImport<'_> {
         let video = self.importer.deps.catalogue.video(&manifest.video)?;
         let mut tx = Transaction::begin(&self.importer.deps.store);
         let local = Local {
-            is_further: video.is_some_and(|video| video.manifest.is_some()),
+            is_further: video.as_ref().is_some_and(|video| video.manifest.is_some()),
             title: manifest.meta.title.clone(),
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
@@ -303,7 +303,11 @@ impl CarImport<'_> {
                 &manifest.source_url,
             ),
         };
-        let waits = has_other_car_copy(&self.importer.deps.store, &manifest.video, cid)?
+        let is_next = has_other_car_copy(&self.importer.deps.store, &manifest.video, cid)?;
+        if let Some(video) = video.filter(|_| is_next) {
+            self.importer.deps.audience.plan(&video, &local.source, &[local.group], &mut tx)?;
+        }
+        let waits = is_next
             || !note_local(
                 &self.importer.deps,
                 &self.importer.availability,

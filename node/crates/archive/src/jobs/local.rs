@@ -63,6 +63,7 @@ pub(super) fn note_local(
     let Local { title, url, source, is_further, group } = local;
     let (bytes, now) = (id.as_str().as_bytes(), clock::now());
     let (mut video, _) = enlist(deps, id, (&title, url), &group, None, tx)?;
+    deps.audience.plan(&video, &source, &[group], tx)?;
     // If no node has the video any more, it is captured again, as if somebody had requested its link.
     let lost = availability.is_lost(&video)?;
     let is_wanted = lost || is_further;
@@ -106,7 +107,6 @@ pub(super) fn enlist(
         apply::requests::add_video(request, &mut video, batch);
     }
     let is_new_here = deps.audience.add(&mut video, *group)? || deps.audience.can_share(&video, group)?;
-    deps.audience.send_files_to(&video, *group, batch)?;
     Ok((video, is_new_here))
 }
 

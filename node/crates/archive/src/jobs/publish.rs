@@ -84,7 +84,7 @@ impl Publisher {
         }
         row.draft = Some(draft.clone());
         let mut video = video_row(&self.deps.store, &draft.video)?;
-        row.groups = self.deps.audience.groups_for(&video, &[], Occasion::of_new(&job.url))?;
+        row.groups = self.deps.audience.groups_for(&video, &[], Occasion::of_new(job))?;
         // A complete capture stays visible until this one is complete and better.
         if video.manifest.is_none() {
             describe(&self.deps.store, &mut video, &Summary::of(&draft), &mut tx)?;
@@ -211,8 +211,7 @@ impl Publisher {
         let done = job.clone().done(clock::now());
         let body = capture_entry(&manifest, cid, &row.rungs);
         let summary = ManifestSummary::of(&body);
-        let occasion =
-            if row.revisions.len() == 1 { Occasion::of_new(&job.url) } else { Occasion::Update(None) };
+        let occasion = if row.revisions.len() == 1 { Occasion::of_new(job) } else { Occasion::Update(None) };
         let _groups = self.deps.audience.lock_groups().await;
         let groups = self.groups_for(&mut row, occasion).await?;
         let mut written = Ok(());
@@ -267,7 +266,11 @@ impl Publisher {
     }
 
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
-    async fn groups_for(&self, row: &mut CaptureRow, occasion: Occasion) -> Result<Vec<GroupId>, Failure> {
+    async fn groups_for(
+        &self,
+        row: &mut CaptureRow,
+        occasion: Occasion<'_>,
+    ) -> Result<Vec<GroupId>, Failure> {
         row.groups = self.deps.audience.groups_for(
             &video_row(&self.deps.store, &row.video)?,
             &row.groups,

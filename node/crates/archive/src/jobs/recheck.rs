@@ -158,7 +158,7 @@ impl RecheckJob {
         }
         if quality.media && self.is_better_than_all(row, &offered).await? {
             tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
-            self.want_in_groups_of(&row.id, &capture)?;
+            self.want_in_groups_of(&row.id, &capture, job)?;
             return self.archiver.capture(&row.id, job).await.map(|()| true);
         }
         self.deps.events.progress(&text, 0.8, Step::StoreChanges);
@@ -169,10 +169,12 @@ impl RecheckJob {
     }
 
     /// Makes the next capture of a video go to the groups of an earlier one. After a rebuild, only the capture has them.
-    fn want_in_groups_of(&self, video: &VideoId, capture: &Cid) -> Result<(), Failure> {
+    fn want_in_groups_of(&self, video: &VideoId, capture: &Cid, job: &JobRow) -> Result<(), Failure> {
         let mut tx = Transaction::begin(&self.deps.store);
         let mut video = video_row(&self.deps.store, video)?;
-        for group in capture_row(&self.deps.store, capture)?.groups {
+        let groups = capture_row(&self.deps.store, capture)?.groups;
+        self.deps.audience.plan(&video, &job.url, &groups, &mut tx)?;
+        for group in groups {
             self.deps.audience.add(&mut video, group)?;
         }
         tx.put_video(&video);

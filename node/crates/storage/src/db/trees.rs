@@ -89,7 +89,7 @@ pub(super) const TREES: [(&str, Origin); 85] = [
     ("handovers", Feeds),
     ("withdrawn", Database),
     ("request_groups", Database),
-    ("file_groups", Machine),
+    ("planned_groups", Machine),
     ("episodes", Machine),
     ("own_titles", Machine),
     ("missing_parts", Feeds),

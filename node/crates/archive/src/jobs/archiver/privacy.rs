@@ -47,7 +47,7 @@ impl Privacy {
         // The details from a feed can contain secrets as well, so they are added first.
         describe_episode(&self.deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
         let mut info = read(fetched.info.as_deref());
-        let groups = audience.groups_for(&video, &[], Occasion::of_new(&job.url))?;
+        let groups = audience.groups_for(&video, &[], Occasion::of_new(job))?;
         // An upload is in the public group only by the choice of a user.
         let is_decided = chosen.contains(&home)
             || video.requests.is_empty()

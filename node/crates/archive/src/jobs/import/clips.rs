@@ -93,6 +93,7 @@ impl Clips {
         note_local(&self.deps, &self.availability, &id, local, &mut tx)?;
         for group in groups {
             let (row, _) = enlist(&self.deps, &id, (&title, url.clone()), &group, None, &mut tx)?;
+            self.deps.audience.plan(&row, &format!("file:///{cid}"), &[group], &mut tx)?;
             tx.put_video(&row);
         }
         add_car_copy(&id, cid, false, &mut tx);

@@ -3,8 +3,10 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use horahora_ledger::groups::Visibility;
 use horahora_protocol::{
     Cid, VideoId,
+    group::GroupId,
     manifest::{Manifest, Meta, TextTrack},
 };
 use horahora_storage::tables::{Failure, JobKey, JobRow};
@@ -49,17 +51,22 @@ impl Combiner {
     }
 
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
-        let mut all: Vec<(Cid, Manifest)> = Vec::new();
+        let mut all: Vec<(Cid, Vec<GroupId>, Manifest)> = Vec::new();
         for (capture, row) in
             self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)?
         {
             if row.by.is_none() {
-                all.push((capture, last_manifest(&self.deps.blobs, &row).await?));
+                all.push((capture, row.groups.clone(), last_manifest(&self.deps.blobs, &row).await?));
             }
         }
-        for (capture, known) in &all {
-            let others: Vec<_> =
-                all.iter().filter(|(other, _)| other != capture).map(|(_, other)| other).collect();
+        for (capture, groups, known) in &all {
+            // Subtitles and comments of a private copy must not reach further than that copy.
+            let may_give = |from: &[GroupId]| {
+                self.deps.catalogue.groups().visibility(from) == Visibility::Public
+                    || (!groups.is_empty() && groups.iter().all(|group| from.contains(group)))
+            };
+            let others = all.iter().filter(|(other, from, _)| other != capture && may_give(from));
+            let others: Vec<_> = others.map(|(_, _, other)| other).collect();
             let mut complete = known.clone();
             let subtitles = fill(&mut complete, &others);
             let comments = self.comments_of(&complete, &others).await;

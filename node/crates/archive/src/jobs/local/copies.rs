@@ -65,6 +65,11 @@ impl WaitingCopy {
         let described = metadata.map(|metadata| serde_json::json!(metadata).to_string());
         Self { title, files, described, versions, request, failed: false }
     }
+
+    fn job_url(&self) -> String {
+        let first = self.files.media.first().cloned().unwrap_or_default();
+        Url::from_file_path(&first).map_or_else(|()| "file:".to_owned(), String::from)
+    }
 }
 
 /// The time at which a copy is imported.
@@ -109,7 +114,7 @@ impl WaitingCopies {
     }
 
     /// Adds a local video to a group and a request. If the archive does not have these files yet, they are imported.
-    /// Returns whether the video is new in the group.
+    /// Returns whether an existing capture of these files is to be shared with the group.
     pub(in crate::jobs) fn add(
         &self,
         id: &VideoId,
@@ -128,10 +133,12 @@ impl WaitingCopies {
         }
         if !is_archived {
             let copy = WaitingCopy::new(found, requested);
+            self.deps.audience.plan(&video, &copy.job_url(), &[*group], tx)?;
             self.plan(&mut video, &copy, tx)?;
         }
         tx.put_video(&video);
-        Ok(is_new_here)
+        // With several captures, the group would also get those of other files.
+        Ok(is_new_here && is_archived && self.deps.catalogue.captures.own(&video)?.len() == 1)
     }
 
     fn plan(&self, video: &mut VideoRow, copy: &WaitingCopy, batch: &mut Batch) -> Result<(), StoreError> {
@@ -163,10 +170,9 @@ impl WaitingCopies {
             Some(job) => end_before(&self.deps.store, self.deps.me(), video, job, batch)?,
             None => clock::now(),
         };
-        let first = copy.files.media.first().cloned().unwrap_or_default();
-        let source = Url::from_file_path(&first).map_or_else(|()| "file:".to_owned(), String::from);
         let key = JobKey::Capture { video: video.id.clone() };
-        let mut job = JobRow::queued(key, Some(video.id.clone()), source, copy.title.clone(), created);
+        let mut job =
+            JobRow::queued(key, Some(video.id.clone()), copy.job_url(), copy.title.clone(), created);
         if self.request_status(copy)? == Some(RequestStatus::Paused) {
             pause(&mut job);
         }
