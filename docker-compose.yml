@@ -21,6 +21,7 @@ x-sites: &sites
   # The proxy uses its own TLS certificate. The plugin adds the made-up site to yt-dlp.
   HORAHORA_YTDLP_ARGS: --no-check-certificates --plugin-dirs /fixture-plugin
   HORAHORA_ALLOW_PRIVATE_SOURCES: "true"
+  HORAHORA_NO_PORT_MAPPING: "true"
 
 x-node: &node
   image: horahora:dev

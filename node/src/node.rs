@@ -353,7 +353,9 @@ async fn run_until_exit(
 fn net_options(config: &Config, quiet_hours: &QuietHours) -> NetOptions {
     let (listen, peers) = (config.listen.clone(), config.peers.clone());
     let limits = Limits::new(config.settings.clone(), Some(quiet_hours.clone()));
-    NetOptions { listen, peers, mdns: config.mdns, relay: config.relay, reach: config.reach.clone(), limits }
+    let reach =
+        horahora_net::ReachOptions { settings: Some(config.settings.clone()), ..config.reach.clone() };
+    NetOptions { listen, peers, mdns: config.mdns, relay: config.relay, reach, limits }
 }
 
 /// Serves requests until the shutdown. Open requests then get a short time to finish.

@@ -326,11 +326,12 @@ impl RunOptions {
         let wrong = |label: &'static str| move |why: String| ConfigError::Value { label, why };
         let address = self.public_address.as_deref().filter(|address| !address.trim().is_empty());
         let address = address.map(str::parse::<PublicAddress>).transpose();
-        let has_proxy = self.proxy.as_ref().is_some_and(|proxy| !proxy.is_empty());
+        stun_servers(&self.stun_servers, false).map_err(wrong("STUN servers"))?;
         Ok(ReachOptions {
             port_mapping: !self.no_port_mapping,
             public_address: address.map_err(wrong("Public address"))?,
-            stun_servers: stun_servers(&self.stun_servers, has_proxy).map_err(wrong("STUN servers"))?,
+            stun_servers: self.stun_servers.clone(),
+            settings: None,
         })
     }
 

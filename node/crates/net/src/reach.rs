@@ -11,7 +11,7 @@ use std::{
 };
 
 use horahora_storage::db::{Store, Table};
-use horahora_system::{clock, tasks::Tasks};
+use horahora_system::{clock, settings::LiveSettings, tasks::Tasks};
 use libp2p::{Multiaddr, PeerId};
 use parking_lot::Mutex;
 use tokio::{
@@ -56,8 +56,10 @@ pub struct ReachOptions {
     pub port_mapping: bool,
     /// The address that the admin has set.
     pub public_address: Option<PublicAddress>,
-    /// STUN servers as `HOST:PORT`.
+    /// The setting `stun_servers`.
     pub stun_servers: Vec<String>,
+    /// The default STUN servers are used only while these settings have no proxy.
+    pub settings: Option<LiveSettings>,
 }
 
 /// The view of this node from the internet. Cheap to clone.
@@ -85,7 +87,7 @@ impl Outside {
             facts.set = options.public_address;
             facts.may_map = options.port_mapping;
         });
-        tasks.spawn("port mapping", outside.clone().keep_open(options.stun_servers));
+        tasks.spawn("port mapping", outside.clone().keep_open(options.stun_servers, options.settings));
         tasks.spawn("public address", keep_stored(outside.subscribe(), store.clone(), remembered));
         outside
     }
@@ -176,10 +178,12 @@ impl Outside {
         }
     }
 
-    async fn keep_open(self, stun_servers: Vec<String>) {
+    async fn keep_open(self, given: Vec<String>, settings: Option<LiveSettings>) {
         loop {
             let before = self.facts();
             self.open_port(&before).await;
+            let has_proxy = settings.as_ref().is_none_or(|settings| settings.now().source.proxy.is_some());
+            let stun_servers = stun_servers(&given, has_proxy).unwrap_or_default();
             if before.requested > before.answered
                 && !self.facts().has_current_address(clock::steady())
                 && let Some(response) = stun::request(&stun_servers).await
