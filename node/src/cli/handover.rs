@@ -83,7 +83,7 @@ pub(super) fn print_preview(preview: &Value) {
     let (name, group) = (text(&preview["name"]), &preview["group"]);
     if group.is_null() {
         return print(format_args!(
-            "{name}: the size is unknown. Its members are offline or run an earlier version."
+            "{name}: the size is unknown. Its members cannot be reached yet or run an earlier version."
         ));
     }
     let kind = if group["private"] == true { "private" } else { "public: everybody sees its videos" };

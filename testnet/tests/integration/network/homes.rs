@@ -168,12 +168,16 @@ async fn join_with_reply_code(kind: Kind) -> String {
     let mut internet = Internet::new().await.unwrap();
     let (_first, inviter) = home_with_node(&mut internet, kind, "attic", &[]).await;
     let (_second, guest) = home_with_node(&mut internet, kind, "barn", &[]).await;
-    let joining = Joining::start(&guest, &first_ticket(&inviter).await).unwrap();
+    connect_with_reply_code(&inviter, &guest).await
+}
+
+async fn connect_with_reply_code(inviter: &HomeNode, guest: &HomeNode) -> String {
+    let joining = Joining::start(guest, &first_ticket(inviter).await).unwrap();
     let logs = || format!("no reply code: {}\n{}", joining.output(), guest.log_tail());
     until(LIMIT, logs, async || joining.reply_code().is_some()).await;
     assert!(!Joining::has_succeeded(&guest.get("groups").await.unwrap()));
     inviter.cli(&["group", "reply", &joining.reply_code().unwrap()]).await.unwrap();
-    let connection = until_joined(&inviter, &guest, &joining).await;
+    let connection = until_joined(inviter, guest, &joining).await;
     connection["address"].as_str().unwrap().to_owned()
 }
 
@@ -186,6 +190,27 @@ async fn reply_code_connects_two_homes_through_plain_nat() {
 async fn reply_code_connects_two_homes_through_ipv6_firewalls() {
     let address = join_with_reply_code(Kind::Ipv6).await;
     assert!(address.starts_with("/ip6/"), "{address}");
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; test.sh --long runs it"]
+async fn new_reply_codes_reconnect_members_after_both_addresses_change() {
+    let mut internet = Internet::new().await.unwrap();
+    let (mut first, inviter) = home_with_node(&mut internet, Kind::Plain, "attic", &[]).await;
+    let (mut second, guest) = home_with_node(&mut internet, Kind::Plain, "barn", &[]).await;
+    connect_with_reply_code(&inviter, &guest).await;
+    first.change_address().await.unwrap();
+    second.change_address().await.unwrap();
+    let code_of = async |node: &HomeNode| {
+        let advises = |health: &Value| health.to_string().contains("Exchange reply codes").then_some(());
+        node.until(CHANGE_LIMIT, "health", advises).await.unwrap();
+        let shown: Value = serde_json::from_str(&node.cli(&["group", "reply"]).await.unwrap()).unwrap();
+        shown["reply_code"].as_str().unwrap().to_owned()
+    };
+    let (of_inviter, of_guest) = (code_of(&inviter).await, code_of(&guest).await);
+    // The command fails unless the nodes connect.
+    let paste = async |node: &HomeNode, code: &str| node.cli(&["group", "reply", code]).await;
+    tokio::try_join!(paste(&inviter, &of_guest), paste(&guest, &of_inviter)).unwrap();
 }
 
 /// Two members behind plain NAT, which have joined without a reply code.

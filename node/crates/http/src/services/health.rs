@@ -6,7 +6,7 @@ use horahora_archive::{
     safety::{SafetyState, Summary},
 };
 use horahora_ledger::feeds::Feeds;
-use horahora_net::{FeedSync, Net, bandwidth::QuietHours};
+use horahora_net::{FeedSync, Net, Situation, bandwidth::QuietHours};
 use horahora_protocol::Timestamp;
 use horahora_replication::{
     backup::StoredBackup,
@@ -209,7 +209,11 @@ impl Health {
 
     /// Checks whether other nodes can connect to this one.
     fn check_reachability(&self) -> Finding {
-        let Description { severity, message, next_step } = describe(&self.net);
+        let Description { severity, message, mut next_step } = describe(&self.net);
+        if self.net.diagnosis().situation != Situation::LocalOnly && self.sync.rendezvous().is_isolated() {
+            let steps = [Some(tr("reply-code-isolated").into()), next_step];
+            next_step = Some(steps.into_iter().flatten().collect::<Vec<String>>().join(" "));
+        }
         let title = "health-reach";
         Finding { name: name_of(title), severity, title: tr(title).into(), message, todo: next_step }
     }
