@@ -23,7 +23,7 @@ pub enum Kind {
     Switch,
     /// Checkbox for a key that switches something off: checked means that the key is not set.
     InvertedSwitch,
-    /// Choice of one value. Each has a value and a label.
+    /// Choice of one value. Each has a value and a label. The first is the default, which a form shows for an unset key.
     OneOf(&'static [(&'static str, &'static str)]),
 }
 
@@ -48,8 +48,8 @@ const ADOPT: &[(&str, &str)] = &[
     ("never", "Never: always download from the site"),
 ];
 const PUBLISH: &[(&str, &str)] = &[
-    ("nothing", "None: only people with an account here see them"),
     ("public-videos", "Videos that are public on their site"),
+    ("nothing", "None: only people with an account here see them"),
     ("everything", "All videos, including uploads"),
 ];
 const HARDWARE: &[(&str, &str)] = &[
@@ -536,6 +536,13 @@ mod tests {
             );
         }
         assert!(!dir.path().join("config.toml").exists());
+    }
+
+    #[test]
+    fn first_choices_are_the_defaults() {
+        use horahora_system::settings::{Adopt, Publish};
+        assert_eq!(Publish::from_str(PUBLISH[0].0, false), Ok(Publish::default()));
+        assert_eq!(Adopt::from_str(ADOPT[0].0, false), Ok(Adopt::default()));
     }
 
     #[test]
