@@ -505,6 +505,12 @@ async fn public_import_of_another_file_leaves_a_private_copy_private() {
         };
         node.until("the file is imported", is_done).await.unwrap();
     }
-    let seen: Value = node.http_request(Method::GET, path).send().await.unwrap().json().await.unwrap();
+    let as_visitor =
+        async || anyhow::Ok(node.http_request(Method::GET, path).send().await?.json::<Value>().await?);
+    let seen = as_visitor().await.unwrap();
     assert!(seen["title"] == "Public cut" && captures(&seen) == 1, "{seen}");
+
+    node.cli_json(&["import", dirs[0].path().to_str().unwrap(), "--public"]).await.unwrap();
+    let is_shared = async || Ok(captures(&as_visitor().await?) == 2);
+    node.until("the user's choice shares the first file", is_shared).await.unwrap();
 }

@@ -8,7 +8,7 @@ use std::{path::Path, sync::Arc};
 
 use horahora_import::scan;
 use horahora_ledger::{apply, catalogue::Transaction, events::Step};
-use horahora_protocol::VideoId;
+use horahora_protocol::{Cid, VideoId};
 use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
 use tokio::task::spawn_blocking;
 use url::Url;
@@ -86,7 +86,7 @@ impl FolderListing {
             let chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
             identified += chunk.len();
             let news = self.note_found(key, chunk)?;
-            self.publisher.share(&news, chosen).await?;
+            self.publisher.share_files(&news, chosen).await?;
             number += size;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
@@ -115,18 +115,18 @@ impl FolderListing {
         Ok(())
     }
 
-    /// Adds the found videos to the request. Returns those that were only in another group before.
-    fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<VideoId>, Failure> {
+    /// Adds the found videos to the request. Returns those that may have to be shared, with the captures of their files.
+    fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<(VideoId, Option<Cid>)>, Failure> {
         let mut tx = Transaction::begin(&self.deps.store);
         let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
         let Some(mut row) = row else { return Ok(Vec::new()) };
         let mut shared = Vec::new();
         let placement = self.deps.audience.placement_of(&row)?;
-        for Identified { id, found, is_archived } in found {
+        for Identified { id, found, is_archived, original } in found {
             let group =
                 &placement.group_for(&self.deps.audience, &id, found.url.as_deref().unwrap_or_default());
             let is_new = self.copies.add(&id, found, is_archived, (group, Some(&mut row)), &mut tx)?;
-            shared.extend(is_new.then_some(id));
+            shared.extend((is_new || original.is_some()).then_some((id, original)));
         }
         apply::requests::put(&mut tx, key, &row);
         tx.commit()?;

@@ -286,19 +286,36 @@ impl Publisher {
     pub(super) async fn share(&self, videos: &[VideoId], chosen: Option<GroupId>) -> Result<(), Failure> {
         let mut shared = false;
         for video in videos {
-            shared |= self.share_one(video, chosen).await?;
+            shared |= self.share_one(video, |_| chosen).await?;
         }
         if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
-    async fn share_one(&self, video: &VideoId, chosen: Option<GroupId>) -> Result<bool, Failure> {
+    /// The same for imported files. `chosen` gets only the capture of each file, not private captures of other files.
+    pub(super) async fn share_files(
+        &self,
+        files: &[(VideoId, Option<Cid>)],
+        chosen: Option<GroupId>,
+    ) -> Result<(), Failure> {
+        let mut shared = false;
+        for (video, original) in files {
+            shared |= self.share_one(video, |capture| chosen.filter(|_| Some(capture) == *original)).await?;
+        }
+        if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
+    }
+
+    async fn share_one(
+        &self,
+        video: &VideoId,
+        chosen_for: impl Fn(Cid) -> Option<GroupId>,
+    ) -> Result<bool, Failure> {
         let _revisions = self.garbage.lock_revisions().await;
         let _groups = self.deps.audience.lock_groups().await;
         let mut video = video_row(&self.deps.store, video)?;
         let mut shared = false;
         for (capture, mut row) in self.deps.catalogue.captures.own(&video)? {
             let before = row.groups.clone();
-            let groups = self.groups_for(&mut row, Occasion::Update(chosen)).await?;
+            let groups = self.groups_for(&mut row, Occasion::Update(chosen_for(capture))).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.

@@ -13,7 +13,7 @@ use std::{
 use futures::{StreamExt, stream};
 use horahora_import::{Field, Found, Metadata};
 use horahora_media::{cut_off::is_cut_off, probe};
-use horahora_protocol::{VideoId, group::GroupId};
+use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Fetched, TrackFile};
 use horahora_storage::tables::{Code, Failure};
 use horahora_subtitles::{danmaku, texts};
@@ -57,6 +57,8 @@ pub(in crate::jobs) struct Identified {
     pub(in crate::jobs) found: Found,
     /// Whether exactly these files are already archived, with everything that belongs to them.
     pub(in crate::jobs) is_archived: bool,
+    /// The capture that has these media files.
+    pub(in crate::jobs) original: Option<Cid>,
 }
 
 /// Identifies the videos in local files.
@@ -96,7 +98,7 @@ impl Identifier {
             report(number);
             let mut found = found;
             let mut result = self.identify_one(&found, group, &mut originals).await;
-            if let Ok((id, false)) = &result {
+            if let Ok((id, _, false)) = &result {
                 match separate_from(&self.deps, id, &mut found).await? {
                     Relation::Copy => {}
                     Relation::Whole(seconds) => {
@@ -108,7 +110,9 @@ impl Identifier {
                 }
             }
             match result {
-                Ok((id, is_archived)) => identified.push(Identified { id, found, is_archived }),
+                Ok((id, original, is_archived)) => {
+                    identified.push(Identified { id, found, is_archived, original })
+                }
                 Err(failure) if failure.code == Code::Damaged => {
                     found.files.media.iter().take(1).for_each(|file| leave_out(file, &failure.reason));
                 }
@@ -123,20 +127,21 @@ impl Identifier {
         found: &Found,
         group: &GroupId,
         originals: &mut Originals,
-    ) -> Result<(VideoId, bool), Failure> {
+    ) -> Result<(VideoId, Option<Cid>, bool), Failure> {
         let media = &found.files.media;
         let id = match self.matcher.id_in_archive(found, group, originals).await? {
             Some(id) => id,
             None => self.known_files.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
         };
-        let Some(row) = self.deps.catalogue.video(&id)? else { return Ok((id, false)) };
-        let is_archived = match self.known_files.original_of(&row, media, &[*group]).await? {
+        let Some(row) = self.deps.catalogue.video(&id)? else { return Ok((id, None, false)) };
+        let original = self.known_files.original_of(&row, media, &[*group]).await?;
+        let is_archived = match original {
             Some(capture) => find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
                 .await?
                 .is_empty(),
             None => false,
         };
-        Ok((id, is_archived))
+        Ok((id, original, is_archived))
     }
 
     /// Identifies videos by the link in their metadata or in the file itself, if the link's site is known. This prevents

@@ -114,7 +114,7 @@ impl WaitingCopies {
     }
 
     /// Adds a local video to a group and a request. If the archive does not have these files yet, they are imported.
-    /// Returns whether an existing capture of these files is to be shared with the group.
+    /// Returns whether the video is new in the group.
     pub(in crate::jobs) fn add(
         &self,
         id: &VideoId,
@@ -137,8 +137,7 @@ impl WaitingCopies {
             self.plan(&mut video, &copy, tx)?;
         }
         tx.put_video(&video);
-        // With several captures, the group would also get those of other files.
-        Ok(is_new_here && is_archived && self.deps.catalogue.captures.own(&video)?.len() == 1)
+        Ok(is_new_here)
     }
 
     fn plan(&self, video: &mut VideoRow, copy: &WaitingCopy, batch: &mut Batch) -> Result<(), StoreError> {
