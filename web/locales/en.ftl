@@ -2263,6 +2263,7 @@ setting-wrong-minutes = Enter a time in minutes or with a unit, for example 90 o
 setting-wrong-size = Enter a size with its unit, for example 500 GB or 1.5 TB. A whole number without a unit also works.
 setting-wrong-speed = Enter a speed in kB/s or with a unit, for example 2000, 2 MB/s or 16 Mbit/s.
 setting-wrong-proxy = Enter the URL of the proxy, for example http://127.0.0.1:3128 or socks5://127.0.0.1:1080.
+setting-wrong-text = Use the form that the help of this setting describes.
 setting-wrong-host = Enter host names, for example attic.local.
 setting-wrong-multiaddr = Enter multiaddresses, for example /ip4/0.0.0.0/tcp/4150 or /dns4/attic.example/tcp/4150.
 setting-wrong-apprise = Enter Apprise URLs, for example ntfy://TOPIC or mailto://NAME:PASSWORD@HOST.

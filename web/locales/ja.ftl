@@ -2042,6 +2042,7 @@ setting-wrong-minutes = 時間を分または単位付きで入力してくだ�
 setting-wrong-size = 容量を単位付きで入力してください。例: 500 GB、1.5 TB。単位のない整数も使えます。
 setting-wrong-speed = 速度を kB/s または単位付きで入力してください。例: 2000、2 MB/s、16 Mbit/s
 setting-wrong-proxy = プロキシの URL を入力してください。例: http://127.0.0.1:3128、socks5://127.0.0.1:1080
+setting-wrong-text = この設定の説明にある形式で入力してください。
 setting-wrong-host = ホスト名を入力してください。例: attic.local
 setting-wrong-multiaddr = マルチアドレスを入力してください。例: /ip4/0.0.0.0/tcp/4150、/dns4/attic.example/tcp/4150
 setting-wrong-apprise = Apprise の URL を入力してください。例: ntfy://TOPIC、mailto://NAME:PASSWORD@HOST

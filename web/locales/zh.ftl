@@ -2042,6 +2042,7 @@ setting-wrong-minutes = 请输入分钟数或带单位的时间，例如 90 或 
 setting-wrong-size = 请输入带单位的大小，例如 500 GB 或 1.5 TB。也可以输入不带单位的整数。
 setting-wrong-speed = 请输入速度（kB/s）或带单位的速度，例如 2000、2 MB/s 或 16 Mbit/s。
 setting-wrong-proxy = 请输入代理的网址，例如 http://127.0.0.1:3128 或 socks5://127.0.0.1:1080。
+setting-wrong-text = 请按照此设置说明中的格式输入。
 setting-wrong-host = 请输入主机名，例如 attic.local。
 setting-wrong-multiaddr = 请输入 multiaddr 地址，例如 /ip4/0.0.0.0/tcp/4150 或 /dns4/attic.example/tcp/4150。
 setting-wrong-apprise = 请输入 Apprise 地址，例如 ntfy://TOPIC 或 mailto://NAME:PASSWORD@HOST。

@@ -12,7 +12,7 @@ fn the_template_sets_nothing_and_all_its_settings_are_valid() {
     let all = TEMPLATE.replace("# ", "").lines().skip(3).collect::<Vec<_>>().join("\n");
     std::fs::write(dir.path().join("config.toml"), all).unwrap();
     let config = Config::load(dir.path(), RunOptions::default()).unwrap();
-    assert_eq!((config.name.as_str(), config.hosts.len()), ("attic", 1));
+    assert_eq!((config.name.as_str(), config.hosts.len()), ("attic", 2), "hosts includes https_host");
     assert_eq!(config.settings.now().source.ytdlp_args, ["--extractor-args", "youtube:lang=ja"]);
     let site = &config.settings.now().source.sites["nicovideo.jp"];
     assert_eq!((site.pause_s, site.bytes_per_s), (Some(3.0), Some(2_000_000)));
