@@ -143,6 +143,11 @@ impl Outside {
         }
     }
 
+    /// Makes the next [`Outside::reach_out`] ask a server, even if one has just responded.
+    pub(crate) fn doubt_report(&self) {
+        self.change(|facts| facts.reported_at = None);
+    }
+
     /// Records the listen addresses of the swarm, and the address that a connected member sees.
     pub(crate) fn observe<'a>(&self, listeners: impl Iterator<Item = &'a Multiaddr>, seen: Option<Ipv4Addr>) {
         let listeners: BTreeSet<_> = listeners.filter_map(Endpoint::of).collect();

@@ -143,6 +143,8 @@ impl Rendezvous {
 
     /// Determines this node's addresses again, and returns a reply code for other members.
     pub async fn code_for_members(&self) -> String {
+        // Members exchange codes because an address has changed, perhaps a moment ago.
+        self.0.net.0.outside.doubt_report();
         self.0.net.reach_out().await;
         ReplyCode(self.contact(None, clock::now())).to_string()
     }
