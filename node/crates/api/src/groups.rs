@@ -9,7 +9,7 @@ use axum::{
 use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_http::{
-    auth::client::base,
+    auth::client::public_base,
     error::ApiError,
     services::{
         follow_links::{FollowPreview, MadeFollowLink},
@@ -104,7 +104,7 @@ pub(crate) async fn invite(
     let asked = body.read_strictly("bad-invitation")?;
     let view = state.memberships.group(&group)?;
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
-    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let base = public_base(&state.https, &headers);
     let issued = state.memberships.ticket(&view.id, asked.role, expires_s, asked.uses, &base).await?;
     let made = MadeTicket {
         ticket: issued.text,
@@ -160,7 +160,7 @@ pub(crate) async fn link(
     headers: HeaderMap,
 ) -> Result<Json<MadeFollowLink>, ApiError> {
     let view = state.memberships.group(&group)?;
-    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let base = public_base(&state.https, &headers);
     Ok(Json(state.follow_links.create(&view, &base)?))
 }
 

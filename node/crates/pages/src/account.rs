@@ -121,7 +121,7 @@ pub(super) fn account_view(
         since: date(user.since.0),
         id: user.id.to_string(),
         sessions: sessions.collect(),
-        address: state.https.url().unwrap_or_else(|| client::base(headers)),
+        address: client::public_base(&state.https, headers),
         tokens: token_views(state, user)?,
         reports: state
             .reports

@@ -8,7 +8,7 @@ use axum::{
 };
 use horahora_accounts::Rank;
 use horahora_http::{
-    auth::client::base,
+    auth::client::public_base,
     error::ApiError,
     format::duration,
     services::follow_links::FollowContent,
@@ -33,7 +33,7 @@ pub(crate) struct LinkForm {
 /// `POST /groups/{group}/link`
 pub(crate) async fn create(Visit { state, headers, .. }: Visit, Path(group): Path<String>) -> PageResult {
     let view = state.memberships.group(&group)?;
-    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let base = public_base(&state.https, &headers);
     let made = state.follow_links.create(&view, &base)?;
     let warnings = [
         (made.reach == "computer").then(|| tr("group-link-computer")),

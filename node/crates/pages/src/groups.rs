@@ -10,7 +10,7 @@ use horahora_accounts::Rank;
 use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
 use horahora_archive::sharing::Added;
 use horahora_http::{
-    auth::client::base,
+    auth::client::public_base,
     error::ApiError,
     format::{ago, count, date, translated},
     services::memberships::{Admission, IssuedTicket},
@@ -144,7 +144,7 @@ pub(crate) struct InviteForm {
 /// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of a request's address.
 pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form<InviteForm>) -> PageResult {
     let forms = GroupForms { invite_group: form.group.clone(), ..GroupForms::default() };
-    let base = state.https.url().unwrap_or_else(|| base(&headers));
+    let base = public_base(&state.https, &headers);
     let ticket = ticket_view(&state, &form, &base).await;
     let brings = ticket.is_ok() && form.videos.is_some();
     let forms = if brings { add_videos(&state, &form.group, forms).await? } else { forms };

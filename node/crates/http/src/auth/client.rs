@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::http::{HeaderMap, header};
+use horahora_server::https::Https;
 
 const FORWARDED: &str = "x-forwarded-for";
 /// The path below which a reverse proxy serves this node. `http/outside` has checked it.
@@ -45,6 +46,11 @@ pub(crate) fn prefix(headers: &HeaderMap) -> &str {
 pub fn base(headers: &HeaderMap) -> String {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost");
     format!("{}://{host}{}", scheme(headers), prefix(headers))
+}
+
+/// The start of links that other people open: the node's HTTPS name if it works, or else the address of this request.
+pub fn public_base(https: &Https, headers: &HeaderMap) -> String {
+    https.url().unwrap_or_else(|| base(headers))
 }
 
 #[cfg(test)]
