@@ -77,7 +77,7 @@ const after = await texts(".talk .cmt p.text, .talk .cmt p.dim");
 // Adds the video to the favourites, finds it there, and removes it.
 await page.click("button[name=do][value=add]");
 await page.waitForSelector("button[value=drop][aria-pressed=true]");
-await page.click(".acct a[href='/library']");
+await page.click(".nav a[href='/library']");
 await page.waitForURL(at("/library"));
 const keptHere = await texts(".card h2");
 const shelf = await takeShots(page, options.shots, {

@@ -15,21 +15,21 @@ startCopy();
 startAnchors();
 startFilters();
 
-// Shortcuts: `g` and then `h`, `b`, `a`, `n` or `m` opens a page, `/` goes to the search box.
+const search = document.querySelector<HTMLInputElement>(".find input[name=q]");
+search?.addEventListener("focus", () => void import(search.dataset["script"] ?? ""), { once: true });
+
+// Shortcuts: `g` and then `h`, `b`, `s`, `l`, `a`, `n` or `m` opens a page, `/` goes to the search box.
 let afterG = 0;
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || isTyping(event.target)) return;
   if (event.key === "/") {
-    const field = document.querySelector<HTMLInputElement>(".find input[name=q]");
-    if (field) {
-      event.preventDefault();
-      field.focus();
-    }
+    event.preventDefault();
+    search?.focus();
     return;
   }
   // A reverse proxy can serve the node below a path. The logo leads home.
   const home = document.querySelector<HTMLAnchorElement>(".logo")?.href ?? "/";
-  const pages: Record<string, string> = { h: home, b: "/search", a: "/archive", n: "/nodes", m: "/moderate" };
+  const pages: Record<string, string> = { h: home, b: "/search", s: "/subscriptions", l: "/library", a: "/archive", n: "/nodes", m: "/moderate" };
   const target = pages[event.key];
   if (target && performance.now() - afterG < 1500) {
     // The letter must not also trigger a shortcut of the current page.

@@ -27,7 +27,10 @@ nav-archive = Archive
 nav-nodes = Nodes
 nav-moderate = Moderate
 nav-search = Search
-nav-yours = Your videos
+nav-subscriptions = Subscriptions
+nav-library = Library
+nav-manage = Manage
+nav-users = Users
 nav-sign-up = Sign up
 nav-log-in = Log in
 
@@ -349,9 +352,8 @@ password-again = Enter the password again.
 
 account = Your account
 account-since = { $rank } on { $node_name } since { $since }. { $may }
-log-out = Log out
 account-audit = Moderation log
-account-people = Users of this node
+log-out = Log out
 settings = Settings
 account-sessions = Active sessions
 account-used = last used { $seen }
@@ -1222,6 +1224,7 @@ lede-idle = Idle
 home-watch = available. { $here } stored here in full; the rest stream from other nodes.
 home-watch-moving = available, { $moving } in progress. { $here } stored here in full; the rest stream from other nodes.
 home-none = archived so far.
+home-viewer = to watch.
 home-kept = stored on this node.
 home-moving = 
     { $n ->

@@ -115,7 +115,7 @@ struct Full<'a> {
 }
 
 pub fn health(page: &HealthPage) -> String {
-    crate::render(&Full { page, here: "settings" })
+    crate::render(&Full { page, here: "health" })
 }
 
 #[cfg(test)]

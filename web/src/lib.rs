@@ -31,6 +31,7 @@ mod measures;
 mod message;
 mod moderate;
 mod named_video;
+mod navigation;
 mod nodes;
 mod people;
 mod qr;

@@ -110,7 +110,7 @@ struct Live<'a> {
 }
 
 pub fn safety(page: &SafetyPage) -> String {
-    crate::render(&Full { page, here: "nodes" })
+    crate::render(&Full { page, here: "safety" })
 }
 
 /// Renders the part that changes.

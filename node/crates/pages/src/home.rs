@@ -102,6 +102,11 @@ fn playable(
 fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) -> Result<Lede, ApiError> {
     let kept = usize::try_from(state.search.total(viewer.sees())?).unwrap_or(usize::MAX).max(shown);
     let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
+    // Only those who run the node can act on where the videos are stored.
+    if !viewer.is_insider() && kept > 0 {
+        let (lead, rest) = (count(kept, "videos"), tr("home-viewer").into());
+        return Ok(Lede { state: StateView::default(), lead, rest });
+    }
     let open = state.job_status.open(viewer, MOVING)?;
     let moving = open.iter().filter(|job| matches!(job.key, JobKey::Capture { .. })).count();
     let status = match (moving, kept) {
