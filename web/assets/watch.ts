@@ -6,9 +6,9 @@ import { pause } from "./player/breath";
 import { startCast } from "./player/cast";
 import { isChosen, startChoices } from "./player/choices";
 import { startControls } from "./player/controls";
-import { startDanmaku } from "./player/danmaku/menu";
 import { startDownload } from "./player/download";
 import { afterFirstFrame } from "./player/first-frame";
+import { startExtras } from "./player/extras";
 import { startFocus } from "./player/focus";
 import { startKeys } from "./player/keys";
 import { startMenus } from "./player/menus";
@@ -61,7 +61,7 @@ async function startOthers(player: Player, here: boolean): Promise<void> {
   const steps = [
     startSeek,
     startKeys,
-    startDanmaku,
+    startExtras,
     startMoments,
     startVoting,
     () => startViews(player, player.section.dataset["view"]),

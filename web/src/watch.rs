@@ -242,9 +242,26 @@ impl WatchPage {
         }
     }
 
+    /// The subtitles, which are also the choices of the transcript.
+    pub(crate) fn tracks(&self) -> &[Track] {
+        match &self.player {
+            Some(player) => &player.tracks,
+            None => &[],
+        }
+    }
+
+    /// Whether the page has a transcript or danmaku.
+    pub(crate) fn has_timed_text(&self) -> bool {
+        !self.tracks().is_empty() || self.has_danmaku()
+    }
+
+    pub(crate) fn has_other_videos(&self) -> bool {
+        !self.related.is_empty() || self.playing.is_some()
+    }
+
     /// Whether the column next to the player is empty.
     pub(crate) fn is_alone(&self) -> bool {
-        self.related.is_empty() && !self.has_danmaku() && self.playing.is_none()
+        !self.has_timed_text() && !self.has_other_videos()
     }
 
     /// Address of the previous video in the list that is playing.

@@ -1,12 +1,12 @@
 // Keeps the field with the focus in place on the screen while the page is updated, so that nobody has to search for it while typing.
 
 export function startFocus(): void {
-  const main = document.querySelector<HTMLElement>("#watch > .main");
+  const main = document.querySelector<HTMLElement>("#watch");
   if (!main) return;
   let field: Element | null = null;
   let top = 0;
   const note = (): void => {
-    field = main.contains(document.activeElement) ? document.activeElement : null;
+    field = document.activeElement?.closest("#watch > div") ? document.activeElement : null;
     if (field) top = field.getBoundingClientRect().top;
   };
   document.addEventListener("focusin", note);

@@ -1,5 +1,7 @@
 // The danmaku comments of a video, and the settings that filter them.
 
+import { comparable } from "../comparable";
+
 export interface Comment {
   t_ms: number;
   text: string;
@@ -36,8 +38,10 @@ export interface Settings {
   size: number;
   density: number;
   area: number;
-  /** Whether repeated comments are merged. */
-  fold: boolean;
+  /** Whether repeated comments are merged. Not named `fold`: browsers have stored `fold: true` without the viewer's choice. */
+  merge: boolean;
+  /** Comments with one of these words are hidden. One word or phrase per line. */
+  words: string;
 }
 
 /** Equal comments within this time are merged. */
@@ -52,7 +56,8 @@ export function loadSettings(): Settings {
     size: 100,
     density: 100,
     area: 100,
-    fold: true,
+    merge: false,
+    words: "",
   };
   try {
     return { ...usual, ...(JSON.parse(localStorage.getItem(KEY) ?? "{}") as Partial<Settings>) };
@@ -69,10 +74,20 @@ export function saveSettings(settings: Settings): void {
   }
 }
 
-/** The comments to draw after filtering and merging. */
-export function drawn(comments: Comment[], { density, fold }: Settings): Comment[] {
+/** The comments that contain none of the words. */
+export function withoutWords(comments: Comment[], { words }: Settings): Comment[] {
+  const hidden = words.split("\n").map(comparable).filter((word) => word !== "");
+  if (hidden.length === 0) return comments;
+  return comments.filter((comment) => {
+    const text = comparable(comment.text);
+    return !hidden.some((word) => text.includes(word));
+  });
+}
+
+/** The comments to draw after thinning and merging. */
+export function drawn(comments: Comment[], { density, merge }: Settings): Comment[] {
   const kept = density >= 100 ? comments : comments.filter((_, at) => (at * 61) % 100 < density);
-  if (!fold) return kept;
+  if (!merge) return kept;
   const open = new Map<string, { comment: Comment; times: number }>();
   const folded: { comment: Comment; times: number }[] = [];
   for (const comment of kept) {

@@ -25,21 +25,21 @@ export class Layer {
   constructor(
     private readonly place: HTMLElement,
     private readonly video: HTMLVideoElement,
-    private readonly danmaku: Danmaku,
+    private readonly danmaku: Pick<Danmaku, "form" | "scripts">,
     private readonly niconico: string,
   ) {
     new ResizeObserver(() => this.drawer?.resize()).observe(place);
   }
 
   /** Draws the comments again with new settings. */
-  async apply(settings: Settings): Promise<void> {
+  async apply(visible: Comment[], settings: Settings): Promise<void> {
     const turn = ++this.wanted;
     this.drawer?.destroy();
     this.drawer = undefined;
     this.place.hidden = !settings.show;
     if (!settings.show) return;
     this.place.style.opacity = String(settings.opacity / 100);
-    const comments = drawn(this.danmaku.comments, settings);
+    const comments = drawn(visible, settings);
     if (this.danmaku.form === "plain") {
       this.drawer = flying(this.place, this.video, comments, settings);
       return;

@@ -2,24 +2,19 @@
 
 import type { Player } from "../player";
 import { pause } from "../breath";
-import { type Danmaku, type Settings, loadSettings, saveSettings } from "./comments";
+import { type Danmaku, type Settings, loadSettings, saveSettings, withoutWords } from "./comments";
 import { Layer } from "./layer";
 import { drawCrest, grouped, showMissing, startList } from "./list";
 import { startSaying } from "./say";
 import { word } from "../../words";
 
 const SLIDERS = ["opacity", "size", "density", "area"] as const;
+const SWITCHES = ["show", "merge"] as const;
+/** Drawing all comments again is slow, so the word filter waits for a pause in typing. */
+const TYPING_MS = 400;
 
-/** Loads the danmaku after the first frame, so that they do not delay it. */
-export function startDanmaku(player: Player): void {
-  const { danmaku, said } = player.section.dataset;
-  if (!danmaku && !said) return;
-  const start = (): void => void begin(player, danmaku, said);
-  if (player.video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA) start();
-  else player.video.addEventListener("loadeddata", start, { once: true });
-}
-
-async function begin(player: Player, archived: string | undefined, said: string | undefined): Promise<void> {
+export async function start(player: Player): Promise<void> {
+  const { danmaku: archived, said } = player.section.dataset;
   const [there, here] = await Promise.all([fetchAll(archived), fetchAll(said)]);
   const danmaku: Danmaku = {
     form: there?.form ?? "plain",
@@ -38,21 +33,29 @@ async function begin(player: Player, archived: string | undefined, said: string 
   await pause();
   const settings = loadSettings();
   const layer = new Layer(place, player.video, danmaku, player.section.dataset["niconico"] ?? "");
-  startList(player, danmaku.comments);
+  const showList = startList(player);
+  let visible = danmaku.comments;
+  const filter = () => {
+    visible = withoutWords(danmaku.comments, settings);
+    const hidden = danmaku.comments.length - visible.length;
+    const note = word("danmakuHidden", { count: grouped(hidden) });
+    showList(visible, hidden > 0 ? note : "");
+    drawCrest(player, visible);
+    player.find("dm-count")?.replaceChildren(grouped(visible.length));
+    player.find("dm-hidden")?.replaceChildren(settings.words.trim() === "" ? "" : note);
+  };
+  filter();
   await pause();
-  drawCrest(player, danmaku.comments);
-  player.section.addEventListener("loaded", () => drawCrest(player, danmaku.comments));
+  player.section.addEventListener("loaded", () => drawCrest(player, visible));
   menu.hidden = false;
-  const count = player.find("dm-count");
-  if (count) count.textContent = grouped(danmaku.comments.length);
 
   const apply = () => {
     showSettings(player, settings);
     saveSettings(settings);
     // If the renderer fails, the comments are still in the list.
-    layer.apply(settings).catch((error: unknown) => console.warn("danmaku could not be drawn", error));
+    layer.apply(visible, settings).catch((error: unknown) => console.warn("danmaku could not be drawn", error));
   };
-  for (const name of ["show", "fold"] as const) {
+  for (const name of SWITCHES) {
     const box = player.find<HTMLInputElement>(`dm-${name}`);
     box?.addEventListener("change", () => {
       settings[name] = box.checked;
@@ -67,12 +70,23 @@ async function begin(player: Player, archived: string | undefined, said: string 
       apply();
     });
   }
+  const words = player.find<HTMLTextAreaElement>("dm-words");
+  if (words) words.value = settings.words;
+  let typing = 0;
+  words?.addEventListener("input", () => {
+    settings.words = words.value;
+    saveSettings(settings);
+    clearTimeout(typing);
+    typing = window.setTimeout(() => {
+      filter();
+      apply();
+    }, TYPING_MS);
+  });
   if (say && said) {
     startSaying(player, say, said, (comment) => {
       const after = danmaku.comments.findIndex(({ t_ms }) => t_ms > comment.t_ms);
       danmaku.comments.splice(after < 0 ? danmaku.comments.length : after, 0, comment);
-      player.section.dispatchEvent(new CustomEvent("said"));
-      drawCrest(player, danmaku.comments);
+      filter();
       apply();
     });
   }
@@ -95,7 +109,7 @@ async function fetchAll(href: string | undefined): Promise<Danmaku | undefined> 
 }
 
 function showSettings(player: Player, settings: Settings): void {
-  for (const name of ["show", "fold"] as const) {
+  for (const name of SWITCHES) {
     const box = player.find<HTMLInputElement>(`dm-${name}`);
     if (box) box.checked = settings[name];
   }

@@ -12,7 +12,7 @@ export function startSaying(player: Player, form: HTMLFormElement, href: string,
   const text = form.querySelector<HTMLInputElement>("#dm-text");
   const place = form.querySelector<HTMLSelectElement>("#dm-place");
   const colour = form.querySelector<HTMLInputElement>("#dm-colour");
-  const said = form.querySelector<HTMLElement>("#dm-said");
+  const said = document.querySelector<HTMLElement>("#dm-said");
   if (!text || !place || !colour || !said) return;
   // Enter in the player goes to the text field.
   player.section.addEventListener("keydown", (event) => {
