@@ -21,6 +21,8 @@ const ASSETS: [(&str, &str, bool); 10] = [
     ("shaka.js", "text/javascript; charset=utf-8", true),
     ("upload.js", "text/javascript; charset=utf-8", true),
     ("niconico.js", "text/javascript; charset=utf-8", true),
+    ("danmaku.js", "text/javascript; charset=utf-8", true),
+    ("transcript.js", "text/javascript; charset=utf-8", true),
     ("style.css", "text/css; charset=utf-8", true),
     ("manage.css", "text/css; charset=utf-8", true),
     ("icons.svg", "image/svg+xml", false),

@@ -69,6 +69,7 @@ await page.waitForURL(/play=1/);
 const next = await textOf(page, "#list .sect-h p");
 
 // Reports the video, and answers as a moderator.
+await page.click("#more > summary");
 await page.click("#report > summary");
 await page.selectOption("#report select", "broken");
 await page.fill("#report textarea", "The sound is of another song.");

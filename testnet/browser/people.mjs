@@ -54,6 +54,7 @@ await page.click("button[aria-label^='Vote up']");
 await page.waitForSelector("button[aria-label='Vote up, 1 vote'][aria-pressed=true]");
 const said = await texts(".cmt p.text");
 await page.fill("#dm-text", "8888");
+await page.click("#dm-style > summary");
 await page.selectOption("#dm-place", "top");
 await page.click("#dm-say button");
 await page.waitForFunction(() => document.querySelector("#danmaku-count")?.textContent.trim() === "1");
@@ -101,6 +102,7 @@ await page.waitForSelector("text=You do not follow any searches yet");
 
 // Hides the video as a moderator, and shows it again.
 await page.goto(watch);
+await page.click("#more > summary");
 await page.click("#hide > summary");
 await page.fill("#hide input[name=reason]", "its author asked");
 await page.click("#hide button[value=hide]");
@@ -108,7 +110,7 @@ await page.waitForSelector("text=Hidden by 豆狸.");
 shelf.push(...(await takeShots(page, options.shots, { hidden: watch, log: at("/moderate/log"), measures: at("/moderate/measures") })));
 await page.goto(watch);
 await page.click("button[value=show]");
-await page.waitForSelector("#hide > summary");
+await page.waitForSelector("#hide", { state: "attached" });
 
 const shots = await takeShots(page, options.shots, {
   browse: at("/search"),

@@ -9,6 +9,7 @@ import { chromium } from "playwright-core";
 import { logIn } from "./archive.mjs";
 import { readOptions } from "./options.mjs";
 import { record } from "./recorder.mjs";
+import { filterDanmaku, readTranscript } from "./timed-text.mjs";
 import { watch } from "./watch.mjs";
 
 const SEEKS = 20;
@@ -38,6 +39,8 @@ try {
   report.sounds = await changeSound(page);
   report.subtitles = await changeSubtitles(page);
   report.danmaku = await showDanmaku(page);
+  await filterDanmaku(page, expect);
+  await readTranscript(page, expect);
   report.chapters = await turnChapters(page);
   report.preview = await preview(page);
   report.end = await toTheEnd(page);

@@ -279,6 +279,35 @@ fn the_player_has_danmaku_chapters_and_previews_only_if_they_exist() {
 }
 
 #[test]
+fn only_videos_with_subtitles_load_the_transcript() {
+    let player = Some(Player { tracks: vec![Track::default()], ..player() });
+    assert!(watch(&WatchPage { player, ..video() }).contains("data-script=\"/assets/transcript.js"));
+    assert!(!watch(&video()).contains("transcript"));
+}
+
+#[test]
+fn the_description_comes_before_the_actions_and_the_transcript() {
+    let player = Some(Player { tracks: vec![Track::default()], ..player() });
+    let mut page = WatchPage { player, creator: Some("ada".into()), description: "Rain".into(), ..video() };
+    page.deleted.size = Some("4 MB".into());
+    let html = watch(&page);
+    let parts = [
+        "<h1 class=\"title\"",
+        "class=\"meta\"",
+        "id=\"about\"",
+        "class=\"desc text\"",
+        "id=\"share\"",
+        "id=\"more\"",
+        "id=\"delete\"",
+        "id=\"transcript\"",
+        "id=\"below\"",
+    ];
+    assert!(parts.map(|part| html.find(part).expect(part)).is_sorted(), "{html}");
+    page.frame.logged_in = false;
+    assert!(!watch(&page).contains("id=\"delete\""));
+}
+
+#[test]
 fn files_are_offered_without_javascript() {
     let downloads = vec![Download {
         label: "Original".into(),
