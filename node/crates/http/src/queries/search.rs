@@ -1,14 +1,21 @@
 //! The parameters of a search, as pages, the API and Jellyfin apps send them.
 
+use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_protocol::group::GroupId;
-use horahora_search::{Length, Page, Query, Sort, query};
+use horahora_archive::safety::SafetyState;
+use horahora_protocol::{Cid, group::GroupId};
+use horahora_search::{
+    Length, Page, Query, Sort,
+    query::{self, In, Part},
+};
 use horahora_sources::{link_of, sites::of_text};
 use url::form_urlencoded;
 
 use crate::{error::ApiError, params::LARGEST_PAGE};
 
 const CARDS: usize = 20;
+/// Number of cards on a page. It fills the rows of a grid with two, three, four or six columns.
+pub const GRID: usize = 24;
 /// Number of results that can be paged through. Beyond that, another keyword helps more.
 pub const DEEPEST: usize = 10_000;
 /// Maximum length of the search text in characters.
@@ -28,6 +35,10 @@ pub struct SearchQuery {
     pub from: Option<i16>,
     pub to: Option<i16>,
     pub gone: bool,
+    pub safety: Option<SafetyState>,
+    pub unwatched: bool,
+    /// The request of an archived playlist.
+    pub playlist: Option<Cid>,
     pub sort: Sort,
     pub page: usize,
     pub limit: usize,
@@ -35,7 +46,12 @@ pub struct SearchQuery {
 
 impl SearchQuery {
     pub fn read(raw: Option<&str>) -> Result<Self, ApiError> {
-        let mut query = Self { page: 1, limit: CARDS, ..Self::default() };
+        Self::read_with_limit(raw, CARDS)
+    }
+
+    /// Reads the parameters. `limit` applies if they have none.
+    pub fn read_with_limit(raw: Option<&str>, limit: usize) -> Result<Self, ApiError> {
+        let (mut query, mut added) = (Self { page: 1, limit, ..Self::default() }, Vec::new());
         for (name, value) in form_urlencoded::parse(raw.unwrap_or_default().as_bytes()) {
             let value = value.trim();
             match &*name {
@@ -54,6 +70,17 @@ impl SearchQuery {
                         parts.ok_or_else(|| bad("by", "a site, a slash and the creator's id on the site"))?,
                     );
                 }
+                "tag" => added.push(part(In::Tag, value)),
+                "creator" => added.push(part(In::Creator, value)),
+                "playlist" => {
+                    query.playlist =
+                        Some(value.parse().map_err(|_| bad("playlist", "the id of a playlist"))?);
+                }
+                "safety" => {
+                    let states = SafetyState::ALL.map(|state| (state.name(), state));
+                    query.safety = Some(named("safety", value, &states)?);
+                }
+                "unwatched" => query.unwatched = matches!(value, "1" | "true"),
                 "group" => query.group = Some(value.to_owned()),
                 "length" if value == "any" => {}
                 "length" => query.length = Some(named("length", value, &Length::ALL)?),
@@ -64,6 +91,13 @@ impl SearchQuery {
                 "page" => query.page = number("page", value)?,
                 "limit" => query.limit = number("limit", value)?.min(LARGEST_PAGE),
                 _ => {}
+            }
+        }
+        // Tags and creators become keywords, so that each search has one address.
+        if !added.is_empty() {
+            query.text = query::write(&[query::parse(&query.text), added].concat());
+            if query.text.chars().count() > MAX_QUERY_CHARS {
+                return Err(bad("q", "at most 256 letters, together with `tag` and `creator`"));
             }
         }
         if query.page.saturating_sub(1).saturating_mul(query.limit) >= DEEPEST {
@@ -82,6 +116,7 @@ impl SearchQuery {
         }
     }
 
+    /// The filters that the index has. `Browsing::find` adds safety, unwatched videos and the playlist.
     pub fn query(&self, viewer: Viewer) -> Query {
         Query {
             parts: query::parse(&self.text),
@@ -92,6 +127,8 @@ impl SearchQuery {
             published: (self.from.map(new_year), self.to.map(|year| new_year(year.saturating_add(1)))),
             gone: self.gone,
             sees: viewer.sees(),
+            // The index gives hidden videos the visibility of private groups, but only moderators may see them.
+            shown: viewer.is_insider() && !viewer.is(Rank::Moderator),
             sort: self.sort,
             ..Query::default()
         }
@@ -108,12 +145,17 @@ impl SearchQuery {
 
     /// Address of the Atom feed.
     pub fn feed_href(&self) -> String {
-        Self { page: 1, ..self.clone() }.at("/feeds/search.atom")
+        Self { page: 1, ..self.clone() }.impersonal().at("/feeds/search.atom")
     }
 
-    /// The same search without page, limit and sort order.
+    /// The same search without the filters that need an account or a role. Feed readers have neither, and users can lose a role.
+    pub fn impersonal(self) -> Self {
+        Self { safety: None, unwatched: false, ..self }
+    }
+
+    /// The search in the form that can be followed: without page, limit, sort order, playlist and personal filters.
     pub fn whole(self) -> Self {
-        Self { page: 1, limit: CARDS, sort: Sort::default(), ..self }
+        Self { page: 1, limit: CARDS, sort: Sort::default(), playlist: None, ..self.impersonal() }
     }
 
     /// The search as a query string, or none if it has no keywords or filters.
@@ -131,7 +173,13 @@ impl SearchQuery {
         Self { by: Some((site.to_owned(), id.to_owned())), ..Self::default() }.whole()
     }
 
-    fn at(&self, path: &str) -> String {
+    /// Search for all videos with a tag.
+    pub fn of_tag(name: &str) -> Self {
+        Self { text: part(In::Tag, name).to_string(), ..Self::default() }.whole()
+    }
+
+    /// Address of this search on the page with this path.
+    pub fn at(&self, path: &str) -> String {
         let mut address = form_urlencoded::Serializer::new(String::new());
         let mut add = |name: &str, value: &str| _ = address.append_pair(name, value);
         if !self.text.is_empty() {
@@ -153,6 +201,15 @@ impl SearchQuery {
         if self.gone {
             add("gone", "1");
         }
+        if let Some(playlist) = &self.playlist {
+            add("playlist", &playlist.to_string());
+        }
+        if let Some(safety) = self.safety {
+            add("safety", safety.name());
+        }
+        if self.unwatched {
+            add("unwatched", "1");
+        }
         if self.sort != Sort::default() {
             add("sort", name_of(self.sort, &Sort::ALL));
         }
@@ -172,22 +229,31 @@ impl SearchQuery {
             self.gone,
             self.by.is_some(),
             self.group.is_some(),
+            self.playlist.is_some(),
+            self.safety.is_some(),
+            self.unwatched,
         ];
         self.sites.len() + set.into_iter().filter(|set| *set).count()
     }
 }
 
-fn bad(name: &str, wanted: &str) -> ApiError {
+fn part(field: In, text: &str) -> Part {
+    // A quoted text cannot contain quotes.
+    let is_quoted = text.contains(char::is_whitespace) || text.starts_with('"');
+    Part { not: false, field, text: if is_quoted { text.replace('"', "") } else { text.to_owned() } }
+}
+
+pub(super) fn bad(name: &str, wanted: &str) -> ApiError {
     ApiError::bad("bad-search", format!("`{name}` must be {wanted}."))
 }
 
-fn named<T: Copy>(name: &str, value: &str, all: &[(&'static str, T)]) -> Result<T, ApiError> {
+pub(super) fn named<T: Copy>(name: &str, value: &str, all: &[(&'static str, T)]) -> Result<T, ApiError> {
     let names: Vec<_> = all.iter().map(|(name, _)| *name).collect();
     let found = all.iter().find(|(name, _)| *name == value).map(|(_, one)| *one);
     found.ok_or_else(|| bad(name, &format!("one of {}", names.join(", "))))
 }
 
-fn name_of<T: Copy + PartialEq>(one: T, all: &[(&'static str, T)]) -> &'static str {
+pub(super) fn name_of<T: Copy + PartialEq>(one: T, all: &[(&'static str, T)]) -> &'static str {
     all.iter().find(|(_, other)| *other == one).map_or("", |(name, _)| name)
 }
 
@@ -199,7 +265,7 @@ fn year(name: &str, value: &str) -> Result<i16, ApiError> {
         .ok_or_else(|| bad(name, "a year, such as 2009"))
 }
 
-fn number(name: &str, value: &str) -> Result<usize, ApiError> {
+pub(super) fn number(name: &str, value: &str) -> Result<usize, ApiError> {
     value.parse().ok().filter(|number| *number > 0).ok_or_else(|| bad(name, "a number from 1"))
 }
 
@@ -227,6 +293,20 @@ mod tests {
             assert_eq!(SearchQuery::read(Some(wrong)).unwrap_err().code, "bad-search", "{wrong}");
         }
         assert_eq!(SearchQuery::read(None).unwrap().href(), "/search");
+    }
+
+    #[test]
+    fn tags_and_creators_become_keywords() {
+        let query = SearchQuery::read(Some("tag=collab+entry&q=piano&creator=teapot")).unwrap();
+        assert_eq!(query.text, "piano tag:\"collab entry\" by:teapot");
+    }
+
+    #[test]
+    fn feeds_and_followed_searches_have_no_personal_filters() {
+        let query = SearchQuery::read(Some("q=a&safety=too-few&unwatched=1")).unwrap();
+        assert_eq!(query.href(), "/search?q=a&safety=too-few&unwatched=1");
+        assert_eq!(query.feed_href(), "/feeds/search.atom?q=a");
+        assert_eq!(query.whole().followable().as_deref(), Some("q=a"));
     }
 
     #[test]
