@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::{Card, Follow, Frame, text};
+use crate::{Follow, Frame, Pager, Results, text};
 
 #[derive(Debug, Clone, Default)]
 pub struct CreatorPage {
@@ -12,13 +12,13 @@ pub struct CreatorPage {
     pub earlier: Vec<(String, String)>,
     pub site: String,
     pub url: Option<String>,
-    pub videos: Vec<Card>,
+    /// `12 videos · 3 GB`
+    pub totals: Option<String>,
+    pub results: Results,
     /// The follow button. None without an account.
     pub follow: Option<Follow>,
     /// Link to the form that hides all videos of the creator. Only for moderators.
     pub hide: Option<String>,
-    /// Link to older videos.
-    pub older: Option<String>,
 }
 
 impl CreatorPage {
@@ -31,9 +31,11 @@ impl CreatorPage {
 #[template(path = "creator.html")]
 struct Full<'a> {
     page: &'a CreatorPage,
+    results: &'a Results,
+    pager: &'a Pager,
     here: &'static str,
 }
 
 pub fn creator(page: &CreatorPage) -> String {
-    crate::render(&Full { page, here: "search" })
+    crate::render(&Full { page, results: &page.results, pager: &page.results.pager, here: "search" })
 }

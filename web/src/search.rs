@@ -1,4 +1,4 @@
-//! The search page, with results, search terms and filters.
+//! The search page, and the grid of results with its filters.
 
 use askama::Template;
 
@@ -10,33 +10,66 @@ pub struct SearchPage {
     pub lede: Lede,
     /// The video that the text of the search names.
     pub named: Option<NamedVideo>,
-    /// The terms of the search.
+    pub results: Results,
+    /// Address of the results as a feed.
+    pub feed: String,
+    /// The follow button. None without an account, or for a search without terms and filters.
+    pub follow: Option<Follow>,
+}
+
+/// A page of videos with filters and orders.
+#[derive(Debug, Clone, Default)]
+pub struct Results {
+    /// Path of the page, without terms and filters.
+    pub path: String,
+    pub filters: Filters,
+    /// The keywords and the active filters.
     pub terms: Vec<Term>,
-    pub sites: Vec<Check>,
-    pub lengths: Vec<Check>,
+    pub sorts: Vec<Choice>,
+    pub videos: Vec<Card>,
+    pub pager: Pager,
+    /// The query string that selects all results. Never empty.
+    pub all_results: String,
+    /// Number of results on all pages.
+    pub total: u64,
+}
+
+/// The fields of the filter form.
+#[derive(Debug, Clone, Default)]
+pub struct Filters {
+    /// The keywords.
+    pub text: String,
+    /// Whether the page has its own box for the keywords.
+    pub has_search_box: bool,
+    /// Names and values of the parameters that have no field.
+    pub hidden: Vec<(&'static str, String)>,
+    /// Suggested creators. None on the page of a creator.
+    pub creators: Option<Vec<String>>,
+    /// Suggested tags.
+    pub tags: Vec<String>,
+    pub menus: Vec<Menu>,
     /// First and last year, as entered.
     pub from: String,
     pub to: String,
     /// Whether only videos are shown that are no longer on their original site.
     pub gone: bool,
-    /// `site/id` of a creator.
-    pub by: String,
-    pub sorts: Vec<Choice>,
-    pub videos: Vec<Card>,
-    pub pages: Vec<PageLink>,
-    pub next: Option<String>,
-    /// Address of the results as a feed.
-    pub feed: String,
-    /// ID of the group whose videos are shown. Empty for all groups.
-    pub group: String,
-    /// Address of this page.
-    pub at: String,
-    /// The follow button. None without an account, or for a search without terms and filters.
-    pub follow: Option<Follow>,
-    /// Number of active filters.
-    pub filters: usize,
-    /// Whether the search has no terms and filters.
-    pub plain: bool,
+    /// Whether watched videos are left out. None without an account.
+    pub unwatched: Option<bool>,
+}
+
+impl Filters {
+    pub(crate) fn is_unwatched(&self) -> bool {
+        self.unwatched == Some(true)
+    }
+}
+
+/// A filter with a list of choices.
+#[derive(Debug, Clone, Default)]
+pub struct Menu {
+    /// Name of the parameter.
+    pub name: &'static str,
+    pub label: String,
+    pub choices: Vec<Choice>,
 }
 
 /// A term of the search, with a link that removes it.
@@ -50,29 +83,43 @@ pub struct Term {
     pub without: String,
 }
 
-/// An option of a filter, with the number of results.
+/// Links to the pages near the current one.
 #[derive(Debug, Clone, Default)]
-pub struct Check {
-    pub value: String,
-    pub label: String,
-    pub count: Option<String>,
-    pub on: bool,
+pub struct Pager {
+    pub(crate) links: Vec<PageLink>,
+    pub(crate) next: Option<String>,
 }
 
-#[derive(Debug, Clone, Default)]
-pub struct PageLink {
-    pub number: usize,
-    pub href: String,
-    pub here: bool,
+#[derive(Debug, Clone)]
+pub(crate) struct PageLink {
+    pub(crate) number: usize,
+    pub(crate) href: String,
+    pub(crate) here: bool,
+}
+
+impl Pager {
+    /// Pages are counted from 1. `href` returns the address of a page.
+    pub fn new(current: usize, last: usize, href: impl Fn(usize) -> String) -> Self {
+        let from = current.min(last).saturating_sub(2).max(1);
+        let link = |number| PageLink { number, href: href(number), here: number == current };
+        Self {
+            links: (from..=last.min(from + 4)).map(link).collect(),
+            next: (current < last).then(|| href(current + 1)),
+        }
+    }
 }
 
 #[derive(Template)]
 #[template(path = "search.html")]
 struct Full<'a> {
     page: &'a SearchPage,
+    results: &'a Results,
+    pager: &'a Pager,
+    tab: &'static str,
     here: &'static str,
 }
 
 pub fn search(page: &SearchPage) -> String {
-    crate::render(&Full { page, here: "search" })
+    let results = &page.results;
+    crate::render(&Full { page, results, pager: &results.pager, tab: "/search", here: "search" })
 }

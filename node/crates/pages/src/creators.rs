@@ -1,47 +1,51 @@
 //! The page of a creator on an original site.
 
-use axum::extract::{Path, Query};
+use axum::extract::{Path, RawQuery};
 use horahora_accounts::Rank;
 use horahora_http::{
     format::date,
-    params::{cursor, cursor_text},
-    queries::search::SearchQuery,
-    services::creators::CreatorVideos,
+    queries::search::{GRID, SearchQuery},
+    services::{browsing::CollectionKind, creators::CreatorVideos},
     state::frame::page_frame,
 };
-use horahora_web::CreatorPage;
+use horahora_web::{CreatorPage, tr};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::{PageOptions, PageResult, card, extract::Visit, following::follow_button, show};
-
-const CARDS: usize = 48;
+use crate::{
+    PageResult,
+    collections::totals_text,
+    extract::Visit,
+    following::follow_button,
+    search::results::{Scope, results},
+    show,
+};
 
 /// `GET /creators/{site}/{id}`
 pub(crate) async fn page(
-    Visit { state, headers, viewer }: Visit,
-
+    visit: Visit,
     Path((site, id)): Path<(String, String)>,
-    Query(view): Query<PageOptions>,
+    RawQuery(raw): RawQuery,
 ) -> PageResult {
-    let after = view.after.as_deref().map(cursor).transpose()?;
-    let CreatorVideos { names, videos, next } =
-        state.creators.get(viewer, &site, &id, after.as_deref(), CARDS)?;
-    // A full page may be the last one.
-    let older = |key: &Vec<u8>| {
-        state.creators.get(viewer, &site, &id, Some(key), 1).is_ok_and(|older| !older.videos.is_empty())
-    };
-    let next = next.filter(older);
+    let Visit { state, headers, viewer } = &visit;
+    let query = SearchQuery { by: None, ..SearchQuery::read_with_limit(raw.as_deref(), GRID)? };
+    let CreatorVideos { names, videos, .. } = state.creators.get(*viewer, &site, &id, None, 1)?;
+    // A creator can have several IDs. The index has the one that the videos have.
+    let id = videos.first().and_then(|video| video.creator_id.clone()).unwrap_or(id);
+    let name = names.first().map(|row| row.name.clone()).or_else(|| videos.first()?.creator.clone());
+    let (results, _) = results(&visit, &Scope::Creator(&site, &id), &query).await?;
+    let term = format!("{site}/{id}");
+    let totals = state.browsing.totals(CollectionKind::Creators, &term, *viewer).await?;
     let page = CreatorPage {
-        frame: page_frame(&state, &headers),
-        name: names.first().map_or_else(|| id.clone(), |row| row.name.clone()),
+        frame: page_frame(state, headers),
+        name: name.unwrap_or_else(|| tr("creator-no-name").into()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
-        url: names.first().and_then(|row| row.url.clone()),
-        videos: videos.iter().map(|video| card(&state, video)).collect(),
-        follow: follow_button(&state, &headers, &SearchQuery::of_creator(&site, &id), "creator")?,
+        url: names.iter().find_map(|row| row.url.clone()),
+        totals: totals.map(|(videos, bytes)| totals_text(videos, bytes)),
+        results,
+        follow: follow_button(state, headers, &SearchQuery::of_creator(&site, &id), "creator")?,
         hide: viewer
             .is(Rank::Moderator)
-            .then(|| format!("/moderate/measures?kind=creator&id={}#decide", part(&format!("{site}/{id}")))),
-        older: next.map(|key| format!("{}?after={}", path(&site, &id), cursor_text(&key))),
+            .then(|| format!("/moderate/measures?kind=creator&id={}#decide", part(&term))),
         site,
     };
     show(horahora_web::creator(&page))

@@ -1,9 +1,10 @@
 //! Texts about a search: its terms and the number of results.
 
+use horahora_app::services::visibility::Viewer;
 use horahora_http::{queries::search::SearchQuery, state::AppState};
 use horahora_ledger::catalogue::NameRow;
 use horahora_search::{
-    Found,
+    Found, Length,
     query::{self, In, Part},
 };
 use horahora_web::{Lede, StateView, Term, tr};
@@ -52,32 +53,81 @@ fn term(part: &Part) -> String {
     tr(name).with("text", &part.text).into()
 }
 
-pub(super) fn terms(query: &SearchQuery, creator: Option<&[NameRow]>) -> Vec<Term> {
+/// The keywords of a search, each with the address that removes it.
+pub(super) fn keyword_terms(query: &SearchQuery, path: &str) -> Vec<Term> {
     let parts = query::parse(&query.text);
     let one = |at: usize| {
         let mut rest = parts.clone();
         let part = rest.remove(at);
         let without = SearchQuery { text: query::write(&rest), page: 1, ..query.clone() };
-        Term { not: part.not, text: term(&part), without: without.href() }
+        Term { not: part.not, text: term(&part), without: without.at(path) }
     };
-    let by = query.by.as_ref().map(|(site, id)| Term {
-        not: false,
-        text: tr("term-creator")
-            .with("name", creator.and_then(<[_]>::first).map_or(id, |row| &row.name))
-            .with("site", site)
-            .into(),
-        without: SearchQuery { by: None, page: 1, ..query.clone() }.href(),
-    });
-    (0..parts.len()).map(one).chain(by).collect()
+    (0..parts.len()).map(one).collect()
 }
 
-/// The search term of the selected group.
-pub(super) fn group_term(state: &AppState, query: &SearchQuery) -> Option<Term> {
-    let id = query.group.as_ref()?;
-    let view = id.parse().ok().and_then(|group| state.groups.get(&group));
-    let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
-    let without = SearchQuery { group: None, page: 1, ..query.clone() }.href();
-    Some(Term { not: false, text: tr("term-group").with("name", name).into(), without })
+/// The active filters of a search, each with the address that removes it.
+pub(super) fn filter_terms(state: &AppState, viewer: Viewer, query: &SearchQuery, path: &str) -> Vec<Term> {
+    let mut terms = Vec::new();
+    let mut add = |text: String, without: SearchQuery| {
+        terms.push(Term { not: false, text, without: SearchQuery { page: 1, ..without }.at(path) });
+    };
+    if let Some((site, id)) = query.creator() {
+        // A creator without visible videos gives an error, so that the name stays secret.
+        let names =
+            state.creators.get(viewer, site, id, None, 1).map(|found| found.names).unwrap_or_default();
+        add(creator_text(site, &names), SearchQuery { by: None, ..query.clone() });
+    }
+    if let Some(id) = &query.group {
+        let view = id.parse().ok().and_then(|group| state.groups.get(&group));
+        let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
+        add(tr("term-group").with("name", name).into(), SearchQuery { group: None, ..query.clone() });
+    }
+    if let Some(playlist) = query.playlist.and_then(|id| state.browsing.playlists.get(viewer, &id).ok()?) {
+        add(
+            tr("term-group").with("name", playlist.name).into(),
+            SearchQuery { playlist: None, ..query.clone() },
+        );
+    }
+    for site in &query.sites {
+        let sites = query.sites.iter().filter(|other| *other != site).cloned().collect();
+        add(tr("term-site").with("text", site).into(), SearchQuery { sites, ..query.clone() });
+    }
+    if query.from.is_some() || query.to.is_some() {
+        add(year_texts(query).join(", "), SearchQuery { from: None, to: None, ..query.clone() });
+    }
+    if let Some(length) = query.length {
+        add(length_text(length), SearchQuery { length: None, ..query.clone() });
+    }
+    if let Some(safety) = query.safety {
+        add(StateView::of(safety.name()).word, SearchQuery { safety: None, ..query.clone() });
+    }
+    if query.unwatched {
+        add(tr("search-unwatched").into(), SearchQuery { unwatched: false, ..query.clone() });
+    }
+    if query.gone {
+        add(tr("search-gone").into(), SearchQuery { gone: false, ..query.clone() });
+    }
+    terms
+}
+
+pub(super) fn creator_text(site: &str, names: &[NameRow]) -> String {
+    let name = names.first().map_or_else(|| tr("creator-no-name").to_string(), |row| row.name.clone());
+    tr("term-creator").with("name", name).with("site", site).into()
+}
+
+pub(super) fn length_text(length: Length) -> String {
+    match length {
+        Length::Short => tr("length-short"),
+        Length::Middle => tr("length-medium"),
+        Length::Long => tr("length-long"),
+    }
+    .into()
+}
+
+pub(super) fn year_texts(query: &SearchQuery) -> Vec<String> {
+    let from = query.from.map(|year| tr("words-from").with("year", year.to_string()).to_string());
+    let until = query.to.map(|year| tr("words-until").with("year", year.to_string()).to_string());
+    from.into_iter().chain(until).collect()
 }
 
 #[cfg(test)]
@@ -87,7 +137,7 @@ mod tests {
     #[test]
     fn each_term_links_to_the_search_without_it() {
         let query = SearchQuery::read(Some("q=%E9%9F%B3MAD+-piano&site=niconico&page=3")).unwrap();
-        assert_eq!(terms(&query, None)[0].without, "/search?q=-piano&site=niconico");
+        assert_eq!(keyword_terms(&query, "/search")[0].without, "/search?q=-piano&site=niconico");
     }
 
     #[test]

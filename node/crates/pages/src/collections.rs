@@ -1,0 +1,86 @@
+//! The pages of all creators, tags and archived playlists.
+
+use axum::extract::RawQuery;
+use horahora_http::{
+    format::size,
+    queries::{
+        collections::{CollectionQuery, CollectionSort},
+        search::SearchQuery,
+    },
+    services::browsing::{Collection, CollectionKind},
+    state::frame::page_frame,
+};
+use horahora_web::{Choice, CollectionCard, CollectionsPage, Pager, tr};
+
+use crate::{PageResult, extract::Visit, show};
+
+/// `GET /creators`
+pub(crate) async fn creators(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
+    page(&visit, CollectionKind::Creators, raw.as_deref()).await
+}
+
+/// `GET /tags`
+pub(crate) async fn tags(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
+    page(&visit, CollectionKind::Tags, raw.as_deref()).await
+}
+
+/// `GET /playlists`
+pub(crate) async fn playlists(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
+    page(&visit, CollectionKind::Playlists, raw.as_deref()).await
+}
+
+/// `12 videos · 3 GB`. The size of videos on other nodes can be unknown.
+pub(crate) fn totals_text(videos: u64, bytes: u64) -> String {
+    let videos = tr("videos").with("n", videos).to_string();
+    if bytes == 0 { videos } else { format!("{videos} · {}", size(bytes)) }
+}
+
+async fn page(visit: &Visit, kind: CollectionKind, raw: Option<&str>) -> PageResult {
+    let query = CollectionQuery::read(raw)?;
+    let found = visit.state.browsing.collections(kind, &query, visit.viewer).await?;
+    let (path, title, count, empty) = match kind {
+        CollectionKind::Creators => {
+            ("/creators", "browse-creators", "browse-creators-n", "browse-no-creators")
+        }
+        CollectionKind::Tags => ("/tags", "browse-tags", "browse-tags-n", "browse-no-tags"),
+        CollectionKind::Playlists => {
+            ("/playlists", "browse-playlists", "browse-playlists-n", "browse-no-playlists")
+        }
+    };
+    let choice = |((name, sort), label): ((&str, CollectionSort), &'static str)| Choice {
+        value: name.to_owned(),
+        label: tr(label).into(),
+        chosen: sort == query.sort,
+    };
+    let labels = ["sort-most-videos", "sort-largest", "sort-by-name"];
+    let page = CollectionsPage {
+        frame: page_frame(&visit.state, &visit.headers),
+        path,
+        title: tr(title).into(),
+        count: tr(count).with("n", found.total).into(),
+        empty: (query.text.is_empty() && found.total == 0).then(|| tr(empty).into()),
+        text: query.text.clone(),
+        sorts: CollectionSort::ALL.into_iter().zip(labels).map(choice).collect(),
+        pager: Pager::new(query.page, found.total.div_ceil(query.limit), |page| query.at(path, page)),
+        cards: found.items.into_iter().map(|one| card(kind, one)).collect(),
+    };
+    show(horahora_web::collections(&page))
+}
+
+fn card(kind: CollectionKind, Collection { id, name, videos, bytes, cover }: Collection) -> CollectionCard {
+    let href = match kind {
+        CollectionKind::Creators => {
+            let (site, id) = id.split_once('/').unwrap_or_default();
+            crate::creators::path(site, id)
+        }
+        CollectionKind::Tags => SearchQuery::of_tag(&name).href(),
+        CollectionKind::Playlists => crate::playlists::path(&id),
+    };
+    CollectionCard {
+        href,
+        name,
+        poster: cover.manifest.filter(|_| cover.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
+        totals: totals_text(videos, bytes),
+        site: (kind != CollectionKind::Tags).then(|| cover.id.site().to_owned()),
+    }
+}

@@ -1,0 +1,96 @@
+//! The page of an archived playlist, and its videos next to the player.
+
+use axum::extract::{Path, RawQuery};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    queries::search::{GRID, SearchQuery},
+    services::{archiving::request_id, browsing::CollectionKind},
+    state::{AppState, frame::page_frame},
+};
+use horahora_protocol::{Cid, VideoId};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{Card, PlayList, PlaylistPage, tr};
+
+use crate::{
+    PageResult, card,
+    collections::totals_text,
+    extract::Visit,
+    lists::in_list,
+    search::results::{Scope, results},
+    show,
+};
+
+/// Maximum number of videos before and after the current one, next to the player. A playlist can have thousands.
+const NEIGHBOURS: usize = 30;
+
+/// `GET /playlists/{request}`
+pub(crate) async fn page(visit: Visit, Path(id): Path<String>, RawQuery(raw): RawQuery) -> PageResult {
+    let Visit { state, headers, viewer } = &visit;
+    let query = SearchQuery { playlist: None, ..SearchQuery::read_with_limit(raw.as_deref(), GRID)? };
+    let playlist = state.browsing.playlist(*viewer, request_id(&id)?).await?;
+    let (results, _) = results(&visit, &Scope::Playlist(playlist.id), &query).await?;
+    let id = playlist.id.to_string();
+    let totals = state.browsing.totals(CollectionKind::Playlists, &id, *viewer).await?;
+    let first = playable(state, *viewer, playlist.videos.iter(), 1)?;
+    let page = PlaylistPage {
+        frame: page_frame(state, headers),
+        name: playlist.name,
+        totals: totals.map(|(videos, bytes)| totals_text(videos, bytes)),
+        first: first.first().map(|video| in_list(card(state, video), &id).href),
+        request: format!("/archive/{id}"),
+        results,
+    };
+    show(horahora_web::playlist(&page))
+}
+
+/// The playlist that is playing. None if the viewer may not see it, or the video is not in it.
+pub(crate) fn playing(
+    state: &AppState,
+    video: &VideoRow,
+    id: &Cid,
+    viewer: Viewer,
+) -> Result<Option<PlayList>, ApiError> {
+    let Some(playlist) = state.browsing.playlists.get(viewer, id)? else { return Ok(None) };
+    let Some(place) = playlist.videos.iter().position(|one| *one == video.id) else { return Ok(None) };
+    let before = playable(state, viewer, playlist.videos[..place].iter().rev(), NEIGHBOURS)?;
+    let after = playable(state, viewer, playlist.videos[place + 1..].iter(), NEIGHBOURS)?;
+    let id = playlist.id.to_string();
+    let rows = before.iter().rev().chain([video]).chain(&after);
+    let cards: Vec<Card> = rows.map(|row| in_list(card(state, row), &id)).collect();
+    // The number of visible videos is known only if all of them were read.
+    let place = if before.len().max(after.len()) < NEIGHBOURS {
+        tr("list-place").with("at", before.len() + 1).with("all", cards.len())
+    } else {
+        tr("playlist-archived")
+    };
+    Ok(Some(PlayList {
+        href: path(&id),
+        name: playlist.name,
+        place: place.into(),
+        at: before.len(),
+        cards,
+        ..PlayList::default()
+    }))
+}
+
+pub(crate) fn path(id: &str) -> String {
+    format!("/playlists/{id}")
+}
+
+/// The first of these videos that the viewer can watch.
+fn playable<'a>(
+    state: &AppState,
+    viewer: Viewer,
+    ids: impl Iterator<Item = &'a VideoId>,
+    limit: usize,
+) -> Result<Vec<VideoRow>, ApiError> {
+    let mut rows = Vec::new();
+    for id in ids {
+        rows.extend(state.visibility.video(viewer, id)?.filter(|row| row.manifest.is_some()));
+        if rows.len() == limit {
+            break;
+        }
+    }
+    Ok(rows)
+}

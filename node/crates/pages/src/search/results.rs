@@ -1,0 +1,180 @@
+//! The grid of videos with its filters, on the pages of the search, a creator and a playlist.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use horahora_accounts::Rank;
+use horahora_archive::safety::SafetyState;
+use horahora_http::{
+    error::ApiError,
+    queries::search::{DEEPEST, SearchQuery},
+};
+use horahora_protocol::Cid;
+use horahora_search::{Found, Length, Page, Sort};
+use horahora_storage::tables::VideoRow;
+use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, tr};
+
+use crate::{
+    card, creators,
+    extract::Visit,
+    lists::in_list,
+    playlists,
+    search::summary::{filter_terms, keyword_terms, length_text},
+};
+
+/// Number of tags and of creators that the filter fields suggest.
+const SUGGESTIONS: usize = 10;
+
+/// The videos that a page is about. Its filters cannot remove this limit.
+pub(crate) enum Scope<'a> {
+    All,
+    /// The site, and the creator's ID there.
+    Creator(&'a str, &'a str),
+    Playlist(Cid),
+}
+
+impl Scope<'_> {
+    fn path(&self) -> String {
+        match self {
+            Self::All => "/search".to_owned(),
+            Self::Creator(site, id) => creators::path(site, id),
+            Self::Playlist(id) => playlists::path(&id.to_string()),
+        }
+    }
+
+    fn apply(&self, query: SearchQuery) -> SearchQuery {
+        match *self {
+            Self::All => query,
+            Self::Creator(site, id) => SearchQuery { by: Some((site.to_owned(), id.to_owned())), ..query },
+            Self::Playlist(id) => SearchQuery { playlist: Some(id), ..query },
+        }
+    }
+}
+
+/// Searches within a scope.
+pub(crate) async fn results(
+    visit: &Visit,
+    scope: &Scope<'_>,
+    query: &SearchQuery,
+) -> Result<(Results, Found), ApiError> {
+    let (state, viewer) = (&visit.state, visit.viewer);
+    let user = state.auth.who(&visit.headers).person.map(|user| user.id);
+    let (scoped, path) = (scope.apply(query.clone()), scope.path());
+    let found = state.browsing.find(&scoped, viewer, user.as_ref(), scoped.window()).await?;
+    // The filter lists all sites, also those that are not selected.
+    let sites = if query.sites.is_empty() {
+        found.sites.clone()
+    } else {
+        let all = SearchQuery { sites: Vec::new(), ..scoped.clone() };
+        state.browsing.find(&all, viewer, user.as_ref(), Page { skip: 0, limit: 1 }).await?.sites
+    };
+    let rows = state.videos.found_rows(viewer, &found)?;
+    let mut videos: Vec<_> = rows.iter().map(|video| card(state, video)).collect();
+    if let Scope::Playlist(id) = scope {
+        videos = videos.into_iter().map(|card| in_list(card, &id.to_string())).collect();
+    }
+    let mut menus = vec![site_menu(query, sites), length_menu(query, &found)];
+    menus.extend(viewer.is(Rank::Trusted).then(|| safety_menu(query)));
+    let mut terms = keyword_terms(query, &path);
+    terms.extend(filter_terms(state, viewer, query, &path));
+    let pages = usize::try_from(found.total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(query.limit);
+    let all = SearchQuery { page: 1, ..scoped }.followable();
+    let results = Results {
+        filters: Filters { menus, unwatched: user.map(|_| query.unwatched), ..filters(scope, query, &rows) },
+        terms,
+        sorts: sorts(scope, query),
+        videos,
+        pager: Pager::new(query.page, pages, |page| SearchQuery { page, ..query.clone() }.at(&path)),
+        // An empty text would mean that the grid is no search.
+        all_results: all.unwrap_or_else(|| "page=1".to_owned()),
+        total: found.total,
+        path,
+    };
+    Ok((results, found))
+}
+
+fn filters(scope: &Scope<'_>, query: &SearchQuery, rows: &[VideoRow]) -> Filters {
+    let mut hidden: Vec<(&'static str, String)> = Vec::new();
+    hidden.extend(query.creator().map(|(site, id)| ("by", format!("{site}/{id}"))));
+    hidden.extend(query.group.clone().map(|group| ("group", group)));
+    hidden.extend(query.playlist.map(|playlist| ("playlist", playlist.to_string())));
+    // The menu holds only the first site.
+    hidden.extend(query.sites.iter().skip(1).map(|site| ("site", site.clone())));
+    let has_creators = !matches!(scope, Scope::Creator(..));
+    Filters {
+        text: query.text.clone(),
+        has_search_box: !matches!(scope, Scope::All),
+        hidden,
+        creators: has_creators.then(|| most_frequent(rows.iter().filter_map(|row| row.creator.as_ref()))),
+        tags: most_frequent(rows.iter().flat_map(|row| &row.tags)),
+        from: query.from.map(|year| year.to_string()).unwrap_or_default(),
+        to: query.to.map(|year| year.to_string()).unwrap_or_default(),
+        gone: query.gone,
+        ..Filters::default()
+    }
+}
+
+fn most_frequent<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let mut counts = BTreeMap::<&String, usize>::new();
+    names.for_each(|name| *counts.entry(name).or_default() += 1);
+    let mut counts: Vec<_> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, count)| Reverse(*count));
+    counts.into_iter().take(SUGGESTIONS).map(|(name, _)| name.clone()).collect()
+}
+
+fn site_menu(query: &SearchQuery, mut sites: BTreeMap<String, u64>) -> Menu {
+    let chosen = query.sites.first();
+    if let Some(site) = chosen {
+        sites.entry(site.clone()).or_default();
+    }
+    let one = |(site, count): (String, u64)| Choice {
+        label: format!("{site} ({count})"),
+        chosen: chosen == Some(&site),
+        value: site,
+    };
+    Menu { name: "site", label: tr("search-site").into(), choices: sites.into_iter().map(one).collect() }
+}
+
+fn length_menu(query: &SearchQuery, found: &Found) -> Menu {
+    let one = |((name, length), count): ((&str, Length), u64)| Choice {
+        value: name.to_owned(),
+        // The search does not count the other lengths if one is selected.
+        label: match query.length {
+            None => format!("{} ({count})", length_text(length)),
+            Some(_) => length_text(length),
+        },
+        chosen: query.length == Some(length),
+    };
+    let choices = Length::ALL.into_iter().zip(found.lengths).map(one).collect();
+    Menu { name: "length", label: tr("search-length").into(), choices }
+}
+
+fn safety_menu(query: &SearchQuery) -> Menu {
+    let one = |state: SafetyState| Choice {
+        value: state.name().to_owned(),
+        label: StateView::of(state.name()).word,
+        chosen: query.safety == Some(state),
+    };
+    Menu { name: "safety", label: tr("search-safety").into(), choices: SafetyState::ALL.map(one).into() }
+}
+
+fn sorts(scope: &Scope<'_>, query: &SearchQuery) -> Vec<Choice> {
+    let is_playlist = matches!(scope, Scope::Playlist(_)) || query.playlist.is_some();
+    let labels = [
+        if is_playlist && query.text.is_empty() { "sort-playlist" } else { "sort-relevance" },
+        "sort-archived",
+        "sort-newest",
+        "sort-oldest",
+        "sort-longest",
+        "sort-shortest",
+        "sort-views",
+        "sort-here",
+        "sort-rated",
+        "sort-site-views",
+    ];
+    let one = |((name, sort), label): ((&str, Sort), &'static str)| Choice {
+        value: name.to_owned(),
+        label: tr(label).into(),
+        chosen: sort == query.sort,
+    };
+    Sort::ALL.into_iter().zip(labels).map(one).collect()
+}

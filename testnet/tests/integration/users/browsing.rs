@@ -1,0 +1,76 @@
+//! Users browse creators, tags and archived playlists and filter results, but see nothing of private groups.
+
+use horahora_testnet::cluster::fixture;
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::Browser,
+    html::ReadHtml,
+    imports::{import_folder, write_audio_folder},
+    sites::node_with_niconico_settings,
+};
+
+/// One field of each item of a list.
+async fn fields(user: &Browser<'_>, path: &str, field: &str) -> Vec<Value> {
+    let list: Value = user.get(path).await.json().await.unwrap();
+    let items = list["items"].as_array().unwrap_or_else(|| panic!("{path}: {list}"));
+    items.iter().map(|item| item[field].clone()).collect()
+}
+
+#[tokio::test]
+async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let mylist = node.request("https://www.nicovideo.jp/mylist/2").await.unwrap();
+    node.settled(&mylist, &["done"]).await.unwrap();
+    node.cli_json(&["group", "create", "夜", "--private"]).await.unwrap();
+    let series = "https://www.nicovideo.jp/user/4242/series/2";
+    assert!(node.cli(&["archive", series, "--group", "夜"]).await.unwrap().status.success());
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm3", "秘密のピアノ", &["秘密"])]).await;
+    import_folder(&node, dir.path(), Some("夜")).await;
+    let (ada, bob) =
+        (Browser::invited(&node, "ada", "trusted").await, Browser::invited(&node, "bob", "viewer").await);
+    let is_counted = async || {
+        Ok(fields(&ada, "/api/v1/playlists", "videos").await == [2, 2]
+            && fields(&ada, "/api/v1/search", "id").await.len() == 3)
+    };
+    node.until("all videos are counted", is_counted).await.unwrap();
+
+    for (list, secret) in [("creators", "豆腐工場P"), ("tags", "秘密"), ("playlists", "月見シリーズ")]
+    {
+        let (page, api) = (format!("/{list}"), format!("/api/v1/{list}?q={secret}"));
+        assert_eq!(fields(&ada, &api, "name").await, [secret]);
+        assert!(fields(&bob, &api, "name").await.is_empty(), "{list}");
+        assert!(ada.get(&page).await.html().await.contains(secret), "{list}");
+        assert!(!bob.get(&page).await.html().await.contains(secret), "{list}");
+    }
+    let private = fields(&ada, "/api/v1/playlists?q=月見", "id").await;
+    let private = private[0].as_str().unwrap();
+    for path in [format!("/playlists/{private}"), format!("/api/v1/search?playlist={private}")] {
+        assert_eq!(ada.get(&path).await.status(), StatusCode::OK);
+        assert_eq!(bob.get(&path).await.status(), StatusCode::NOT_FOUND);
+    }
+
+    let (first, second) = ("niconico:sm2001", "niconico:sm2002");
+    assert_eq!(fields(&bob, &format!("/api/v1/search?playlist={mylist}"), "id").await, [first, second]);
+    let watch = format!("/watch/niconico%3Asm2001?list={mylist}");
+    assert!(bob.get(&format!("/playlists/{mylist}")).await.html().await.contains(&watch));
+    assert!(bob.get(&watch).await.html().await.contains("1 of 2"));
+
+    let marked = bob
+        .send(Method::PUT, "/api/v1/account/progress/niconico%3Asm2001", &json!({ "watched": true }))
+        .await;
+    assert!(marked.status().is_success());
+    assert_eq!(fields(&bob, "/api/v1/search?unwatched=1", "id").await, [second]);
+    let visitor = Browser::visitor(&node);
+    assert_eq!(visitor.get("/api/v1/search?unwatched=1").await.status(), StatusCode::FORBIDDEN);
+    assert_eq!(visitor.get("/feeds/search.atom?unwatched=1&safety=lost").await.status(), StatusCode::OK);
+
+    let has_one_copy = async || Ok(fields(&ada, "/api/v1/search?safety=too-few", "id").await.len() == 3);
+    node.until("all videos have too few copies", has_one_copy).await.unwrap();
+    assert!(fields(&ada, "/api/v1/search?safety=safe", "id").await.is_empty());
+    assert_eq!(bob.get("/search?safety=safe").await.status(), StatusCode::FORBIDDEN);
+}
