@@ -35,7 +35,7 @@ await page.fill("#lists input[name=name]", "夜の組曲");
 await page.click("#lists button[value=make]");
 await page.waitForURL(film);
 await page.goto(at("/search?q=Kettle"));
-await page.click(".card.wide h2 a");
+await page.click("#results h2 a");
 await page.waitForURL(/\/watch\//);
 await page.click("#lists > summary");
 await page.click("#lists button[value=add]");

@@ -24,18 +24,19 @@ await page.keyboard.press("/");
 await page.keyboard.type("自動販売機");
 await page.keyboard.press("Enter");
 await page.waitForURL(/\/search\?q=/);
-const found = await texts(".card.wide h2");
-await page.click(".card.wide .tag >> nth=0");
-await page.waitForURL(/tag/);
-const tagged = { titles: await texts(".card.wide h2"), chips: await texts(".chip .one") };
+const found = await texts("#results h2");
+await page.click("nav.seg a[href='/tags']");
+await page.click(".card h2 a:text-is('音MAD')");
+await page.waitForURL(/q=tag/);
+const tagged = { titles: await texts("#results h2"), chips: await texts(".chip .one") };
 await page.selectOption("#sort", "oldest");
 await page.waitForURL(/sort=oldest/);
 await page.click(".chip a");
 await page.waitForURL((url) => !url.search.includes("tag"));
-const everything = (await texts(".card.wide h2")).length;
+const everything = (await texts("#results h2")).length;
 
 await page.goto(at("/search?q=" + encodeURIComponent("自動販売機")));
-await page.click(".card.wide h2 a");
+await page.click("#results h2 a");
 await page.waitForURL(/\/watch\//);
 // The script of the page starts in steps. Before that, the forms would load another page.
 await started(page);

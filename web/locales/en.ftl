@@ -98,12 +98,47 @@ videos-older = Older videos
 search-filters = Filters
 search-site = Site
 search-length = Length
-search-published = Published
 search-from = From year
 search-to-year = To year
-search-year = year
-search-to = to
-search-origin = Original site
+search-creator = Creator
+search-tag = Tag
+search-safety = Safety
+search-unwatched = Unwatched
+search-within = Search these videos
+search-no-match = No video matches all keywords and filters. Remove one of them above.
+search-none-ready = No video can be watched yet. Videos appear when they are archived.
+browse-videos = Videos
+browse-creators = Creators
+browse-tags = Tags
+browse-playlists = Playlists
+browse-creators-n =
+    { $n ->
+        [one] 1 creator
+       *[other] { $n } creators
+    }
+browse-tags-n =
+    { $n ->
+        [one] 1 tag
+       *[other] { $n } tags
+    }
+browse-playlists-n =
+    { $n ->
+        [one] 1 playlist
+       *[other] { $n } playlists
+    }
+browse-name = Filter by name
+browse-no-match = No name matches on this page. Shorten the text or clear the filter.
+browse-no-creators = Creators appear when one of their videos is archived.
+browse-no-tags = Tags appear when a video with tags is archived.
+browse-no-playlists = A playlist, mylist or series appears when its link is archived.
+playlist-archived = Archived playlist
+playlist-request = Show archiving status
+playlist-unknown = This node has no playlist with this ID.
+creator-no-name = Unnamed creator
+sort-playlist = Playlist order
+sort-most-videos = Most videos
+sort-largest = Largest
+sort-by-name = Name
 search-gone = No longer on the original site
 search-show = Show results
 search-clear = Clear
@@ -122,11 +157,9 @@ named-find = Look for copies
 named-archive = Archive from the original site
 search-nothing = Nothing found
 search-empty = Nothing is archived yet. Paste a link. You can watch the first video as soon as its first seconds are downloaded.
-search-all-words = Every keyword must be in the title, the tags or the creator's name. Remove a keyword above.
 search-everything = All videos
 search-pages = Pages
 search-next = Next
-search-all-words-filters = Every keyword must be in the title, the tags or the creator's name. Remove a keyword above, or clear the filters.
 browse-archive = Browse the archive
 
 ## Watch
@@ -487,8 +520,6 @@ house-write = Edit this page
 creator-on = on { $site }
 creator-there = page on the original site
 creator-earlier = Earlier names:
-creator-archived = Archived videos
-creator-order = recently added first
 
 ## Archive
 

@@ -10,6 +10,7 @@ mod asset;
 mod audit;
 mod bar;
 mod card;
+mod collections;
 mod creator;
 mod find;
 mod follow_links;
@@ -63,6 +64,7 @@ pub use archive::{
 pub use asset::{Asset, asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
 pub use card::{Card, Kept, Own};
+pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections, playlist};
 pub use creator::{CreatorPage, creator};
 pub use find::{FindPage, FoundRow, find};
 pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_link};
@@ -92,7 +94,7 @@ pub use reply_codes::{AttemptView, RepliesView};
 pub use reports::{Desk, ReportView, ReportsPage, reports};
 pub use request::{RequestPage, request, request_live};
 pub use safety::{Action, SafetyMember, SafetyPage, SafetyRow, SafetySection, safety, safety_live};
-pub use search::{Check, PageLink, SearchPage, Term, search};
+pub use search::{Filters, Menu, Pager, Results, SearchPage, Term, search};
 pub use settings::{
     CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SettingsPage, SettingsPart, settings,
 };

@@ -119,6 +119,7 @@ mod storage {
 mod users {
     mod accounts;
     mod blocklists;
+    mod browsing;
     mod comments;
     mod group_rules;
     mod library;

@@ -65,11 +65,10 @@ async fn roots(state: &AppState, viewer: Viewer, raw: Option<&str>) -> Result<Ve
         state.store.scan(&VIDEOS, b"", None, usize::MAX)?.into_iter().map(|(_, video)| video).collect()
     } else {
         let asked = SearchQuery::read(raw)?;
-        asked.check_group(&state.visibility, viewer)?;
         let all = usize::try_from(state.search.total(horahora_ledger::groups::Visibility::Trusted)?)
             .unwrap_or(usize::MAX)
             .max(1);
-        let found = state.search.find(asked.query(viewer), Page { skip: 0, limit: all }).await?;
+        let found = state.browsing.find(&asked, viewer, None, Page { skip: 0, limit: all }).await?;
         let rows = found.ids.iter().map(|id| state.catalogue.video(id)).collect::<Result<Vec<_>, _>>()?;
         rows.into_iter().flatten().collect::<Vec<_>>()
     };

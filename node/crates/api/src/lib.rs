@@ -5,6 +5,7 @@ mod approvals;
 mod body;
 mod car;
 mod cleanup;
+mod collections;
 mod comments;
 mod events;
 mod groups;

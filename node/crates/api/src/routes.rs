@@ -239,6 +239,13 @@ fn videos() -> Vec<Op> {
             .query("q", text())
             .query("site", text())
             .query("by", text())
+            .query("creator", text())
+            .query("tag", text())
+            .query("playlist", text())
+            .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
+            .query("unwatched", one_of(&["0", "1"]))
+            .fails(403, "account-needed")
+            .fails(404, "unknown-request")
             .query("group", text())
             .query("length", one_of(&["any", "short", "middle", "long"]))
             .query("from", number(1970, Some(9999)))
@@ -305,6 +312,9 @@ fn videos() -> Vec<Op> {
             .fails(400, "bad-cid")
             .fails(404, "unknown-copy")
             .fails(409, "not-requested, video-removed, busy"),
+        collection_list(get("/api/v1/creators", Watching, crate::collections::creators)),
+        collection_list(get("/api/v1/tags", Watching, crate::collections::tags)),
+        collection_list(get("/api/v1/playlists", Watching, crate::collections::playlists)),
         get("/api/v1/creators/{site}/{id}", Watching, search::creator)
             .paged()
             .gives::<Creator>(200)
@@ -319,6 +329,16 @@ fn videos() -> Vec<Op> {
             .fails(404, "unknown-video")
             .fails(501, "json-only"),
     ]
+}
+
+fn collection_list(operation: Op) -> Op {
+    operation
+        .query("q", text())
+        .query("sort", one_of(&["videos", "size", "name"]))
+        .query("page", number(1, None))
+        .query("limit", number(1, Some(200)))
+        .gives::<crate::types::collections::Collections>(200)
+        .fails(400, "bad-search")
 }
 
 /// Comments, danmaku, votes and reports.

@@ -3,6 +3,7 @@
 use axum::{
     Json,
     extract::{Path, Query, RawQuery, State},
+    http::HeaderMap,
 };
 use horahora_http::{
     error::ApiError,
@@ -22,9 +23,10 @@ pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
+    headers: HeaderMap,
 ) -> Result<Json<Found>, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
-    asked.check_group(&state.visibility, viewer)?;
+    let user = state.auth.who(&headers).person.map(|user| user.id);
     let named = state.video_links.resolve(viewer, &asked.text).await?;
     let found = match named.as_ref().and_then(|named| named.row.as_ref()) {
         Some(row) if asked.filters() == 0 => horahora_search::Found {
@@ -33,7 +35,7 @@ pub(crate) async fn list(
             sites: [(row.id.site().to_owned(), 1)].into(),
             lengths: Length::ALL.map(|(_, length)| u64::from(length.includes(row.duration_ms))),
         },
-        _ => state.search.find(asked.query(viewer), asked.window()).await?,
+        _ => state.browsing.find(&asked, viewer, user.as_ref(), asked.window()).await?,
     };
     let rows = state.videos.found_rows(viewer, &found)?;
     let lengths = Length::ALL.iter().zip(found.lengths).map(|((name, _), count)| ((*name).to_owned(), count));

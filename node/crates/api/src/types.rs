@@ -12,6 +12,7 @@ use utoipa::{
 pub(crate) mod approvals;
 pub(crate) mod bodies;
 pub(crate) mod cleanup;
+pub(crate) mod collections;
 pub(crate) mod groups;
 pub(crate) mod imports;
 pub(crate) mod lookup;

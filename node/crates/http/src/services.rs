@@ -4,6 +4,7 @@
 
 pub mod approvals;
 pub mod archiving;
+pub mod browsing;
 pub mod cleaner;
 pub mod comments;
 pub mod copies;

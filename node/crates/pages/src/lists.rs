@@ -167,6 +167,9 @@ pub(super) fn playing(
     viewer: Viewer,
 ) -> Result<Option<PlayList>, ApiError> {
     let Some(id) = list else { return Ok(None) };
+    if let Ok(request) = id.parse::<horahora_protocol::Cid>() {
+        return crate::playlists::playing(state, video, &request, viewer);
+    }
     let me = state.auth.who(headers).person.map(|me| me.id);
     let list = if id == LATER {
         later(state, me.as_ref())?

@@ -45,12 +45,11 @@ pub(crate) async fn embed(Visit { state, headers, .. }: Visit, Path(id): Path<St
 
 /// `GET /feeds/search.atom`: the results of a search as a feed, recently archived videos first.
 pub(crate) async fn atom(Visit { state, headers, viewer }: Visit, RawQuery(raw): RawQuery) -> PageResult {
-    let mut query = SearchQuery::read(raw.as_deref())?;
+    let mut query = SearchQuery::read(raw.as_deref())?.impersonal();
     if query.sort == Sort::Relevance {
         query.sort = Sort::Added;
     }
-    query.check_group(&state.visibility, viewer)?;
-    let found = state.search.find(query.query(viewer), Page { skip: 0, limit: ENTRIES }).await?;
+    let found = state.browsing.find(&query, viewer, None, Page { skip: 0, limit: ENTRIES }).await?;
     let rows = state.videos.found_rows(viewer, &found)?;
     let title =
         if query.text.is_empty() { state.name.clone() } else { format!("{} · {}", query.text, state.name) };

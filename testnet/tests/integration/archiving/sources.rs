@@ -112,6 +112,8 @@ async fn creator_page_lists_their_archived_videos() {
     let path = format!("/api/v1/creators/niconico/4242?limit=1&after={}", first["next"].as_str().unwrap());
     let second = node.get(&path).await.unwrap();
     assert_eq!(second["items"][0]["id"], "niconico:sm11");
+    let is_indexed = async || Ok(node.get("/api/v1/search?by=niconico/4242").await?["total"] == 2);
+    node.until("the search finds both videos", is_indexed).await.unwrap();
     let page = node.bytes("/creators/niconico/4242").await.unwrap();
     let page = Html::new(page);
     assert!(page.contains("sm11") && page.contains(video["creator"].as_str().unwrap()), "{page}");

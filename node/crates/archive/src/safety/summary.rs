@@ -43,6 +43,8 @@ pub struct Summary {
     pub archived: u64,
     /// Some videos of each state.
     examples: [Vec<VideoId>; 4],
+    /// All videos of each state. Their keys need much less memory than their IDs.
+    search_keys: [Vec<u64>; 4],
     /// Number of these without a copy of any version, for each visibility.
     unwatchable: [u64; 3],
     /// Number of videos with a version that exists only on one node, for each node.
@@ -97,6 +99,12 @@ impl Summary {
         &self.examples[state as usize]
     }
 
+    /// The videos in a state, by their keys in the search index.
+    #[must_use]
+    pub fn search_keys(&self, state: SafetyState) -> &[u64] {
+        &self.search_keys[state as usize]
+    }
+
     /// Number of archived videos without any copy, of those that a viewer with this access sees.
     #[must_use]
     pub fn unwatchable(&self, sees: Visibility) -> u64 {
@@ -114,6 +122,7 @@ impl Summary {
             return;
         }
         self.states[assessment.state() as usize] += 1;
+        self.search_keys[assessment.state() as usize].push(search_key(&video.id));
         let examples = &mut self.examples[assessment.state() as usize];
         examples.extend((examples.len() < MAX_EXAMPLES).then(|| video.id.clone()));
 
@@ -148,6 +157,12 @@ impl Summary {
             sole_holders.into_iter().for_each(|node| *totals.only_on.entry(node).or_default() += 1);
         }
     }
+}
+
+/// The same number as `horahora_search::number`, which this crate cannot import.
+fn search_key(video: &VideoId) -> u64 {
+    let hash = blake3::hash(video.as_str().as_bytes());
+    u64::from_be_bytes(hash.as_bytes()[..8].try_into().expect("a hash has 32 bytes"))
 }
 
 /// Returns the latest summary or a new one. With `is_urgent`, a new one is made only if that is quick.

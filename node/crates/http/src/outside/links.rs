@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 37] = [
+const ROUTES: [&str; 39] = [
     "account",
     "api",
     "app.webmanifest",
@@ -46,6 +46,7 @@ const ROUTES: [&str; 37] = [
     "oembed",
     "pages",
     "people",
+    "playlists",
     "safety",
     "search",
     "settings",
@@ -53,6 +54,7 @@ const ROUTES: [&str; 37] = [
     "sharing",
     "sign-up",
     "sites",
+    "tags",
     "upload",
     "wanted",
     "watch",
