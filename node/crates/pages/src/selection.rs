@@ -1,6 +1,9 @@
-//! The form with which moderators hide several videos at once or edit their tags.
+//! Actions for many videos at once: the form of the selection bar, the confirmation and the progress.
 
-use axum::http::HeaderMap;
+use axum::{
+    extract::Path,
+    http::{HeaderMap, header},
+};
 use bytes::Bytes;
 use horahora_app::moderation::Decision;
 use horahora_http::{
@@ -9,18 +12,73 @@ use horahora_http::{
         client::local,
     },
     error::ApiError,
-    state::AppState,
+    services::bulk::{self, BulkOptions, NewSelection},
+    state::{
+        AppState,
+        selections::{BulkAction, BulkState},
+    },
 };
 use horahora_protocol::moderation::{Action, Target};
-use horahora_web::tr;
+use horahora_web::{ConfirmationPage, tr};
+use url::{Position, Url};
 
 use crate::{
     PageResult,
     extract::{Fields, Visit},
-    redirect_audited,
+    redirect, redirect_audited, show, show_error,
 };
 
-/// `POST /moderate/several`: forms of the search page and the watch page. Fields can occur several times, so the body is parsed here.
+mod views;
+
+/// `POST /selection`: fixes the selected videos, and leads to their confirmation.
+pub(crate) async fn create(Visit { state, headers, .. }: Visit, body: Bytes) -> PageResult {
+    let fields = Fields::parse(&body);
+    let action = serde_json::from_value::<BulkAction>(fields.first("do").into()).map_err(|_| {
+        ApiError::bad("bad-change", "`do` must be keep, delete, hide, tag, list, move or export.")
+    })?;
+    let new = NewSelection { action, videos: fields.all("video"), search: fields.all("search").pop() };
+    let selection = bulk::preview(&state, &headers, new, referring_page(&headers)).await?;
+    redirect(&path(&selection.id))
+}
+
+/// `GET /selection/{selection}`: the confirmation, and after it the progress.
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Path(id): Path<String>) -> PageResult {
+    let selection = bulk::get(&state, &headers, &id)?;
+    let progress = selection.progress();
+    if progress.state == BulkState::Preview {
+        let page = views::confirmation(&state, &headers, &selection).await?;
+        return show(horahora_web::confirmation(&page));
+    }
+    show(horahora_web::bulk_progress(&views::progress(&state, &headers, &selection, &progress)))
+}
+
+/// `POST /selection/{selection}`: starts or stops the work.
+pub(crate) async fn change(
+    Visit { state, headers, .. }: Visit,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> PageResult {
+    let (selection, fields) = (bulk::get(&state, &headers, &id)?, Fields::parse(&body));
+    let result = match fields.first("do").as_str() {
+        "start" => bulk::start(&state, &headers, &selection, options_of(&fields)).await,
+        "stop" => {
+            selection.stop();
+            Ok(())
+        }
+        _ => return Err(ApiError::bad("bad-change", "`do` must be start or stop.")),
+    };
+    match result {
+        // A second click on the button leads to the progress too.
+        Err(error) if error.code != "already-started" => {
+            let page = views::confirmation(&state, &headers, &selection).await?;
+            let page = ConfirmationPage { error: Some(error.said()), ..page };
+            show_error(error.status, horahora_web::confirmation(&page))
+        }
+        _ => redirect(&path(&id)),
+    }
+}
+
+/// `POST /moderate/several`: the tag form of the watch page. Fields can occur several times, so the body is parsed here.
 pub(crate) async fn form(Visit { state, headers, .. }: Visit, body: Bytes) -> PageResult {
     let fields = Fields::parse(&body);
     let (videos, tags) = (fields.all("video"), |name: &str| tags_of(&fields.all(name).join(",")));
@@ -30,6 +88,33 @@ pub(crate) async fn form(Visit { state, headers, .. }: Visit, body: Bytes) -> Pa
         _ => return Err(ApiError::bad("bad-change", "`do` must be tags or hide.")),
     };
     redirect_audited(done, local(Some(&fields.first("back"))))
+}
+
+fn path(id: &str) -> String {
+    format!("/selection/{id}")
+}
+
+/// The path of the page that sent a form, or else the home page.
+fn referring_page(headers: &HeaderMap) -> String {
+    let url = headers.get(header::REFERER).and_then(|value| Url::parse(value.to_str().ok()?).ok());
+    local(url.as_ref().map(|url| &url[Position::BeforePath..Position::AfterQuery])).to_owned()
+}
+
+fn options_of(fields: &Fields) -> BulkOptions {
+    let is_ticked = |name: &str| !fields.first(name).is_empty();
+    BulkOptions {
+        reason: fields.first("reason"),
+        last_copies: is_ticked("last_copies"),
+        gone: is_ticked("gone"),
+        wanted: is_ticked("wanted"),
+        add: tags_of(&fields.first("add")),
+        remove: tags_of(&fields.first("remove")),
+        list: fields.first("list"),
+        list_name: fields.first("list_name"),
+        group: fields.first("group"),
+        keep_public: is_ticked("keep_public"),
+        personal: is_ticked("personal"),
+    }
 }
 
 /// Splits a text of tags at its commas.
@@ -48,10 +133,11 @@ async fn hide_all(
     let done = ActionText::new(|| {
         tr("did-hide").with("what", state.videos.describe_selection(&ids)).with("why", why(&reason))
     });
+    let mut decisions = Vec::new();
     for id in ids {
         let (target, action) = (Target::Video(id), Action::Hide);
-        let decision = Decision { target, action, reason: reason.clone(), by: by.clone(), tell: false };
-        state.measures.decide(decision).await?;
+        decisions.push(Decision { target, action, reason: reason.clone(), by: by.clone(), tell: false });
     }
+    state.measures.decide_all(decisions).await?;
     Ok(done)
 }

@@ -1,0 +1,94 @@
+//! Actions for many videos at once: preview, start, progress and stop.
+
+use axum::{
+    Json,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::Response,
+};
+use horahora_http::{
+    error::ApiError,
+    services::bulk::{self, BulkOptions, NewSelection},
+    state::{
+        Shared,
+        selections::{Omission, Selection},
+    },
+};
+
+use crate::types::selections::{OmittedVideos, VideoSelection};
+
+pub(crate) async fn preview(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(new): Json<NewSelection>,
+) -> Result<(StatusCode, Json<VideoSelection>), ApiError> {
+    let selection = bulk::preview(&state, &headers, new, "/".to_owned()).await?;
+    Ok((StatusCode::CREATED, view(&selection)))
+}
+
+pub(crate) async fn show(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<VideoSelection>, ApiError> {
+    let selection = bulk::get(&state, &headers, &id)?;
+    Ok(view(&selection))
+}
+
+pub(crate) async fn start(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(options): Json<BulkOptions>,
+) -> Result<(StatusCode, Json<VideoSelection>), ApiError> {
+    let selection = bulk::get(&state, &headers, &id)?;
+    bulk::start(&state, &headers, &selection, options).await?;
+    Ok((StatusCode::ACCEPTED, view(&selection)))
+}
+
+pub(crate) async fn stop(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<(StatusCode, Json<VideoSelection>), ApiError> {
+    let selection = bulk::get(&state, &headers, &id)?;
+    selection.stop();
+    Ok((StatusCode::ACCEPTED, view(&selection)))
+}
+
+pub(crate) async fn export(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    bulk::export(&state, &headers, &id).await
+}
+
+fn view(selection: &Selection) -> Json<VideoSelection> {
+    let (preview, progress) = (&selection.preview, selection.progress());
+    let (failed, skipped): (Vec<_>, Vec<_>) = progress.omissions.into_iter().partition(Omission::is_failure);
+    Json(VideoSelection {
+        id: selection.id.clone(),
+        action: selection.action,
+        state: progress.state,
+        videos: preview.videos.iter().map(|video| video.id.to_string()).collect(),
+        bytes: preview.bytes,
+        beyond_limit: preview.beyond_limit,
+        unaffected: preview.unaffected,
+        last_copies: preview.last_copies,
+        gone: preview.gone,
+        personal: preview.personal,
+        done: progress.done,
+        freed: progress.freed_bytes,
+        skipped: skipped.into_iter().map(omitted).collect(),
+        failed: failed.into_iter().map(omitted).collect(),
+    })
+}
+
+fn omitted(omission: Omission) -> OmittedVideos {
+    OmittedVideos {
+        code: omission.code.to_owned(),
+        videos: omission.videos.iter().map(ToString::to_string).collect(),
+        message: omission.message,
+    }
+}

@@ -1,0 +1,240 @@
+//! Actions for many videos at once. A preview fixes the set of videos, and the confirmation starts the work on exactly this set.
+
+use std::{collections::HashSet, sync::Arc};
+
+use axum::{
+    http::{HeaderMap, StatusCode},
+    response::Response,
+};
+use data_encoding::HEXLOWER;
+use horahora_app::services::visibility::Viewer;
+use horahora_protocol::{Cid, VideoId};
+use horahora_search::Page;
+use horahora_storage::tables::VideoRow;
+use horahora_system::clock;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+use url::form_urlencoded;
+use utoipa::ToSchema;
+
+use crate::{
+    error::ApiError,
+    format::date,
+    media::car::{self, Follow},
+    queries::search::SearchQuery,
+    state::{
+        AppState,
+        auth::Who,
+        selections::{BulkAction, Preview, SelectedVideo, Selection},
+    },
+};
+
+mod plan;
+mod run;
+
+pub use plan::BulkOptions;
+pub use run::start;
+
+/// Maximum number of videos in a selection, because it is held in memory.
+const MAX_VIDEOS: usize = horahora_web::MAX_SELECTED;
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub struct NewSelection {
+    pub action: BulkAction,
+    #[serde(default)]
+    pub videos: Vec<String>,
+    #[serde(default)]
+    pub search: Option<String>,
+}
+
+/// Fixes the set of videos and finds the consequences of the action. Changes no video.
+///
+/// # Errors
+/// If the sender may not do the action, or the selection has no videos that the sender may see.
+pub async fn preview(
+    state: &Arc<AppState>,
+    headers: &HeaderMap,
+    new: NewSelection,
+    back: String,
+) -> Result<Arc<Selection>, ApiError> {
+    let (who, action) = (state.auth.who(headers), new.action);
+    check_role(&who, action)?;
+    if action == BulkAction::List {
+        state.auth.me(headers)?;
+    }
+    let (viewer, owner) = (Viewer(who.rank), who.person.as_ref().map(|user| user.id));
+    let (ids, beyond_limit) = match &new.search {
+        Some(search) => {
+            let (query, page) = (SearchQuery::read(Some(search))?, Page { skip: 0, limit: MAX_VIDEOS });
+            let found = state.browsing.find(&query, viewer, owner.as_ref(), page).await?;
+            (found.ids, found.total.saturating_sub(MAX_VIDEOS as u64))
+        }
+        None if new.videos.len() > MAX_VIDEOS => return Err(bad_selection()),
+        None => (new.videos.iter().filter_map(|id| id.parse::<VideoId>().ok()).collect(), 0),
+    };
+    let shared = Arc::clone(state);
+    let preview = spawn_blocking(move || examine(&shared, viewer, action, &ids));
+    let preview = Preview { beyond_limit, ..preview.await.map_err(ApiError::ours)?? };
+    if preview.videos.is_empty() {
+        return Err(bad_selection());
+    }
+    state.selections.insert(Selection {
+        id: HEXLOWER.encode(&clock::random::<16>()),
+        action,
+        preview,
+        back,
+        export_query: new.search.as_deref().and_then(export_query),
+        owner,
+        created: clock::steady(),
+        stop: CancellationToken::new(),
+        progress: Mutex::default(),
+    })
+}
+
+/// A selection of the sender.
+///
+/// # Errors
+/// If the selection has expired or belongs to somebody else, or the sender has lost the role for its action.
+pub fn get(state: &AppState, headers: &HeaderMap, id: &str) -> Result<Arc<Selection>, ApiError> {
+    let who = state.auth.who(headers);
+    let message =
+        "This selection is unknown: it has expired, or the node has restarted. Its work may be incomplete.";
+    let found = state.selections.get(id, who.person.as_ref().map(|user| user.id), clock::steady());
+    let selection = found.ok_or_else(|| ApiError::not_found("unknown-selection", message))?;
+    check_role(&who, selection.action)?;
+    Ok(selection)
+}
+
+/// Streams the complete videos of a selection as one CAR file.
+///
+/// # Errors
+/// As [`get`], and if the selection has another action.
+pub async fn export(state: &Arc<AppState>, headers: &HeaderMap, id: &str) -> Result<Response, ApiError> {
+    let (selection, shared) = (get(state, headers, id)?, Arc::clone(state));
+    if selection.action != BulkAction::Export {
+        return Err(ApiError::bad("bad-change", "The action of this selection is not `export`."));
+    }
+    let roots = spawn_blocking(move || {
+        let mut roots = Vec::new();
+        for video in &selection.preview.videos {
+            if let Some(row) = shared.catalogue.video(&video.id)? {
+                roots.extend(car::roots_of(&shared, &row)?);
+            }
+        }
+        Ok::<_, ApiError>(roots)
+    });
+    let roots = roots.await.map_err(ApiError::ours)??;
+    let name = format!("horahora-{}.car", date(clock::now().0));
+    Ok(car::file(&name, car::write(state.blobs.clone(), roots, Follow::Manifest, Arc::default())))
+}
+
+fn check_role(who: &Who, action: BulkAction) -> Result<(), ApiError> {
+    if who.rank >= Some(action.role()) {
+        return Ok(());
+    }
+    let message = format!("This action needs the role {}.", action.role().name());
+    Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
+}
+
+/// Leaves out repeated videos, unknown ones, and those that the viewer may not see.
+fn examine(
+    state: &AppState,
+    viewer: Viewer,
+    action: BulkAction,
+    ids: &[VideoId],
+) -> Result<Preview, ApiError> {
+    let (mut preview, mut seen) = (Preview::default(), HashSet::new());
+    for id in ids.iter().filter(|id| seen.insert(*id)) {
+        let Some(row) = state.visibility.video(viewer, id)? else { continue };
+        let mut video = SelectedVideo { id: id.clone(), last_versions: Vec::new(), is_gone: false };
+        let bytes = match action {
+            BulkAction::Delete => stored_copy(state, &row)?.map(|(bytes, last_versions)| {
+                video.last_versions = last_versions;
+                video.is_gone = row.gone.is_some();
+                bytes
+            }),
+            BulkAction::Export => exported_bytes(state, &row)?,
+            BulkAction::Move if state.catalogue.captures.own(&row)?.is_empty() => None,
+            BulkAction::Keep | BulkAction::Hide if state.videos.check_taken_down(&row).is_err() => None,
+            BulkAction::Keep | BulkAction::Hide | BulkAction::Tag | BulkAction::List | BulkAction::Move => {
+                let assessment = state.jobs.safety().assess(&row)?;
+                Some(
+                    assessment
+                        .and_then(|found| found.versions.first().map(|first| first.version.bytes))
+                        .unwrap_or(0),
+                )
+            }
+        };
+        if action == BulkAction::Move && bytes.is_some() {
+            preview.personal += u64::from(state.jobs.audience().is_personal(&row)?);
+        }
+        // Other nodes state the sizes of their videos.
+        preview.bytes = preview.bytes.saturating_add(bytes.unwrap_or(0));
+        preview.unaffected += u64::from(bytes.is_none());
+        preview.last_copies += u64::from(!video.last_versions.is_empty());
+        preview.gone += u64::from(video.is_gone);
+        preview.videos.push(video);
+    }
+    Ok(preview)
+}
+
+/// The size of a video on this node, and its versions that no other connected member has. None if there is nothing to delete.
+fn stored_copy(state: &AppState, row: &VideoRow) -> Result<Option<(u64, Vec<Cid>)>, ApiError> {
+    let gate = state.jobs.gate();
+    let (mut bytes, mut is_complete, mut last_versions) = (0, false, Vec::new());
+    for copies in gate.stored_versions(row)? {
+        let mut largest = 0;
+        for capture in &copies.version.captures {
+            let stored = state.catalogue.holdings.get(&capture.manifest)?;
+            largest = stored.bytes.max(largest);
+            is_complete |= stored.is_whole();
+        }
+        bytes += largest;
+        if gate.staying_holders(&copies)?.is_empty() {
+            last_versions.push(copies.version.id());
+        }
+    }
+    // After a deletion only data that other videos share is left.
+    let has_data = bytes > 0 && (is_complete || state.videos.deleted(&row.id)?.is_none());
+    Ok(has_data.then_some((bytes, last_versions)))
+}
+
+/// None if the video cannot be exported.
+fn exported_bytes(state: &AppState, row: &VideoRow) -> Result<Option<u64>, ApiError> {
+    let mut bytes = None;
+    for manifest in car::roots_of(state, row)? {
+        bytes = Some(bytes.unwrap_or(0) + state.catalogue.holdings.get(&manifest)?.bytes);
+    }
+    Ok(bytes)
+}
+
+/// The text of a search without filters. The command `export` has no options for filters.
+fn export_query(search: &str) -> Option<String> {
+    let mut text = String::new();
+    for (name, value) in form_urlencoded::parse(search.as_bytes()) {
+        match &*name {
+            _ if value.trim().is_empty() => {}
+            "q" => value.trim().clone_into(&mut text),
+            "sort" | "page" | "limit" => {}
+            _ => return None,
+        }
+    }
+    Some(text)
+}
+
+fn bad_selection() -> ApiError {
+    ApiError::bad("bad-selection", "Select 1 to 10,000 videos first.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_searches_without_filters_have_an_export_command() {
+        assert_eq!(export_query("q=tag%3AMAD+piano&sort=newest").as_deref(), Some("tag:MAD piano"));
+        assert_eq!(export_query("q=piano&length=short"), None);
+    }
+}

@@ -1,0 +1,107 @@
+//! The options of an action for many videos. They are checked once, before the work starts.
+
+use axum::http::HeaderMap;
+use horahora_accounts::{ListChange, PersonalList};
+use horahora_ledger::feeds::MembershipError;
+use horahora_protocol::{NodeId, limits};
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+use crate::{
+    error::ApiError,
+    state::{AppState, selections::BulkAction},
+};
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct BulkOptions {
+    pub reason: String,
+    pub last_copies: bool,
+    pub gone: bool,
+    pub wanted: bool,
+    pub add: Vec<String>,
+    pub remove: Vec<String>,
+    pub list: String,
+    pub list_name: String,
+    pub group: String,
+    pub keep_public: bool,
+    pub personal: bool,
+}
+
+/// An action whose options are valid.
+#[derive(Debug)]
+pub(super) enum Plan {
+    Keep,
+    Delete,
+    Hide,
+    Tag,
+    PersonalList(PersonalList),
+    Playlist { owner: NodeId, id: String },
+    Move(Destination),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Destination {
+    ThisNode,
+    PrivateGroup,
+    PublicGroup,
+}
+
+/// Checks the options, and creates the new list if they name one.
+pub(super) async fn plan(
+    state: &AppState,
+    headers: &HeaderMap,
+    action: BulkAction,
+    options: &BulkOptions,
+) -> Result<Plan, ApiError> {
+    let reason = options.reason.trim();
+    match action {
+        BulkAction::Delete | BulkAction::Hide if reason.is_empty() || reason.len() > limits::REASON_BYTES => {
+            Err(ApiError::bad("reason-needed", "Enter a reason of at most 1,024 bytes."))
+        }
+        BulkAction::Keep => Ok(Plan::Keep),
+        BulkAction::Delete => Ok(Plan::Delete),
+        BulkAction::Hide => Ok(Plan::Hide),
+        BulkAction::Tag => {
+            // Without videos, this only checks the tags.
+            state.measures.retag(Vec::new(), options.add.clone(), options.remove.clone()).await?;
+            Ok(Plan::Tag)
+        }
+        BulkAction::List => list(state, headers, options).await,
+        BulkAction::Move => Ok(Plan::Move(destination(state, &options.group).await?)),
+        BulkAction::Export => {
+            Err(ApiError::bad("bad-change", "An export has no start. Download its CAR file."))
+        }
+    }
+}
+
+async fn list(state: &AppState, headers: &HeaderMap, options: &BulkOptions) -> Result<Plan, ApiError> {
+    let (me, playlists) = (state.auth.me(headers)?, &state.accounts.playlists);
+    let id = match options.list.as_str() {
+        id if id.is_empty() || !options.list_name.trim().is_empty() => {
+            let new = ListChange { name: Some(options.list_name.clone()), ..ListChange::default() };
+            playlists.create(&me, new).await?
+        }
+        "later" => return Ok(Plan::PersonalList(PersonalList::Later)),
+        "favourites" => return Ok(Plan::PersonalList(PersonalList::Favourites)),
+        id => {
+            // An empty change fails for the lists of others.
+            playlists.change(&me.id, id, ListChange::default()).await?;
+            id.to_owned()
+        }
+    };
+    Ok(Plan::Playlist { owner: me.id, id })
+}
+
+async fn destination(state: &AppState, named: &str) -> Result<Destination, ApiError> {
+    let group = state.memberships.destination(named)?.ok_or(MembershipError::UnknownGroup)?;
+    if group == state.groups.local() {
+        return Ok(Destination::ThisNode);
+    }
+    if group == state.feeds.home() {
+        return Ok(Destination::PublicGroup);
+    }
+    let joined = state.memberships.joined_groups().await;
+    let view = joined.iter().find(|view| view.id == group).ok_or(MembershipError::UnknownGroup)?;
+    Ok(if view.group.public { Destination::PublicGroup } else { Destination::PrivateGroup })
+}

@@ -1,0 +1,294 @@
+//! The background work on a confirmed selection. Each video passes the same services and checks as a single one.
+
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, StatusCode};
+use horahora_accounts::ListChange;
+use horahora_app::{moderation::Decision, services::visibility::Viewer};
+use horahora_archive::deletion::{Cause, Clearance, DeleteError};
+use horahora_protocol::{
+    Timestamp, VideoId,
+    moderation::{Action, Target},
+};
+use horahora_storage::tables::VideoRow;
+use horahora_system::{clock, disk::size};
+use horahora_web::{Text, tr};
+use tokio::task::{spawn_blocking, yield_now};
+
+use super::{
+    check_role,
+    plan::{BulkOptions, Destination, Plan, plan},
+    stored_copy,
+};
+use crate::{
+    auth::audit::{ActionText, why},
+    error::ApiError,
+    state::{
+        AppState,
+        selections::{BulkState, SelectedVideo, Selection},
+    },
+};
+
+/// Videos per step. Deleting, hiding and moving read the whole archive once per step, and a step cannot be stopped.
+const BATCH: usize = 250;
+
+/// Starts the work on a selection of the sender.
+///
+/// # Errors
+/// If the options do not fit the action, or the work has started before.
+pub async fn start(
+    state: &Arc<AppState>,
+    headers: &HeaderMap,
+    selection: &Arc<Selection>,
+    options: BulkOptions,
+) -> Result<(), ApiError> {
+    {
+        let mut progress = selection.progress.lock();
+        if progress.state != BulkState::Preview {
+            let message = "The work on this selection has already started.";
+            return Err(ApiError::new(StatusCode::CONFLICT, "already-started", message));
+        }
+        progress.state = BulkState::Running;
+    }
+    let planned = plan(state, headers, selection.action, &options).await;
+    let plan = planned.inspect_err(|_| selection.progress.lock().state = BulkState::Preview)?;
+    let run = Run {
+        state: Arc::clone(state),
+        selection: Arc::clone(selection),
+        headers: headers.clone(),
+        by: state.auth.sender_name(headers),
+        log_key: (clock::now(), clock::random()),
+        plan,
+        options,
+    };
+    state.sync.tasks().spawn("selection", async move { run.all().await });
+    Ok(())
+}
+
+struct Run {
+    state: Arc<AppState>,
+    selection: Arc<Selection>,
+    /// The login. The work stops when it ends or loses its role.
+    headers: HeaderMap,
+    by: String,
+    log_key: (Timestamp, [u8; 4]),
+    plan: Plan,
+    options: BulkOptions,
+}
+
+/// The videos of a step that wait for its end.
+#[derive(Default)]
+struct Step {
+    rows: Vec<VideoRow>,
+    cleared: Vec<Clearance>,
+}
+
+impl Run {
+    async fn all(&self) {
+        // The entry exists from the start, so that a crash cannot hide the action.
+        self.log();
+        for videos in self.selection.preview.videos.chunks(BATCH) {
+            let mut step = Step::default();
+            for video in videos {
+                let who = self.state.auth.who(&self.headers);
+                if self.selection.is_stopping() || check_role(&who, self.selection.action).is_err() {
+                    self.log();
+                    return;
+                }
+                if let Err(error) = self.one(Viewer(who.rank), video, &mut step).await {
+                    self.selection.progress.lock().omit(&video.id, &error);
+                }
+                yield_now().await;
+            }
+            let Step { rows, cleared } = step;
+            if !rows.is_empty()
+                && let Err(error) = self.finish(&rows, cleared).await
+            {
+                let mut progress = self.selection.progress.lock();
+                rows.iter().for_each(|row| progress.omit(&row.id, &error));
+            }
+            self.log();
+        }
+        self.selection.progress.lock().state = BulkState::Finished;
+    }
+
+    /// Does the action for a video, or adds the video to the step.
+    async fn one(&self, viewer: Viewer, video: &SelectedVideo, step: &mut Step) -> Result<(), ApiError> {
+        let state = &self.state;
+        let row = state.visibility.video(viewer, &video.id)?;
+        let row = row.ok_or_else(crate::services::videos::unknown_video)?;
+        match &self.plan {
+            Plan::Delete => step.cleared.push(self.clear(video, &row).await?),
+            // Hiding would replace the takedown.
+            Plan::Hide => self.check_taken_down(&row)?,
+            Plan::Tag => {}
+            Plan::Keep => {
+                self.check_taken_down(&row)?;
+                state.videos.keep(row.id.as_str()).await?;
+            }
+            Plan::PersonalList(list) => {
+                let (videos, headers, list, id) =
+                    (state.videos.clone(), self.headers.clone(), *list, row.id.clone());
+                let added = spawn_blocking(move || videos.change_list(&headers, list, id.as_str(), true));
+                added.await.map_err(ApiError::ours)??;
+            }
+            Plan::Playlist { owner, id } => {
+                let change = ListChange { add: Some(row.id.clone()), ..ListChange::default() };
+                state.accounts.playlists.change(owner, id, change).await?;
+            }
+            Plan::Move(destination) => self.check_move(*destination, &row)?,
+        }
+        if matches!(self.plan, Plan::Delete | Plan::Hide | Plan::Tag | Plan::Move(_)) {
+            step.rows.push(row);
+        } else {
+            self.selection.progress.lock().done += 1;
+        }
+        Ok(())
+    }
+
+    /// Does the action for all videos of a step together.
+    async fn finish(&self, rows: &[VideoRow], cleared: Vec<Clearance>) -> Result<(), ApiError> {
+        let (state, options, reason) = (&self.state, &self.options, self.options.reason.trim());
+        let videos: Vec<VideoId> = rows.iter().map(|row| row.id.clone()).collect();
+        let (mut freed, mut refused) = (0, Vec::new());
+        match self.plan {
+            Plan::Delete => {
+                (freed, refused) = state.cleaner.delete_cleared(cleared, &self.by, reason).await?
+            }
+            Plan::Hide => {
+                let hide = |video: &VideoId| Decision {
+                    target: Target::Video(video.clone()),
+                    action: Action::Hide,
+                    reason: reason.to_owned(),
+                    by: self.by.clone(),
+                    tell: false,
+                };
+                let decisions: Vec<_> = videos.iter().map(hide).collect();
+                state.measures.decide_all(decisions).await?;
+            }
+            Plan::Tag => state.measures.retag(videos, options.add.clone(), options.remove.clone()).await?,
+            Plan::Move(destination) => {
+                state.publishing.set_audience_of_all(rows, &options.group).await?;
+                if destination == Destination::PrivateGroup && !options.keep_public {
+                    state.publishing.set_audience_of_all(rows, "private").await?;
+                }
+            }
+            Plan::Keep | Plan::PersonalList(_) | Plan::Playlist { .. } => {}
+        }
+        let mut progress = self.selection.progress.lock();
+        progress.done += (rows.len() - refused.len()) as u64;
+        progress.freed_bytes += freed;
+        for (video, error) in refused {
+            progress.omit(&video, &refusal(error));
+        }
+        Ok(())
+    }
+
+    /// The confirmation covers only the last copies and the removals from sites that the preview counted.
+    async fn clear(&self, video: &SelectedVideo, row: &VideoRow) -> Result<Clearance, ApiError> {
+        if stored_copy(&self.state, row)?.is_none() {
+            return Err(not_stored());
+        }
+        if row.gone.is_some() && !(self.options.gone && video.is_gone) {
+            return Err(skip("gone-from-site", "The video is gone from its site. Confirm this with `gone`."));
+        }
+        let versions = if self.options.last_copies { video.last_versions.clone() } else { Vec::new() };
+        let cause = Cause::Admin { versions, wanted: self.options.wanted };
+        self.state.jobs.gate().clear(&row.id, cause).await.map_err(refusal)
+    }
+
+    fn check_move(&self, destination: Destination, row: &VideoRow) -> Result<(), ApiError> {
+        let state = &self.state;
+        state.publishing.check_own(row)?;
+        if destination == Destination::ThisNode {
+            return Ok(());
+        }
+        self.check_taken_down(row)?;
+        let mut is_complete = false;
+        for (_, capture) in state.catalogue.captures.own(row)? {
+            if let Some(manifest) = capture.revisions.last() {
+                is_complete |= state.catalogue.holdings.get(manifest)?.is_whole();
+            }
+        }
+        // Groups get only complete videos.
+        if !is_complete {
+            return Err(not_stored());
+        }
+        if destination == Destination::PublicGroup
+            && !self.options.personal
+            && state.jobs.audience().is_personal(row)?
+        {
+            return Err(skip("personal-video", "The video looks personal. Confirm this with `personal`."));
+        }
+        Ok(())
+    }
+
+    /// The usual message has the reason of one takedown, but one message stands for several videos here.
+    fn check_taken_down(&self, row: &VideoRow) -> Result<(), ApiError> {
+        self.state.videos.check_taken_down(row).map_err(|error| match error.code {
+            "taken-down" => skip("video-taken-down", "The video was taken down."),
+            _ => error,
+        })
+    }
+
+    /// Writes or updates the one entry in the moderation log. Lists are private, so they have none.
+    fn log(&self) {
+        if matches!(self.plan, Plan::PersonalList(_) | Plan::Playlist { .. }) {
+            return;
+        }
+        let (at, suffix) = self.log_key;
+        let text = ActionText::new(|| self.description());
+        if let Err(error) = self.state.moderation.note_at(at, suffix, &self.by, text.0) {
+            tracing::error!("could not write the moderation log for a selection of videos: {error}");
+        }
+    }
+
+    fn description(&self) -> Text {
+        let (done, freed) = {
+            let progress = self.selection.progress.lock();
+            (progress.done, progress.freed_bytes)
+        };
+        let videos = tr("did-selected").with("done", done).with("n", self.selection.preview.videos.len());
+        let reason = why(self.options.reason.trim());
+        let (add, remove) = (self.options.add.join(", "), self.options.remove.join(", "));
+        match self.plan {
+            Plan::Delete => {
+                tr("did-delete").with("title", videos).with("size", size(freed)).with("why", reason)
+            }
+            Plan::Hide => tr("did-hide").with("what", videos).with("why", reason),
+            Plan::Tag if remove.is_empty() => tr("did-tags-add").with("add", add).with("of", videos),
+            Plan::Tag if add.is_empty() => tr("did-tags-remove").with("remove", remove).with("of", videos),
+            Plan::Tag => tr("did-tags-both").with("add", add).with("remove", remove).with("of", videos),
+            Plan::Move(_) => tr("did-visibility").with("what", videos),
+            Plan::Keep | Plan::PersonalList(_) | Plan::Playlist { .. } => tr("did-keep").with("what", videos),
+        }
+    }
+}
+
+/// Work that ends in any other way than after its last video counts as stopped, also after a panic.
+impl Drop for Run {
+    fn drop(&mut self) {
+        let mut progress = self.selection.progress.lock();
+        if progress.state == BulkState::Running {
+            progress.state = BulkState::Stopped;
+        }
+    }
+}
+
+fn refusal(error: DeleteError) -> ApiError {
+    match error {
+        // The usual message names the versions of one video.
+        DeleteError::Last(_) => {
+            skip("last-copy", "No other member has proved a complete copy. Confirm this with `last_copies`.")
+        }
+        other => other.into(),
+    }
+}
+
+fn not_stored() -> ApiError {
+    skip("not-stored", "This node stores no complete copy of this video.")
+}
+
+fn skip(code: &'static str, message: &str) -> ApiError {
+    ApiError::new(StatusCode::CONFLICT, code, message)
+}
