@@ -20,6 +20,7 @@ const ASSETS: [(&str, &str, bool); 10] = [
     ("watch.js", "text/javascript; charset=utf-8", true),
     ("shaka.js", "text/javascript; charset=utf-8", true),
     ("upload.js", "text/javascript; charset=utf-8", true),
+    ("queue.js", "text/javascript; charset=utf-8", true),
     ("niconico.js", "text/javascript; charset=utf-8", true),
     ("danmaku.js", "text/javascript; charset=utf-8", true),
     ("transcript.js", "text/javascript; charset=utf-8", true),

@@ -3,7 +3,6 @@
 import { startLive } from "./live";
 import { startPaste } from "./paste";
 import { startOwn } from "./player/progress";
-import { startQueue } from "./queue";
 import { isTyping, startAgain, startAnchors, startCopy, startFilters, startMenus, startPictures, startTabs, startTheme } from "./page";
 
 document.documentElement.classList.add("script");
@@ -40,4 +39,4 @@ document.addEventListener("keydown", (event) => {
 });
 
 // The rest starts in steps, so that the script of the player need not wait.
-for (const start of [startPaste, startLive, startAgain, startOwn, startQueue]) setTimeout(start);
+for (const start of [startPaste, startLive, startAgain, startOwn]) setTimeout(start);

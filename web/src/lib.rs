@@ -41,6 +41,7 @@ mod reports;
 mod request;
 mod safety;
 mod search;
+mod selection;
 mod settings;
 mod setup;
 mod sharing;
@@ -95,6 +96,9 @@ pub use reports::{Desk, ReportView, ReportsPage, reports};
 pub use request::{RequestPage, request, request_live};
 pub use safety::{Action, SafetyMember, SafetyPage, SafetyRow, SafetySection, safety, safety_live};
 pub use search::{Filters, Menu, Pager, Results, SearchPage, Term, search};
+pub use selection::{
+    BulkProgressPage, ConfirmationPage, MAX_SELECTED, OmissionView, SomeVideos, bulk_progress, confirmation,
+};
 pub use settings::{
     CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SettingsPage, SettingsPart, settings,
 };

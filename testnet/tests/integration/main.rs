@@ -127,4 +127,5 @@ mod users {
     mod lists;
     mod moderation;
     mod search;
+    mod selections;
 }

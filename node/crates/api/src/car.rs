@@ -13,7 +13,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format,
-    media::car::{Follow, file, write},
+    media::car::{Follow, file, roots_of, write},
     queries::search::SearchQuery,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
@@ -73,12 +73,8 @@ async fn roots(state: &AppState, viewer: Viewer, raw: Option<&str>) -> Result<Ve
         rows.into_iter().flatten().collect::<Vec<_>>()
     };
     let mut roots = Vec::new();
-    for video in videos.iter().filter(|video| state.videos.check_taken_down(video).is_ok()) {
-        for manifest in state.catalogue.captures.different_copies(video)? {
-            if state.catalogue.holdings.get(&manifest)?.is_whole() {
-                roots.push(manifest);
-            }
-        }
+    for video in &videos {
+        roots.extend(roots_of(state, video)?);
     }
     Ok(roots)
 }

@@ -32,6 +32,7 @@ mod requests;
 pub mod routes;
 mod safety;
 mod search;
+mod selections;
 mod settings;
 mod sharing;
 mod sites;

@@ -10,6 +10,7 @@ use horahora_http::{
     oembed::{self, Embedded},
     services::{
         approvals::Judgement,
+        bulk::{BulkOptions, NewSelection},
         cleaner::Deletion,
         decisions::NewMeasure,
         follow_links::{FollowPreview, MadeFollowLink},
@@ -51,6 +52,7 @@ use crate::{
         progress::{KeptPositions, PlaybackReport, Position, Positions},
         requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest},
         safety::{ArchiveSafety, Audience, HandoverProgress, PublicContent, Withdrawal, Withdrawn},
+        selections::VideoSelection,
         talk::{AllDanmaku, Comments, Upload, UserReport, Voted},
         video_history::VideoChanges,
         videos::{Creator, Found, Imported, Video, VideoInFull},
@@ -77,7 +79,7 @@ const fn part(
 
 /// The tags, in the order in which the web page shows them.
 pub(crate) const PARTS: [Part; 12] = [
-    part("Videos", "api-videos", "api-videos-about", videos),
+    part("Videos", "api-videos", "api-videos-about", || videos().into_iter().chain(selections()).collect()),
     part("Requests", "api-requests", "api-requests-about", requests),
     part("Approvals and sites", "api-approvals", "api-approvals-about", approvals),
     part("Talk", "api-talk", "api-talk-about", talk),
@@ -136,6 +138,35 @@ pub fn pages() -> Routes {
 /// Errors of a URL that cannot be archived.
 const LINK_ERRORS: &str =
     "not-a-url, several-links, url-too-long, unsupported-scheme, credentials-in-url, private-address";
+
+/// Actions for many videos at once. Each action also needs the role that it needs for one video.
+fn selections() -> Vec<Op> {
+    use crate::selections::{export, preview, show, start, stop};
+    vec![
+        post("/api/v1/selections", Viewer, preview)
+            .takes::<NewSelection>()
+            .gives::<VideoSelection>(201)
+            .fails(400, "bad-selection, bad-search")
+            .fails(403, "account-needed")
+            .fails(409, "many-selections"),
+        get("/api/v1/selections/{selection}", Viewer, show)
+            .gives::<VideoSelection>(200)
+            .fails(404, "unknown-selection"),
+        post("/api/v1/selections/{selection}/start", Viewer, start)
+            .takes::<BulkOptions>()
+            .gives::<VideoSelection>(202)
+            .fails(400, "bad-change, bad-list-name, reason-needed")
+            .fails(404, "unknown-selection, unknown-list, unknown-group")
+            .fails(409, "already-started, shelf-full"),
+        post("/api/v1/selections/{selection}/stop", Viewer, stop)
+            .gives::<VideoSelection>(202)
+            .fails(404, "unknown-selection"),
+        get("/api/v1/selections/{selection}/archive.car", Admin, export)
+            .gives_a(200, CAR, bytes())
+            .fails(400, "bad-change")
+            .fails(404, "unknown-selection"),
+    ]
+}
 
 /// Requests to archive videos, imports, exports and information about URLs.
 fn requests() -> Vec<Op> {

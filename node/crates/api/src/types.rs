@@ -21,6 +21,7 @@ pub(crate) mod people;
 pub(crate) mod progress;
 pub(crate) mod requests;
 pub(crate) mod safety;
+pub(crate) mod selections;
 pub(crate) mod talk;
 pub(crate) mod video_history;
 pub(crate) mod videos;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use horahora_protocol::Timestamp;
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{ACTIONS, ActionRow, aged_key},
@@ -31,14 +32,20 @@ impl Moderation {
 
     /// Adds an entry to the moderation log. `said` contains the text in each language, by language code.
     pub fn note(&self, who: &str, said: BTreeMap<String, String>) -> Result<(), StoreError> {
+        self.note_at(clock::now(), clock::random(), who, said)
+    }
+
+    /// Adds an entry, or replaces the one with the same time and `suffix`.
+    pub fn note_at(
+        &self,
+        at: Timestamp,
+        suffix: [u8; 4],
+        who: &str,
+        said: BTreeMap<String, String>,
+    ) -> Result<(), StoreError> {
         let mut said: BTreeMap<_, _> = said.into_iter().map(|(lang, what)| (lang, cut(&what))).collect();
-        let row = ActionRow {
-            at: clock::now(),
-            who: who.to_owned(),
-            what: said.remove("en").unwrap_or_default(),
-            said,
-        };
-        self.store.put(&ACTIONS, &aged_key(row.at, &clock::random::<4>()), &row)
+        let row = ActionRow { at, who: who.to_owned(), what: said.remove("en").unwrap_or_default(), said };
+        self.store.put(&ACTIONS, &aged_key(row.at, &suffix), &row)
     }
 
     /// Entries of the moderation log with their keys, newest first. Starts after the key `after`.

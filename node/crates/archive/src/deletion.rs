@@ -56,6 +56,9 @@ pub enum DeleteError {
     Store(#[from] StoreError),
 }
 
+/// Videos that were not deleted, each with its reason.
+pub type Refusals = Vec<(VideoId, DeleteError)>;
+
 /// A sign that somebody still wants a video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Interest {

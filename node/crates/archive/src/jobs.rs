@@ -472,6 +472,20 @@ impl Jobs {
         self.0.deleter.delete(video, cause, by, reason).await
     }
 
+    /// Deletes videos that the gate has cleared, with one pass over the archive. Returns the number of bytes freed, and the
+    /// videos that stay.
+    ///
+    /// # Errors
+    /// If the database fails, or some data cannot be read.
+    pub async fn delete_cleared(
+        &self,
+        cleared: Vec<Clearance>,
+        by: &str,
+        reason: &str,
+    ) -> Result<(u64, crate::deletion::Refusals), DeleteError> {
+        self.0.deleter.delete_cleared(cleared, by, reason).await
+    }
+
     /// Deletes this node's copies of videos that other nodes store, because the disk space is needed. The videos can still be
     /// watched and mirrored again later. Returns the number of deleted bytes.
     ///

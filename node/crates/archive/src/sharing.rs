@@ -1,6 +1,8 @@
 //! Changes who has the videos that this node has already archived: adds them to a group, or withdraws them from the public.
 //! Nothing is downloaded or copied for this.
 
+use std::collections::BTreeMap;
+
 use horahora_ledger::{
     apply::requests::{is_local, options_of},
     catalogue::{Catalogue, Transaction},
@@ -156,12 +158,20 @@ impl Sharing {
         Ok(groups)
     }
 
-    /// Withdraws this node's captures of a video from all public groups.
-    pub async fn withdraw(&self, video: &VideoRow) -> Result<(), FeedsError> {
-        for group in self.public_groups_of(video)? {
-            self.jobs.audience().withdraw(&group, std::slice::from_ref(&video.id), &[]).await?;
+    /// Withdraws this node's captures of videos from all public groups.
+    pub async fn withdraw(&self, videos: &[VideoRow]) -> Result<(), FeedsError> {
+        let mut by_group = BTreeMap::<GroupId, Vec<VideoId>>::new();
+        for video in videos {
+            for group in self.public_groups_of(video)? {
+                by_group.entry(group).or_default().push(video.id.clone());
+            }
         }
-        self.events.emit(Event::Video(video.id.clone()));
+        for (group, ids) in by_group {
+            self.jobs.audience().withdraw(&group, &ids, &[]).await?;
+        }
+        for video in videos {
+            self.events.emit(Event::Video(video.id.clone()));
+        }
         Ok(())
     }
 

@@ -5,6 +5,7 @@
 pub mod approvals;
 pub mod archiving;
 pub mod browsing;
+pub mod bulk;
 pub mod cleaner;
 pub mod comments;
 pub mod copies;

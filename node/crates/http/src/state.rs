@@ -39,7 +39,7 @@ use crate::{
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
-        popular::Popular, replies::Replies,
+        popular::Popular, replies::Replies, selections::Selections,
     },
 };
 
@@ -50,6 +50,7 @@ pub mod history_imports;
 pub mod passes;
 pub mod popular;
 pub mod replies;
+pub mod selections;
 pub mod viewer;
 
 /// The services and caches that handlers use. It also has the fields of [`NodeParts`].
@@ -61,6 +62,7 @@ pub struct AppState {
     pub passes: Passes,
     pub popular: Popular,
     pub replies: Replies,
+    pub(crate) selections: Selections,
     pub logins: Logins,
     pub approvals: Approvals,
     pub archiving: Archiving,
@@ -161,6 +163,7 @@ impl AppState {
             history_imports: HistoryImports::default(),
             popular: Popular::default(),
             replies: Replies::default(),
+            selections: Selections::default(),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 156] = [
+pub(crate) const RIGHTS: [(&str, &str); 164] = [
     ("GET /api/v1/groups/reply", "admin"),
     ("GET /safety", "trusted"),
     ("GET /api/v1/safety", "trusted"),
@@ -98,6 +98,14 @@ pub(crate) const RIGHTS: [(&str, &str); 156] = [
     ("GET /moderate/log", "moderator"),
     ("GET /api/v1/audit", "moderator"),
     ("POST /moderate/several", "moderator"),
+    ("POST /selection", "viewer"),
+    ("GET /selection/{selection}", "viewer"),
+    ("POST /selection/{selection}", "viewer"),
+    ("POST /api/v1/selections", "viewer"),
+    ("GET /api/v1/selections/{selection}", "viewer"),
+    ("POST /api/v1/selections/{selection}/start", "viewer"),
+    ("POST /api/v1/selections/{selection}/stop", "viewer"),
+    ("GET /api/v1/selections/{selection}/archive.car", "admin"),
     ("POST /api/v1/tags", "moderator"),
     ("POST /sign-up/moving", "nobody"),
     ("GET /settings/health", "admin"),

@@ -104,6 +104,26 @@ impl Measures {
     /// # Errors
     /// If the reason is missing, or the decision could not be published.
     pub async fn decide(&self, decision: Decision) -> Result<(), MeasureError> {
+        self.decide_all(vec![decision]).await
+    }
+
+    /// Applies several decisions, and counts the copies only once afterwards.
+    ///
+    /// # Errors
+    /// As [`Measures::decide`]. The decisions before the failed one apply.
+    pub async fn decide_all(&self, decisions: Vec<Decision>) -> Result<(), MeasureError> {
+        let mut recorded = Ok(());
+        for decision in decisions {
+            recorded = self.record(decision).await;
+            if recorded.is_err() {
+                break;
+            }
+        }
+        self.apply().await?;
+        recorded
+    }
+
+    async fn record(&self, decision: Decision) -> Result<(), MeasureError> {
         let reason = super::cut(&decision.reason);
         if decision.action > Action::Lift && reason.is_empty() {
             return Err(MeasureError::Reason("Enter a reason. Anyone who opens the page will see it."));
@@ -132,7 +152,7 @@ impl Measures {
         let groups = if tell { self.groups_of(&target).await? } else { Vec::new() };
         let body = Body::Measure(Measure { v: 1, at, target, action, reason });
         self.feeds.publish(&groups, body, |_, batch| batch.put(&MEASURES, &key, &row)).await?;
-        Ok(self.apply().await?)
+        Ok(())
     }
 
     /// The groups to which a measure is sent: those of the video, or all groups for other subjects.

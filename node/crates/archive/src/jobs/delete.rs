@@ -5,7 +5,7 @@
 //! First the database rows record that the video is gone. Then the garbage collector deletes the blobs that only this
 //! video needed. The entries in the feeds and the video's manifests stay.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::events::Event;
 use horahora_protocol::VideoId;
@@ -23,7 +23,7 @@ use super::{
     queue::Queue,
 };
 use crate::{
-    deletion::{Cause, Clearance, DeleteError},
+    deletion::{Cause, Clearance, DeleteError, Refusals},
     gc::{self, GarbageCollector, GarbageError},
 };
 
@@ -51,17 +51,27 @@ impl Deleter {
         by: &str,
         reason: &str,
     ) -> Result<u64, DeleteError> {
-        let reason = reason.trim();
-        if reason.is_empty() {
+        if reason.trim().is_empty() {
             return Err(DeleteError::Reason);
         }
         let clearance = self.deps.gate.clear(video, cause).await?;
-        let row = DroppedRow { at: clock::now(), by: by.to_owned(), reason: reason.to_owned() };
+        let (freed, mut refused) = self.delete_cleared(vec![clearance], by, reason).await?;
+        refused.pop().map_or(Ok(freed), |(_, error)| Err(error))
+    }
+
+    /// The same for several videos, with one pass over the archive. Also returns the videos that stay, each with its reason.
+    pub(super) async fn delete_cleared(
+        self: &Arc<Self>,
+        cleared: Vec<Clearance>,
+        by: &str,
+        reason: &str,
+    ) -> Result<(u64, Refusals), DeleteError> {
+        let row = DroppedRow { at: clock::now(), by: by.to_owned(), reason: reason.trim().to_owned() };
         let deleter = Arc::clone(self);
         // Runs in a separate task, so that it finishes even if the caller is gone.
         let (sender, deleted) = oneshot::channel();
         self.deps.tasks.spawn("delete", async move {
-            let _ = sender.send(deleter.delete_now(&clearance, &row).await);
+            let _ = sender.send(deleter.delete_now(cleared, &row).await);
         });
         deleted.await.unwrap_or(Err(GarbageError::Stopped.into()))
     }
@@ -77,55 +87,87 @@ impl Deleter {
         Ok(garbage.delete(undo).await?)
     }
 
-    async fn delete_now(&self, clearance: &Clearance, row: &DroppedRow) -> Result<u64, DeleteError> {
-        let video = &clearance.video;
-        self.open_jobs_of(video)?;
-        gc::set_aside_damaged_manifests(&self.garbage, video).await?;
-        let garbage = gc::find_garbage_of(&self.garbage, std::slice::from_ref(video)).await?;
-        let (undo, refused) = self.note_deletion(clearance, row)?;
-        let freed = garbage.delete(undo).await?;
-        if let Some(job) = refused {
-            // The state of the video follows from the states of its jobs.
-            self.queue.set(job)?;
+    async fn delete_now(
+        &self,
+        mut cleared: Vec<Clearance>,
+        row: &DroppedRow,
+    ) -> Result<(u64, Refusals), DeleteError> {
+        let mut refused = Vec::new();
+        self.confirm_all(&mut cleared, &mut refused)?;
+        for clearance in &cleared {
+            gc::set_aside_damaged_manifests(&self.garbage, &clearance.video).await?;
         }
-        self.deps.events.emit(Event::Video(video.id.clone()));
-        Ok(freed)
+        while !cleared.is_empty() {
+            let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
+            let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
+            let (mut undo, mut cancelled) = (Batch::default(), Vec::new());
+            {
+                let _changing = self.deps.store.changing();
+                let mut jobs = self.confirm_all(&mut cleared, &mut refused)?;
+                // The garbage includes the blobs of a video that must stay now, so it is searched again.
+                if cleared.len() < videos.len() {
+                    continue;
+                }
+                for video in &videos {
+                    let jobs = jobs.remove(&video.id).unwrap_or_default();
+                    cancelled.extend(self.note_deletion(video, jobs, row, &mut undo)?);
+                }
+            }
+            let freed = garbage.delete(undo).await?;
+            for job in cancelled {
+                // The state of a video follows from the states of its jobs.
+                self.queue.set(job)?;
+            }
+            for video in videos {
+                self.deps.events.emit(Event::Video(video.id));
+            }
+            return Ok((freed, refused));
+        }
+        Ok((0, refused))
     }
 
-    /// Returns the open jobs of a video. Fails if one of them is running, except for fetching a copy.
-    fn open_jobs_of(&self, video: &VideoRow) -> Result<Vec<JobRow>, DeleteError> {
-        let mut jobs = Vec::new();
+    /// Moves the videos that must stay to `refused`: those that the gate refuses, and those with a running job other than
+    /// fetching a copy. Returns the open jobs by video.
+    fn confirm_all(
+        &self,
+        cleared: &mut Vec<Clearance>,
+        refused: &mut Refusals,
+    ) -> Result<BTreeMap<VideoId, Vec<JobRow>>, DeleteError> {
+        let mut jobs: BTreeMap<VideoId, Vec<JobRow>> =
+            cleared.iter().map(|one| (one.video.id.clone(), Vec::new())).collect();
         for (_, job) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            let row = if_readable(self.queue.get(&job))?;
-            let Some(row) = row.filter(|row| row.video.as_ref() == Some(&video.id)) else {
-                continue;
-            };
-            if row.state == State::Running && !matches!(row.key, JobKey::Keep { .. }) {
-                return Err(DeleteError::Busy);
+            let Some(row) = if_readable(self.queue.get(&job))? else { continue };
+            if let Some(of_video) = row.video.as_ref().and_then(|video| jobs.get_mut(video)) {
+                of_video.push(row);
             }
-            jobs.push(row);
         }
+        let blocks = |job: &JobRow| job.state == State::Running && !matches!(job.key, JobKey::Keep { .. });
+        cleared.retain(|one| {
+            let is_busy = jobs.get(&one.video.id).is_some_and(|jobs| jobs.iter().any(blocks));
+            let confirmed = if is_busy { Err(DeleteError::Busy) } else { self.deps.gate.confirm(one) };
+            let Err(error) = confirmed else { return true };
+            refused.push((one.video.id.clone(), error));
+            false
+        });
         Ok(jobs)
     }
 
-    /// Records that a video is deleted, and cancels its jobs. Returns the changes that undo this, and the last cancelled
-    /// job.
+    /// Records that a video is deleted, and cancels its jobs. Returns the last cancelled job. The caller holds the
+    /// database's lock.
     fn note_deletion(
         &self,
-        clearance: &Clearance,
+        video: &VideoRow,
+        jobs: Vec<JobRow>,
         row: &DroppedRow,
-    ) -> Result<(Batch, Option<JobRow>), DeleteError> {
-        let (store, video) = (&self.deps.store, &clearance.video);
-        let _changing = store.changing();
-        self.deps.gate.confirm(clearance)?;
-        let key = video.id.as_str().as_bytes();
-        let (mut batch, mut undo) = (Batch::default(), Batch::default());
-        let mut refused = None;
-        for job in self.open_jobs_of(video)? {
-            job.put(&mut undo);
+        undo: &mut Batch,
+    ) -> Result<Option<JobRow>, DeleteError> {
+        let (store, key) = (&self.deps.store, video.id.as_str().as_bytes());
+        let (mut batch, mut cancelled) = (Batch::default(), None);
+        for job in jobs {
+            job.put(undo);
             let job = JobRow { state: State::Refused, updated: clock::now(), ..job };
             job.put(&mut batch);
-            refused = Some(job);
+            cancelled = Some(job);
         }
         for table in [&KEPT, &MIRRORED] {
             if let Some(since) = store.get(table, key)? {
@@ -133,12 +175,12 @@ impl Deleter {
             }
             batch.remove(table, key);
         }
-        forget_car_copies(&self.deps.store, video, &mut batch, &mut undo)?;
-        self.copies.forget(video, &mut batch, &mut undo)?;
+        forget_car_copies(store, video, &mut batch, undo)?;
+        self.copies.forget(video, &mut batch, undo)?;
         undo.remove(&DROPPED, key);
         batch.put(&DROPPED, key, row);
         store.write(batch)?;
-        Ok((undo, refused))
+        Ok(cancelled)
     }
 
     /// Records that these videos are no longer mirrored. Returns the changes that undo this.

@@ -18,7 +18,10 @@ use horahora_protocol::{
     codec::links,
     manifest::{Blob, Manifest},
 };
-use horahora_storage::blobs::{BlobError, Blobs};
+use horahora_storage::{
+    blobs::{BlobError, Blobs},
+    tables::VideoRow,
+};
 use serde::Deserialize;
 
 use crate::{
@@ -97,6 +100,19 @@ async fn dag(
     };
     let withheld = state.hidden_blobs.withheld_from(request_headers).await?;
     Ok(file(&format!("{cid}.car"), write(state.blobs.clone(), vec![cid], follow, withheld)))
+}
+
+/// The manifests of the copies of a video that are complete on this node. None if the video was taken down.
+pub fn roots_of(state: &AppState, video: &VideoRow) -> Result<Vec<Cid>, ApiError> {
+    let mut roots = Vec::new();
+    if state.videos.check_taken_down(video).is_ok() {
+        for manifest in state.catalogue.captures.different_copies(video)? {
+            if state.catalogue.holdings.get(&manifest)?.is_whole() {
+                roots.push(manifest);
+            }
+        }
+    }
+    Ok(roots)
 }
 
 /// Links to follow from a block.

@@ -49,6 +49,7 @@ const ROUTES: [&str; 39] = [
     "playlists",
     "safety",
     "search",
+    "selection",
     "settings",
     "setup",
     "sharing",

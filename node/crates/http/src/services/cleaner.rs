@@ -10,7 +10,7 @@ use horahora_app::{
     moderation::Moderation,
 };
 use horahora_archive::{
-    deletion::{Cause, DeleteError},
+    deletion::{Cause, Clearance, DeleteError, Refusals},
     jobs::Jobs,
 };
 use horahora_protocol::Cid;
@@ -147,6 +147,22 @@ impl Cleaner {
         let action = || tr("did-delete").with("title", &row.title).with("size", size(freed));
         let done = ActionText::new(|| action().with("why", why(deletion.reason.trim())));
         Ok((freed, done))
+    }
+
+    /// Deletes videos that the gate has cleared. Returns the number of bytes freed, and the videos that stay.
+    pub(crate) async fn delete_cleared(
+        &self,
+        cleared: Vec<Clearance>,
+        by: &str,
+        reason: &str,
+    ) -> Result<(u64, Refusals), ApiError> {
+        let manifests: Vec<Cid> = cleared.iter().filter_map(|one| one.video.manifest).collect();
+        let deleted = self.jobs.delete_cleared(cleared, by, reason).await?;
+        self.delete_unwanted_files();
+        for manifest in &manifests {
+            self.delete_thumbnails(manifest);
+        }
+        Ok(deleted)
     }
 
     /// The videos that these rules would delete now.

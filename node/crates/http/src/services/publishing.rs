@@ -46,20 +46,32 @@ impl Publishing {
 
     /// Withdraws a video from the public with `private`. Otherwise adds it to the named group.
     pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<(), ApiError> {
+        self.set_audience_of_all(std::slice::from_ref(video), group).await
+    }
+
+    /// The same for several videos. The copies in the archive are counted only once afterwards.
+    pub(crate) async fn set_audience_of_all(&self, videos: &[VideoRow], group: &str) -> Result<(), ApiError> {
+        videos.iter().try_for_each(|video| self.check_own(video))?;
+        match self.memberships.destination(group)?.ok_or(MembershipError::UnknownGroup)? {
+            group if group == self.catalogue.groups().local() => {
+                Ok(self.sharing.withdraw(videos).await.map_err(MembershipError::from)?)
+            }
+            group => {
+                videos.iter().try_for_each(|video| self.videos.check_taken_down(video))?;
+                let ids: Vec<_> = videos.iter().map(|video| video.id.clone()).collect();
+                Ok(self.sharing.add(&ids, group).await?)
+            }
+        }
+    }
+
+    /// Returns an error if this node did not archive the video.
+    pub(crate) fn check_own(&self, video: &VideoRow) -> Result<(), ApiError> {
         if self.catalogue.captures.own(video)?.is_empty() {
             let message =
                 "This node did not archive this video. Only the node that did can change who sees it.";
             return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
         }
-        match self.memberships.destination(group)?.ok_or(MembershipError::UnknownGroup)? {
-            group if group == self.catalogue.groups().local() => {
-                Ok(self.sharing.withdraw(video).await.map_err(MembershipError::from)?)
-            }
-            group => {
-                self.videos.check_taken_down(video)?;
-                Ok(self.sharing.add(std::slice::from_ref(&video.id), group).await?)
-            }
-        }
+        Ok(())
     }
 
     /// Withdraws the node's public videos. Without `only_personal`, new videos stay private as well, unless the setting is fixed.
