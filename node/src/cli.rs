@@ -7,7 +7,7 @@ use std::{
 };
 
 use anyhow::Result;
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use horahora_app::config::{self, RunOptions};
 use horahora_system::{
     ownership,
@@ -21,13 +21,18 @@ mod car;
 mod cleanup;
 mod client;
 mod config_file;
+mod delete;
 mod failure;
 mod folder;
 mod follow_links;
 mod groups;
 mod handover;
+mod help;
+mod ids;
 mod import;
+mod labels;
 mod list_check;
+mod logs;
 mod maintenance;
 mod media;
 mod others;
@@ -41,6 +46,8 @@ mod show;
 mod site_test;
 mod tickets;
 mod tools;
+mod users;
+mod videos;
 mod wanted;
 mod web_archives;
 
@@ -102,6 +109,7 @@ enum Command {
     /// Run a node (default)
     Run(Box<RunOptions>),
     /// Archive videos, playlists or channels by URL
+    #[command(visible_aliases = ["add", "download"])]
     Archive(Box<archive::Archive>),
     /// List and manage archive requests
     Requests {
@@ -138,14 +146,31 @@ enum Command {
         #[arg(long)]
         offline: bool,
     },
-    /// List the videos, newest first
+    /// List videos page by page, with filters and a choice of order
+    #[command(visible_alias = "ls")]
+    List(videos::Filters),
+    /// List all videos, newest first
     Videos,
-    /// Search titles, tags and creators. `-- -word` excludes a word; tag:, by: and site: narrow the search
+    /// Search videos by keywords. `-- -word` excludes a word; tag:, by: and site: narrow the search
     Search {
         /// Keywords
         #[arg(required = true)]
         words: Vec<String>,
+        #[command(flatten)]
+        filters: videos::Filters,
     },
+    /// Delete videos from this node
+    ///
+    /// The command asks once, and marks the videos of which no other connected member has a copy. Other nodes keep their copies.
+    #[command(visible_alias = "rm")]
+    Delete(delete::Delete),
+    /// List, invite and remove users, and change their roles
+    Users {
+        #[command(subcommand)]
+        command: Option<users::UserCommand>,
+    },
+    /// Show the latest log lines of the running node
+    Logs(logs::Logs),
     /// Show running jobs, tools and failed requests
     Status,
     /// Show this node's ID and addresses
@@ -170,6 +195,16 @@ enum Command {
         #[command(subcommand)]
         command: groups::GroupCommand,
     },
+    /// Create a ticket with which another node joins your group (for a person, use `horahora users invite`)
+    Invite {
+        /// Group name or ID [default: the only group]
+        #[arg(value_name = "GROUP", conflicts_with = "group")]
+        name: Option<String>,
+        #[command(flatten)]
+        options: groups::Invite,
+    },
+    /// Join a group with a ticket. The node asks the router to open its port for other nodes
+    Join(groups::Join),
     /// Show or set how many copies of each video a group keeps
     Policy {
         #[command(subcommand)]
@@ -227,6 +262,7 @@ enum Command {
     /// The node then copies its videos back from other members, or downloads them again.
     NewDisk,
     /// Check the node for problems and suggest fixes
+    #[command(visible_alias = "health")]
     Doctor {
         /// Test YouTube, Niconico and Bilibili with one video each, without archiving it (works without a running node)
         #[arg(long)]
@@ -322,7 +358,7 @@ pub fn main() -> ExitCode {
             Err(error) => failure::report(&error),
         };
     }
-    let cli = Cli::parse();
+    let cli = parse();
     let dir = cli.global.data_dir();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let done = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(dispatch(cli)));
@@ -332,6 +368,14 @@ pub fn main() -> ExitCode {
         Ok(code) => code,
         Err(error) => failure::report(&error),
     }
+}
+
+/// Parses the arguments. Exits after printing the help or a usage error.
+fn parse() -> Cli {
+    let is_reference = std::env::args_os().any(|word| word == "--help");
+    let with_help = if is_reference { help::with_reference } else { help::with_overview };
+    let matches = with_help(Cli::command()).get_matches();
+    Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
 }
 
 async fn dispatch(cli: Cli) -> Result<ExitCode> {
@@ -348,8 +392,12 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Approve(args)) => approve::approve(global, args).await,
         Some(Command::Requests { command }) => requests::requests(global, command).await,
         Some(Command::Inspect { url, offline }) => show::inspect(global, &url, offline).await,
-        Some(Command::Search { words }) => show::search(global, &words.join(" ")).await,
-        Some(Command::Videos) => show::videos(global).await,
+        Some(Command::Search { words, filters }) => videos::search(global, &words, &filters).await,
+        Some(Command::List(filters)) => videos::search(global, &[], &filters).await,
+        Some(Command::Videos) => videos::all(global).await,
+        Some(Command::Delete(args)) => delete::delete(global, &args).await,
+        Some(Command::Users { command }) => users::users(global, command).await,
+        Some(Command::Logs(args)) => logs::logs(global, &args).await,
         Some(Command::Media { command }) => media::media(global, command).await,
         Some(Command::Status) => show::status(global).await,
         Some(Command::Id) => show::id(global).await,
@@ -379,6 +427,8 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Lost(args)) => list_check::check(global, args, cli.run).await,
         Some(Command::Unpin { video }) => others::keep(global, &video, true, false).await,
         Some(Command::Group { command }) => groups::group(global, command).await,
+        Some(Command::Invite { name, options }) => groups::invite(global, name, options).await,
+        Some(Command::Join(args)) => groups::group(global, groups::GroupCommand::Join(args)).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,
         Some(Command::Why { video }) => others::why(global, &video).await,
         Some(Command::Wanted { remove }) => wanted::wanted(global, remove.as_deref()).await,

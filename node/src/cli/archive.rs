@@ -107,7 +107,7 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
                     let [state, reason, code] = ["state", "reason", "code"].map(|key| text(&request[key]));
                     if state != "done" {
                         let offer = super::recover::offer(&client, &request).await;
-                        errors.push(format!("{state}: {reason} ({code}){offer}"));
+                        errors.push(format!("{}: {reason} ({code}){offer}", super::labels::state(state)));
                     }
                 }
                 Err(error) => errors.push(format!("{error:#}")),

@@ -128,7 +128,11 @@ impl Client {
     }
 
     pub(super) async fn delete(&self, path: &str) -> Result<Value> {
-        self.send(self.http.delete(self.url(path)).json(&serde_json::json!({}))).await
+        self.delete_with(path, &serde_json::json!({})).await
+    }
+
+    pub(super) async fn delete_with(&self, path: &str, body: &Value) -> Result<Value> {
+        self.send(self.http.delete(self.url(path)).json(body)).await
     }
 
     /// Fetches a response as a stream.

@@ -1,11 +1,11 @@
-//! `horahora group`, `policy` and `who`: groups of nodes, tickets, and the nodes that store a video.
+//! `horahora group`, `invite`, `join`, `policy` and `who`: groups of nodes, tickets, and the nodes that store a video.
 
 use std::{process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
-use horahora_protocol::rendezvous::ReplyCode;
+use horahora_protocol::{Cid, rendezvous::ReplyCode};
 use serde_json::{Value, json};
 
 use super::{
@@ -13,6 +13,8 @@ use super::{
     client::Client,
     follow_links,
     handover::{Handover, confirm_join, depart, print_preview},
+    ids::{self, Ids},
+    labels::{self, one_line},
     number_of_videos, print, reply_codes,
     show::{items, size_of, text},
     tickets::print_ticket,
@@ -40,37 +42,9 @@ pub(super) enum GroupCommand {
         copies: Option<u32>,
     },
     /// Create a ticket that another node can join with
-    Invite {
-        /// Group name or ID [default: the only group]
-        #[arg(long)]
-        group: Option<String>,
-        /// Role of the node that joins
-        #[arg(long, default_value = "member", value_parser = ["member", "follower"])]
-        role: String,
-        /// Time until the ticket expires: 30m, 12h, 7d
-        #[arg(long, default_value = "7d", value_parser = seconds)]
-        expires: u64,
-        /// Number of nodes that can use the ticket
-        #[arg(long, default_value_t = 1)]
-        uses: u32,
-        /// Print the ticket as a link
-        #[arg(long)]
-        link: bool,
-        /// Print the link and its QR code. The code needs a large window
-        #[arg(long)]
-        qr: bool,
-    },
+    Invite(Invite),
     /// Join a group with a ticket. The node asks the router to open its port for other nodes
-    Join {
-        /// The ticket that `horahora group invite` printed, or its link
-        ticket: String,
-        /// Only show the group's size and the disk space that it would take
-        #[arg(long)]
-        dry_run: bool,
-        /// Do not ask before joining
-        #[arg(long, short)]
-        yes: bool,
-    },
+    Join(Join),
     /// Connect to a node behind a router with its reply code, or print this node's code for other members
     Reply {
         /// The code that `horahora group join` or `horahora group reply` printed on the other node
@@ -99,7 +73,7 @@ pub(super) enum GroupCommand {
     },
     /// Change the role of a member
     Role {
-        /// Node ID
+        /// Name or ID of the node
         node: String,
         /// New role
         #[arg(value_parser = ["admin", "member", "follower"])]
@@ -110,7 +84,7 @@ pub(super) enum GroupCommand {
     },
     /// Remove a node from a group, after the other members have copied the videos that only it has
     Remove {
-        /// Node ID
+        /// Name or ID of the node
         node: String,
         /// Group name or ID [default: the only group]
         #[arg(long)]
@@ -168,6 +142,40 @@ pub(super) enum GroupCommand {
     },
 }
 
+#[derive(Debug, Args)]
+pub(super) struct Invite {
+    /// Group name or ID [default: the only group]
+    #[arg(long)]
+    group: Option<String>,
+    /// Role of the node that joins
+    #[arg(long, default_value = "member", value_parser = ["member", "follower"])]
+    role: String,
+    /// Time until the ticket expires: 30m, 12h, 7d
+    #[arg(long, default_value = "7d", value_parser = seconds)]
+    expires: u64,
+    /// Number of nodes that can use the ticket
+    #[arg(long, default_value_t = 1)]
+    uses: u32,
+    /// Print the ticket as a link
+    #[arg(long)]
+    link: bool,
+    /// Print the link and its QR code. The code needs a large window
+    #[arg(long)]
+    qr: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Join {
+    /// The ticket that `horahora invite` printed, or its link
+    ticket: String,
+    /// Only show the group's size and the disk space that it would take
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask before joining
+    #[arg(long, short)]
+    yes: bool,
+}
+
 /// `horahora policy`: shows or sets the number of copies that a group keeps.
 #[derive(Debug, Subcommand)]
 pub(super) enum PolicyCommand {
@@ -217,7 +225,7 @@ fn yes_or_no(text: &str) -> Result<bool, String> {
 }
 
 /// Parses a duration such as `90s`, `30m`, `12h` or `7d` into seconds.
-fn seconds(text: &str) -> Result<u64, String> {
+pub(super) fn seconds(text: &str) -> Result<u64, String> {
     let wrong = || "use a number and s, m, h or d, for example 12h or 7d".to_owned();
     let unit = match text.chars().last() {
         Some('s') => 1,
@@ -238,7 +246,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let body = json!({ "name": name, "private": private, "copies": copies });
             client.post("/api/v1/groups", &body).await?
         }
-        GroupCommand::Invite { group, role, expires, uses, .. } => {
+        GroupCommand::Invite(Invite { group, role, expires, uses, .. }) => {
             let group = find(&client, group.as_deref()).await?;
             let body = json!({ "role": role, "expires_s": expires, "uses": uses });
             client.post(&format!("/api/v1/groups/{group}/invites"), &body).await?
@@ -246,13 +254,13 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         GroupCommand::Reply { code } => {
             return reply_codes::reply(&client, code.as_deref(), global.json).await;
         }
-        GroupCommand::Join { ticket, dry_run: false, .. } if ReplyCode::is_meant(ticket) => {
+        GroupCommand::Join(Join { ticket, dry_run: false, .. }) if ReplyCode::is_meant(ticket) => {
             return reply_codes::reply(&client, Some(ticket.as_str()), global.json).await;
         }
-        GroupCommand::Join { ticket, dry_run: true, .. } => {
+        GroupCommand::Join(Join { ticket, dry_run: true, .. }) => {
             client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?
         }
-        GroupCommand::Join { ticket, yes, .. } => join(&client, ticket, global.json, *yes).await?,
+        GroupCommand::Join(Join { ticket, yes, .. }) => join(&client, ticket, global.json, *yes).await?,
         GroupCommand::Link { group } => {
             let group = find(&client, group.as_deref()).await?;
             client.post(&format!("/api/v1/groups/{group}/link"), &json!({})).await?
@@ -267,11 +275,13 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         }
         GroupCommand::Role { node, role, group } => {
             let group = find(&client, group.as_deref()).await?;
+            let node = member(&client, &group, node).await?;
             client.post(&format!("/api/v1/groups/{group}/members/{node}"), &json!({ "role": role })).await?
         }
         GroupCommand::Remove { node, group, handover } => {
-            depart(&client, &find(&client, group.as_deref()).await?, Some(node), handover, global.json)
-                .await?
+            let group = find(&client, group.as_deref()).await?;
+            let node = member(&client, &group, node).await?;
+            depart(&client, &group, Some(node.as_str()), handover, global.json).await?
         }
         GroupCommand::AddVideos { group, keep_public } => {
             let group = find(&client, group.as_deref()).await?;
@@ -296,6 +306,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             if let Some(may) = members_invite {
                 client.post(&policy, &json!({ "members_invite": may })).await?;
             }
+            let except = with_full_request_ids(&client, except).await?;
             let exceptions = (!except.is_empty()).then_some(except);
             if approve.is_some() || show.is_some() || copies.is_some() || exceptions.is_some() {
                 let new =
@@ -317,13 +328,53 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     Ok(ExitCode::SUCCESS)
 }
 
+/// `horahora invite`. Unlike `group invite`, it does not choose the unused group that every node starts with.
+pub(super) async fn invite(global: &Global, name: Option<String>, mut options: Invite) -> Result<ExitCode> {
+    options.group = name.or(options.group);
+    if options.group.is_none() {
+        let groups = Client::new(global)?.get("/api/v1/groups").await?;
+        let own: Vec<_> = items(&groups).iter().filter(|group| is_ours(group)).collect();
+        if own.len() < 2 && own.iter().all(|group| group["members"] == 1) {
+            bail!(
+                "this node has no group to invite a node to; create one with `horahora group create NAME --private`. \
+                 To give a person an account on this node, use `horahora users invite`"
+            );
+        }
+    }
+    group(global, GroupCommand::Invite(options)).await
+}
+
+/// Finds the ID of a member by its name or short ID.
+async fn member(client: &Client, group: &str, node: &str) -> Result<String> {
+    let members = client.get(&format!("/api/v1/groups/{group}/members")).await?;
+    ids::node(items(&members), node, "group members")
+}
+
+/// Replaces the short IDs in rules such as `3 request:ID`.
+async fn with_full_request_ids(client: &Client, rules: &[String]) -> Result<Vec<String>> {
+    let mut complete = Vec::new();
+    for rule in rules {
+        complete.push(match rule.trim().split_once(" request:") {
+            Some((copies, id)) if copies.trim().parse::<u32>().is_ok() && id.parse::<Cid>().is_err() => {
+                let all = client.all("/api/v1/requests").await?;
+                let id = Ids::new(&all, "id").find(id, "request", "requests")?;
+                format!("{copies} request:{id}")
+            }
+            _ => rule.clone(),
+        });
+    }
+    Ok(complete)
+}
+
 /// Prints the response as text.
 fn print_answer(command: &GroupCommand, response: &Value) {
     match command {
         GroupCommand::List => {
-            for group in response.as_array().into_iter().flatten() {
+            let ids = Ids::new(items(response), "id");
+            for group in items(response) {
                 let kind = if group["private"] == true { "private" } else { "public" };
-                let [role, name, id] = ["role", "name", "id"].map(|key| text(&group[key]));
+                let (role, name, id) =
+                    (text(&group["role"]), one_line(text(&group["name"])), ids.short(group));
                 print(format_args!("{role:<10} {kind:<8} members: {:<4} {name:<28} {id}", group["members"]));
             }
         }
@@ -332,23 +383,24 @@ fn print_answer(command: &GroupCommand, response: &Value) {
             let readers = if *private { "Only members" } else { "Everybody" };
             let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
             print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
-            print("`horahora group invite` creates a ticket for another node.");
+            print("`horahora invite` creates a ticket for another node.");
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
-        GroupCommand::Invite { link, qr, .. } => print_ticket(response, *link, *qr),
+        GroupCommand::Invite(Invite { link, qr, .. }) => print_ticket(response, *link, *qr),
         GroupCommand::Reply { .. } => {}
-        GroupCommand::Join { dry_run: true, .. } => print_preview(response),
+        GroupCommand::Join(Join { dry_run: true, .. }) => print_preview(response),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
-        GroupCommand::Join { .. } => print(format_args!("Joined {}.", text(&response["name"]))),
+        GroupCommand::Join(_) => print(format_args!("Joined {}.", text(&response["name"]))),
         GroupCommand::Link { .. } => follow_links::print_link(response),
         GroupCommand::Follow { dry_run: true, .. } => follow_links::print_group(response),
         GroupCommand::Follow { .. } => follow_links::print_followed(response),
         GroupCommand::Members { .. } => {
-            for node in response.as_array().into_iter().flatten() {
+            let ids = Ids::new(items(response), "node_id");
+            for node in items(response) {
                 let away = if node["connected"] == true { "online" } else { "offline" };
                 let link =
                     node["address_kind"].as_str().unwrap_or(if node["here"] == true { "here" } else { "" });
-                let [role, name, id] = ["role", "name", "node_id"].map(|key| text(&node[key]));
+                let (role, name, id) = (text(&node["role"]), one_line(text(&node["name"])), ids.short(node));
                 let videos = number_of_videos(node["videos"].as_u64().unwrap_or(0));
                 print(format_args!("{role:<9} {away:<7} {link:<8} {name:<20} {videos:>12}  {id}"));
             }
@@ -446,7 +498,7 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
     )
 }
 
-/// Finds the ID of a group by its name, its ID or the first characters of the ID.
+/// Finds the ID of a group by its name, its ID or its short ID.
 pub(super) async fn find(client: &Client, named: Option<&str>) -> Result<String> {
     let groups = client.get("/api/v1/groups").await?;
     let all = items(&groups);
@@ -461,13 +513,7 @@ pub(super) async fn find(client: &Client, named: Option<&str>) -> Result<String>
         }
         return Ok(id(joined));
     };
-    let is_match = |group: &&Value| text(&group["name"]) == named || text(&group["id"]).starts_with(named);
-    let matching: Vec<_> = all.iter().filter(is_match).collect();
-    match matching.as_slice() {
-        [one] => Ok(id(one)),
-        [] => bail!("no group named {named}; `horahora group list` lists all groups"),
-        _ => bail!("several groups match {named}; use the ID from `horahora group list`"),
-    }
+    Ids::new(all, "id").find(named, "group", "group list").map(str::to_owned)
 }
 
 fn is_ours(group: &Value) -> bool {
@@ -497,9 +543,10 @@ pub(super) async fn who(global: &Global, video: &str) -> Result<ExitCode> {
     if items(&holders).is_empty() {
         print("No reachable node has this video.");
     }
-    for holder in holders.as_array().into_iter().flatten() {
-        let [copies, name, node] = ["copies", "name", "node"].map(|key| text(&holder[key]));
-        print(format_args!("{copies:<6} {name:<20} {node}"));
+    let ids = Ids::new(items(&holders), "node");
+    for holder in items(&holders) {
+        let (copy, name) = (labels::copy(text(&holder["copies"])), one_line(text(&holder["name"])));
+        print(format_args!("{copy:<8} {name:<20} {}", ids.short(holder)));
     }
     Ok(ExitCode::SUCCESS)
 }

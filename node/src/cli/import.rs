@@ -74,7 +74,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
     if count("done") > 0 && (failed > 0 || request["left_out"].is_object()) {
         bail!("some files were not imported");
     }
-    bail!("{}: {}", text(&request["state"]), text(&request["reason"]))
+    bail!("{}: {}", super::labels::state(text(&request["state"])), text(&request["reason"]))
 }
 
 /// Waits for the preview of an import. Meanwhile, it shows how many videos the node has checked.

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::{
     Global, POLL_INTERVAL,
     client::Client,
-    number_of_videos, print,
+    ids::{self, Ids},
+    labels, number_of_videos, print,
     show::{items, size_of, text},
 };
 
@@ -30,6 +31,7 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
     if known.is_empty() {
         print("No other nodes known yet. Add one with `horahora nodes --add ADDRESS`.");
     }
+    let ids = Ids::new(known, "node_id");
     for node in known {
         let state = match (node["connected"] == true, text(&node["link"])) {
             (true, "relayed") => "relayed",
@@ -39,10 +41,10 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
         let holds = &node["holds"];
         print(format_args!(
             "{state:<10} {:<20} {:>12} {:>9}  {}",
-            text(&node["name"]),
+            labels::one_line(text(&node["name"])),
             number_of_videos(holds["videos"].as_u64().unwrap_or(0)),
             size_of(&holds["bytes"]),
-            text(&node["node_id"])
+            ids.short(node)
         ));
     }
     Ok(ExitCode::SUCCESS)
@@ -52,9 +54,7 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
 pub(super) async fn audit(global: &Global, node: &str) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let nodes = client.get("/api/v1/nodes").await?;
-    let mut known = nodes["items"].as_array().into_iter().flatten();
-    let named =
-        known.find(|known| text(&known["name"]) == node).map_or(node, |known| text(&known["node_id"]));
+    let named = ids::node(items(&nodes["items"]), node, "nodes")?;
     let response = client.post(&format!("/api/v1/nodes/{named}/audit"), &json!({})).await?;
     let message =
         format!("The node proved that it has {} of {} checked blobs.", response["proven"], response["asked"]);
@@ -73,7 +73,7 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
     }
     print(text(why));
     for holder in holders.as_array().into_iter().flatten() {
-        print(format_args!("{:<6} {}", text(&holder["held"]), text(&holder["name"])));
+        print(format_args!("{:<8} {}", labels::copy(text(&holder["held"])), text(&holder["name"])));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -100,7 +100,7 @@ pub(super) async fn keep(global: &Global, video: &str, let_go: bool, wait: bool)
                 continue;
             }
             "queued" | "running" => print("Copying the video; `horahora status` shows the progress."),
-            state => bail!("{state}: {} ({})", text(&kept["reason"]), text(&kept["code"])),
+            state => bail!("{}: {} ({})", labels::state(state), text(&kept["reason"]), text(&kept["code"])),
         }
         return Ok(ExitCode::SUCCESS);
     }

@@ -7,35 +7,35 @@ use clap::{Args, Subcommand};
 use horahora_system::clock;
 use serde_json::{Map, Value, json};
 
-use super::{Global, client::Client, print, show::state_of};
+use super::{Global, client::Client, ids::Ids, labels, print, show::state_of};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RequestCommand {
     /// Pause a request: none of its downloads start until it is resumed
     Pause {
-        /// ID of the request, or its first or last characters
+        /// ID of the request, short or in full
         id: String,
     },
     /// Resume a paused request
     Resume {
-        /// ID of the request, or its first or last characters
+        /// ID of the request, short or in full
         id: String,
     },
     /// Retry failed videos, and check the source for new ones
     Retry {
-        /// ID of the request, or its first or last characters
+        /// ID of the request, short or in full
         id: String,
     },
     /// Change the options of a request
     Edit {
-        /// ID of the request, or its first or last characters
+        /// ID of the request, short or in full
         id: String,
         #[command(flatten)]
         wish: RequestOptions,
     },
     /// Remove a request (archived videos stay)
     Remove {
-        /// ID of the request, or its first or last characters
+        /// ID of the request, short or in full
         id: String,
     },
 }
@@ -125,8 +125,9 @@ impl RequestOptions {
 pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let all = client.all("/api/v1/requests").await?;
+    let ids = Ids::new(&all, "id");
     let Some(command) = command else {
-        show(global, &all);
+        show(global, &ids, &all);
         return Ok(ExitCode::SUCCESS);
     };
     let (id, path, body) = match command {
@@ -144,28 +145,17 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
             (id, "", json!({ "options": options }))
         }
     };
-    let id = find(&all, &id)?;
+    let id = ids.find(&id, "request", "requests")?;
     let request = client.post(&format!("/api/v1/requests/{id}{path}"), &body).await?;
     if global.json {
         print(&request);
     } else {
-        show(global, std::slice::from_ref(&request));
+        show(global, &ids, std::slice::from_ref(&request));
     }
     Ok(ExitCode::SUCCESS)
 }
 
-/// Finds the request whose ID starts or ends with `text`. All IDs start alike, so the end is more useful.
-fn find(all: &[Value], text: &str) -> Result<String> {
-    let ids = all.iter().filter_map(|request| request["id"].as_str());
-    let mut found = ids.filter(|id| !text.is_empty() && (id.starts_with(text) || id.ends_with(text)));
-    match (found.next(), found.next()) {
-        (Some(id), None) => Ok(id.to_owned()),
-        (Some(_), Some(_)) => bail!("several requests match the ID {text}; use more characters of it"),
-        (None, _) => bail!("no request with the ID {text}; `horahora requests` lists all requests"),
-    }
-}
-
-fn show(global: &Global, all: &[Value]) {
+fn show(global: &Global, ids: &Ids<'_>, all: &[Value]) {
     if global.json {
         print(json!({ "items": all }));
         return;
@@ -178,7 +168,12 @@ fn show(global: &Global, all: &[Value]) {
         let count = |key: &str| request["counts"][key].as_u64().unwrap_or(0);
         let state = if request["stand"] == "active" { state_of(request).to_owned() } else { text("stand") };
         let title = request["title"].as_str().map_or_else(|| text("url"), str::to_owned);
-        print(format_args!("{state:<14} {}  {title}", text("id")));
+        print(format_args!(
+            "{:<14} {}  {}",
+            labels::state(&state),
+            ids.short(request),
+            labels::one_line(&title)
+        ));
         print(format_args!(
             "{:<14} {} of {} done, {} failed, {} waiting  {}",
             "",

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use super::{
     Global, POLL_INTERVAL,
     client::{Client, node_key, offline_video_id},
-    counted, print,
+    counted, labels, print,
 };
 
 /// Waits until a request ends, and shows the progress. Returns the request.
@@ -64,7 +64,7 @@ pub(super) async fn follow(client: &Client, path: &str, quiet: bool) -> Result<V
         let request = client.get(path).await?;
         let (state, percent) = (text(&request["state"]), request["progress"].as_f64().unwrap_or(0.0) * 100.0);
         let what = request["reason"].as_str().or(request["title"].as_str()).unwrap_or_default();
-        let line = format!("{:<10} {percent:3.0} %  {what}", state_of(&request));
+        let line = format!("{:<10} {percent:3.0} %  {what}", labels::state(state_of(&request)));
         if !quiet && line != last {
             progress(&line);
             last = line;
@@ -93,50 +93,6 @@ pub(super) fn end_progress(quiet: bool) {
     }
 }
 
-pub(super) async fn videos(global: &Global) -> Result<ExitCode> {
-    let client = Client::new(global)?;
-    let all = client.all("/api/v1/videos").await?;
-    if global.json {
-        print(json!({ "items": all }));
-    } else if all.is_empty() {
-        print("No videos yet. Start with `horahora archive URL`.");
-    } else {
-        all.iter().for_each(print_video);
-    }
-    Ok(ExitCode::SUCCESS)
-}
-
-fn print_video(video: &Value) {
-    let minutes = video["duration_s"].as_f64().unwrap_or(0.0) / 60.0;
-    let (state, id, title) = (text(&video["state"]), text(&video["id"]), text(&video["title"]));
-    print(format_args!("{state:<14} {id:<28} {minutes:6.1} min  {title}"));
-}
-
-/// Prints the first videos that match a search.
-pub(super) async fn search(global: &Global, text: &str) -> Result<ExitCode> {
-    let query: String = url::form_urlencoded::byte_serialize(text.as_bytes()).collect();
-    let found = Client::new(global)?.get(&format!("/api/v1/search?q={query}&limit=50")).await?;
-    if global.json {
-        print(found);
-        return Ok(ExitCode::SUCCESS);
-    }
-    let videos = items(&found["items"]);
-    videos.iter().for_each(print_video);
-    let (shown, total) = (videos.len() as u64, found["total"].as_u64().unwrap_or(0));
-    print(match total {
-        0 if found["video"].is_string() => {
-            let id = self::text(&found["video"]);
-            format!("This node does not have {id}. `horahora who {id}` looks for copies on other nodes.")
-        }
-        0 => "Nothing found. The title, tags or creator's name must contain all keywords.".to_owned(),
-        _ if total > shown => {
-            format!("{total} found, showing the first {shown}. Add a keyword to narrow the search.")
-        }
-        _ => format!("{total} found."),
-    });
-    Ok(ExitCode::SUCCESS)
-}
-
 pub(super) async fn status(global: &Global) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let (node, jobs, requests) = (
@@ -156,7 +112,7 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
             .map_or_else(|| format!("{} {}", text(&tool["state"]), text(&tool["message"])), str::to_owned);
         print(format_args!("  {:<8} {state}", text(&tool["name"])));
     }
-    print(format_args!("  {:<8} {}", "sandbox", text(&node["confined"])));
+    print(format_args!("  {:<8} {}", "sandbox", labels::sandbox(text(&node["confined"]))));
     print(format_args!("  {:<8} {}", "encoder", text(&node["encoder"])));
     let nodes = node["connected"].as_u64().unwrap_or_default();
     print(format_args!("{} connected", counted(nodes, "node", "nodes")));
@@ -182,7 +138,7 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
         });
         let why = step.as_deref().or(job["reason"].as_str()).unwrap_or_default();
         let [state, kind, title] = ["state", "kind", "title"].map(|key| text(&job[key]));
-        print(format_args!("{state:<14} {kind}  {title}  {why}"));
+        print(format_args!("{:<14} {}  {title}  {why}", labels::state(state), labels::job(kind)));
     }
     let has_problem = |request: &&Value| match text(&request["state"]) {
         "done" | "running" | "queued" => false,
@@ -192,7 +148,7 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
     };
     for request in requests["items"].as_array().into_iter().flatten().filter(has_problem) {
         let [state, url, reason] = ["state", "url", "reason"].map(|key| text(&request[key]));
-        print(format_args!("{state:<14} {url}  {reason}"));
+        print(format_args!("{:<14} {url}  {reason}", labels::state(state)));
     }
     // Followed sources are often older than the first page of requests.
     if !requests["next"].is_null()

@@ -4,8 +4,10 @@ use std::{fs, path::Path, process::Output};
 
 use horahora_testnet::cluster::{Node, binary, fixture};
 use reqwest::{Method, StatusCode};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::process::Command;
+
+use crate::support::client::PASSWORD;
 
 fn out(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
@@ -48,6 +50,79 @@ async fn archive_list_status_id_and_login_commands_work() {
     assert!(!bad.status.success() && complaint(&bad).contains("not-a-url"), "{}", complaint(&bad));
     let second = node.cli(&["run", "--http", "127.0.0.1:0"]).await.unwrap();
     assert!(!second.status.success() && complaint(&second).contains("in use"), "{}", complaint(&second));
+    lists_have_pages_and_short_ids(&node).await;
+    last_copies_are_deleted_only_on_request(&node).await;
+}
+
+async fn lists_have_pages_and_short_ids(node: &Node) {
+    let indexed = async || Ok(node.cli_json(&["list"]).await?["total"].as_u64() >= Some(3));
+    node.until("the videos are indexed", indexed).await.unwrap();
+    let page = out(&node.cli(&["ls", "--limit", "1", "--page", "2", "--site", "niconico"]).await.unwrap());
+    assert!(page.lines().count() == 2 && page.contains("--page 3") && page.contains(" 0:"), "{page}");
+    assert_eq!(node.cli_json(&["list", "--site", "youtube"]).await.unwrap()["total"], 0);
+
+    let requests = node.cli_json(&["requests"]).await.unwrap();
+    let id = requests["items"][0]["id"].as_str().unwrap();
+    let (short, listed) = (&id[id.len() - 8..], out(&node.cli(&["requests"]).await.unwrap()));
+    assert!(listed.contains(short) && !listed.contains(id), "{listed}");
+    assert_eq!(node.cli_json(&["requests", "pause", short]).await.unwrap()["id"], id);
+    let ambiguous = complaint(&node.cli(&["requests", "pause", &id[..3]]).await.unwrap());
+    assert!(ambiguous.contains("several requests") && ambiguous.contains(short), "{ambiguous}");
+}
+
+async fn last_copies_are_deleted_only_on_request(node: &Node) {
+    let held = async || node.cli_json(&["why", "sm14"]).await.unwrap()["held"].clone();
+    let is_active =
+        |job: &Value| job["kind"] != "look" && (job["state"] == "running" || job["state"] == "queued");
+    let idle =
+        async || Ok(!node.cli_json(&["status"]).await?["jobs"].as_array().unwrap().iter().any(is_active));
+    node.until("no job is running", idle).await.unwrap();
+    for (args, advice) in [
+        (&["rm", "sm14"][..], "--yes"),
+        (&["rm", "sm14", "--yes"][..], "--force"),
+        (&["rm", "sm14", "niconico:sm404", "--yes", "--force"][..], "nothing was deleted"),
+    ] {
+        let refused = node.cli(args).await.unwrap();
+        assert!(!refused.status.success() && complaint(&refused).contains(advice), "{}", complaint(&refused));
+        assert_eq!(held().await, "whole");
+    }
+    let link = "https://www.nicovideo.jp/watch/sm15";
+    let result = node.cli_json(&["delete", "sm14", link, "--yes", "--force"]).await.unwrap();
+    assert_eq!(result["deleted"][1]["id"], "niconico:sm15", "{result}");
+    assert_ne!(held().await, "whole");
+}
+
+#[tokio::test]
+async fn invite_join_users_and_logs_commands_work() {
+    let (ada, bob) = (Node::start(&[]).await.unwrap(), Node::start(&[]).await.unwrap());
+    assert!(complaint(&ada.cli(&["invite"]).await.unwrap()).contains("horahora group create"));
+    let group = ada.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
+    let (group, member) = (group["id"].as_str().unwrap(), bob.id().await.unwrap());
+    let ticket = out(&ada.cli(&["invite", &group[group.len() - 8..]]).await.unwrap());
+    assert_eq!(bob.cli_json(&["join", ticket.trim()]).await.unwrap()["name"], "Keepers");
+    let (short, members) = (&member[member.len() - 8..], out(&ada.cli(&["group", "members"]).await.unwrap()));
+    assert!(members.contains(short) && !members.contains(&member), "{members}");
+    ada.cli_json(&["group", "role", short, "admin"]).await.unwrap();
+
+    for (name, role) in [("tanuki", "admin"), ("kitsune", "viewer")] {
+        let invitation = ada.cli_json(&["users", "invite", "--role", role]).await.unwrap();
+        let body = json!({ "name": name, "password": PASSWORD, "code": invitation["code"] });
+        let response = ada.http_request(Method::POST, "/api/v1/people").json(&body).send().await.unwrap();
+        assert_eq!(response.status(), StatusCode::CREATED);
+    }
+    assert_eq!(ada.cli_json(&["users", "role", "kitsune", "trusted"]).await.unwrap()["rank"], "trusted");
+    assert!(complaint(&ada.cli(&["users", "remove", "kitsune"]).await.unwrap()).contains("--yes"));
+    ada.cli_json(&["users", "remove", "kitsune", "--yes"]).await.unwrap();
+    let users = out(&ada.cli(&["users"]).await.unwrap());
+    assert!(users.contains("tanuki") && !users.contains("kitsune"), "{users}");
+
+    assert_eq!(out(&ada.cli(&["logs", "-n", "1"]).await.unwrap()).lines().count(), 1);
+    assert_eq!(ada.cli_json(&["logs", "no line has this text"]).await.unwrap()["items"], json!([]));
+    // Without the token in the node's data folder, these commands are refused.
+    let api = fs::read_to_string(ada.data().join("api-address")).unwrap();
+    for command in ["logs", "users"] {
+        assert!(!bob.cli(&["--api", api.trim(), command]).await.unwrap().status.success(), "{command}");
+    }
 }
 
 #[tokio::test]

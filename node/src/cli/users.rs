@@ -1,0 +1,114 @@
+//! `horahora users`: the accounts on this node.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Subcommand;
+use horahora_http::format::date;
+use serde_json::{Value, json};
+
+use super::{
+    Global,
+    client::Client,
+    counted,
+    delete::confirm,
+    ids::Ids,
+    labels::one_line,
+    print,
+    show::{items, text},
+};
+
+const ROLES: [&str; 4] = ["viewer", "trusted", "moderator", "admin"];
+
+#[derive(Debug, Subcommand)]
+pub(super) enum UserCommand {
+    /// List the users (default)
+    #[command(visible_alias = "ls")]
+    List,
+    /// Print a link with which somebody can sign up
+    Invite {
+        /// Role of the new user
+        #[arg(long, default_value = "viewer", value_parser = ROLES)]
+        role: String,
+        /// Number of people who can use the link
+        #[arg(long, value_name = "N", default_value_t = 1)]
+        uses: u32,
+        /// Days until the link expires
+        #[arg(long, value_name = "N", default_value_t = 7)]
+        days: u32,
+    },
+    /// Change the role of a user
+    Role {
+        /// Name or ID of the user
+        user: String,
+        /// New role
+        #[arg(value_parser = ROLES)]
+        role: String,
+    },
+    /// Delete the account of a user
+    #[command(visible_alias = "rm")]
+    Remove {
+        /// Name or ID of the user
+        user: String,
+        /// Do not ask
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+pub(super) async fn users(global: &Global, command: Option<UserCommand>) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let response = client.get("/api/v1/people").await?;
+    let all = items(&response["items"]);
+    let ids = Ids::new(all, "id");
+    match command.unwrap_or(UserCommand::List) {
+        UserCommand::List if global.json => print(&response),
+        UserCommand::List if all.is_empty() => {
+            print("No users yet. `horahora login` prints a link for creating your own account.");
+        }
+        UserCommand::List => all.iter().for_each(|user| print_user(&ids, user)),
+        UserCommand::Invite { role, uses, days } => invite(global, &client, &role, uses, days).await?,
+        UserCommand::Role { user, role } => {
+            let id = ids.find(&user, "user", "users")?;
+            let user = client.post(&format!("/api/v1/people/{id}"), &json!({ "rank": role })).await?;
+            global.report(&user, format_args!("{} now has the role {role}.", one_line(text(&user["name"]))));
+        }
+        UserCommand::Remove { user, yes } => {
+            let id = ids.find(&user, "user", "users")?;
+            let found = all.iter().find(|user| user["id"] == id);
+            let name = one_line(found.map_or(id, |user| text(&user["name"])));
+            if !yes {
+                confirm(&format!("Delete the account of {name}, with its favourites, lists and history?"))?;
+            }
+            client.delete(&format!("/api/v1/people/{id}")).await?;
+            global.report(json!({ "id": id }), format_args!("Deleted the account of {name}."));
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Standard output has only the link, so that scripts can pass it on.
+async fn invite(global: &Global, client: &Client, role: &str, uses: u32, days: u32) -> Result<()> {
+    let body = json!({ "rank": role, "uses": uses, "days": days });
+    let mut invitation = client.post("/api/v1/invitations", &body).await?;
+    let link = client.url(text(&invitation["path"]));
+    invitation["link"] = json!(link);
+    global.report(&invitation, &link);
+    if !global.json {
+        let (people, days) = (counted(uses, "person", "people"), counted(days, "day", "days"));
+        eprintln!("{people} can sign up with this link within {days}. Role: {role}.");
+        if ["//127.0.0.1", "//localhost", "//[::1]"].iter().any(|host| link.contains(host)) {
+            eprintln!(
+                "This address works only on this computer. Replace it with the one that your users open."
+            );
+        }
+    }
+    Ok(())
+}
+
+fn print_user(ids: &Ids<'_>, user: &Value) {
+    let (role, name) = (text(&user["rank"]), one_line(text(&user["name"])));
+    let since = date(user["since"].as_u64().unwrap_or(0));
+    let locked = if user["locked"].is_null() { "" } else { " (locked)" };
+    print(format_args!("{role:<10} {}  since {since}  {name}{locked}", ids.short(user)));
+}

@@ -1,0 +1,182 @@
+//! `horahora list`, `search` and `videos`: lists of videos.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Args, value_parser};
+use horahora_http::{format::duration, queries::search::DEEPEST};
+use horahora_search::Sort;
+use serde_json::{Value, json};
+
+use super::{
+    Global,
+    client::Client,
+    groups,
+    labels::{self, one_line},
+    print,
+    show::{in_query, items, text},
+};
+
+const NO_VIDEOS: &str = "No videos yet. Start with `horahora archive URL`.";
+
+#[derive(Debug, Args)]
+pub(super) struct Filters {
+    /// Number of videos per page, at most 200
+    #[arg(long, short = 'n', value_name = "N", default_value_t = 50, value_parser = value_parser!(u32).range(1..=200))]
+    limit: u32,
+    /// Page of the results
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
+    page: u32,
+    /// Order [default: relevance with keywords, otherwise the last added first]
+    #[arg(long, visible_alias = "order", value_name = "ORDER", value_parser = Sort::ALL.map(|(name, _)| name))]
+    sort: Option<String>,
+    /// Only videos by this creator: a name, or an ID such as niconico/4242
+    #[arg(long, visible_alias = "by")]
+    creator: Option<String>,
+    /// Only videos with this tag. Repeat the option to require several tags
+    #[arg(long)]
+    tag: Vec<String>,
+    /// Only videos from this site, for example niconico. Repeat the option to allow several sites
+    #[arg(long)]
+    site: Vec<String>,
+    /// Only videos of this group (name or ID)
+    #[arg(long)]
+    group: Option<String>,
+    /// Only videos of this length: under 4 minutes, 4 to 20 minutes, or longer
+    #[arg(long, value_parser = ["short", "middle", "long"])]
+    length: Option<String>,
+    /// Only videos published in this year or later
+    #[arg(long, value_name = "YEAR")]
+    from: Option<u16>,
+    /// Only videos published in this year or earlier
+    #[arg(long, value_name = "YEAR")]
+    to: Option<u16>,
+    /// Only videos in this safety state
+    #[arg(long, value_name = "STATE", value_parser = ["lost", "last-copy", "too-few", "safe"])]
+    safety: Option<String>,
+    /// Only videos that are gone from their original site
+    #[arg(long)]
+    gone: bool,
+}
+
+impl Filters {
+    /// The parameters of the search in the API, without those for the page.
+    fn parameters(&self, words: &[String], group: Option<String>) -> Vec<String> {
+        let is_id = |creator: &String| {
+            let site = creator.split_once('/').map_or("", |(site, _)| site);
+            !site.is_empty() && site.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
+        };
+        let phrase = |field: &str, value: &str| format!("{field}:\"{}\"", value.replace('"', " "));
+        let mut words = words.to_vec();
+        words.extend(self.tag.iter().map(|tag| phrase("tag", tag)));
+        words.extend(self.creator.iter().filter(|name| !is_id(name)).map(|name| phrase("by", name)));
+        let single = [
+            ("q", (!words.is_empty()).then(|| words.join(" "))),
+            ("by", self.creator.clone().filter(is_id)),
+            ("group", group),
+            ("length", self.length.clone()),
+            ("from", self.from.map(|year| year.to_string())),
+            ("to", self.to.map(|year| year.to_string())),
+            ("safety", self.safety.clone()),
+            ("gone", self.gone.then(|| "1".to_owned())),
+        ];
+        let sites = self.site.iter().map(|site| ("site", Some(site.clone())));
+        let all = single.into_iter().chain(sites);
+        all.filter_map(|(name, value)| value.map(|value| format!("{name}={}", in_query(&value)))).collect()
+    }
+
+    /// The line below the results.
+    fn summary(&self, total: u64) -> String {
+        let (page, limit) = (u64::from(self.page), u64::from(self.limit));
+        let pages = total.div_ceil(limit);
+        if page > pages {
+            format!("{total} found. The last page is {pages}.")
+        } else if pages == 1 {
+            format!("{total} found.")
+        } else if page == pages {
+            format!("{total} found. Page {page} of {pages}.")
+        } else if page * limit >= DEEPEST as u64 {
+            format!("{total} found. Add a filter or change the order to see the others.")
+        } else {
+            format!("{total} found. Page {page} of {pages}; `--page {}` shows the next.", page + 1)
+        }
+    }
+}
+
+/// Prints a page of the videos that match the keywords and filters.
+pub(super) async fn search(global: &Global, words: &[String], filters: &Filters) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let group = match filters.group.as_deref() {
+        None => None,
+        named => Some(groups::find(&client, named).await?),
+    };
+    let mut parameters = filters.parameters(words, group);
+    let is_filtered = !parameters.is_empty();
+    let sort = filters.sort.as_deref().unwrap_or(if words.is_empty() { "added" } else { "relevance" });
+    parameters.push(format!("sort={sort}&limit={}&page={}", filters.limit, filters.page));
+    let found = client.get(&format!("/api/v1/search?{}", parameters.join("&"))).await?;
+    if global.json {
+        print(found);
+        return Ok(ExitCode::SUCCESS);
+    }
+    items(&found["items"]).iter().for_each(print_video);
+    match (found["total"].as_u64().unwrap_or(0), found["video"].as_str()) {
+        (0, Some(id)) => print(format_args!(
+            "This node does not have {id}. `horahora who {id}` looks for copies on other nodes."
+        )),
+        (0, None) if is_filtered => print("Nothing found. Try fewer keywords or filters."),
+        (0, None) => print(NO_VIDEOS),
+        (total, _) => print(filters.summary(total)),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+pub(super) async fn all(global: &Global) -> Result<ExitCode> {
+    let all = Client::new(global)?.all("/api/v1/videos").await?;
+    if global.json {
+        print(json!({ "items": all }));
+    } else if all.is_empty() {
+        print(NO_VIDEOS);
+    } else {
+        all.iter().for_each(print_video);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn print_video(video: &Value) {
+    let length = duration((video["duration_s"].as_f64().unwrap_or(0.0) * 1000.0) as u64);
+    let state = match text(&video["state"]) {
+        "done" if video["held"] == "none" => "not stored",
+        state => labels::state(state),
+    };
+    let [id, title] = ["id", "title"].map(|key| one_line(text(&video[key])));
+    print(format_args!("{state:<14} {id:<28} {length:>8}  {title}"));
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::Filters;
+    use crate::cli::{Cli, Command};
+
+    fn filters(options: &[&str]) -> Filters {
+        match Cli::try_parse_from(["horahora", "ls"].iter().chain(options)).unwrap().command {
+            Some(Command::List(filters)) => filters,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn creators_are_found_by_id_or_name() {
+        assert_eq!(filters(&["--by", "niconico/42"]).parameters(&[], None), ["by=niconico%2F42"]);
+        assert_eq!(filters(&["--by", "AC/DC"]).parameters(&[], None), ["q=by%3A%22AC%2FDC%22"]);
+    }
+
+    #[test]
+    fn the_summary_names_the_next_page() {
+        assert_eq!(filters(&[]).summary(50), "50 found.");
+        assert_eq!(filters(&[]).summary(51), "51 found. Page 1 of 2; `--page 2` shows the next.");
+        assert_eq!(filters(&["--page", "3"]).summary(51), "51 found. The last page is 2.");
+    }
+}
