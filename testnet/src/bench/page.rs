@@ -47,9 +47,16 @@ pub struct PageOptions {
     /// Number of videos in the archive
     #[arg(long, default_value_t = 200_000)]
     videos: usize,
+    #[command(flatten)]
+    load: Load,
+}
+
+/// The requests that are sent for each type of page.
+#[derive(Debug, clap::Args)]
+pub(super) struct Load {
     /// Requests per second
     #[arg(long, default_value_t = 200)]
-    rate: u64,
+    pub(super) rate: u64,
     /// Number of seconds for each type of page
     #[arg(long, default_value_t = 10)]
     seconds: u64,
@@ -63,6 +70,13 @@ pub(super) struct Kind {
     p95_ms: f64,
     /// 95th percentile relative to that of the empty handler.
     ratio: f64,
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { name, p50_ms, p95_ms, ratio } = self;
+        write!(f, "{name}: p50 {p50_ms:.2} ms, p95 {p95_ms:.2} ms, {ratio:.1} x an empty handler")
+    }
 }
 
 /// All results.
@@ -80,9 +94,7 @@ pub struct PageFigures {
 impl fmt::Display for PageFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} videos, {} requests a second, open loop", self.videos, self.rate)?;
-        for Kind { name, p50_ms, p95_ms, ratio } in &self.kinds {
-            writeln!(f, "{name}: p50 {p50_ms:.2} ms, p95 {p95_ms:.2} ms, {ratio:.1} x an empty handler")?;
-        }
+        self.kinds.iter().try_for_each(|kind| writeln!(f, "{kind}"))?;
         writeln!(f, "sign-up to first comment under the same load: {:.0} ms", self.comes_and_says_ms)?;
         writeln!(f, "indexed in {:.1} s; memory of the node {:.0} MiB", self.indexed_s, self.rss_mib)
     }
@@ -92,15 +104,19 @@ impl PageFigures {
     /// Panels of the chart.
     #[must_use]
     pub fn panels(&self) -> Vec<Panel> {
-        let shade = |place| if place == 0 { Shade::Limit } else { Shade::Ours };
-        let bar = |(place, kind): (usize, &Kind)| Bar {
-            name: kind.name.to_owned(),
-            value: kind.p95_ms,
-            shade: shade(place),
-        };
-        let title = format!("95 of 100 pages of {} videos come within", self.videos);
-        vec![Panel::new(title, " ms", self.kinds.iter().enumerate().map(bar).collect())]
+        vec![panel(format!("95 of 100 pages of {} videos come within", self.videos), &self.kinds)]
     }
+}
+
+/// A panel with one bar for each type of page. The first one is the empty handler.
+pub(super) fn panel(title: String, kinds: &[Kind]) -> Panel {
+    let shade = |place| if place == 0 { Shade::Limit } else { Shade::Ours };
+    let bar = |(place, kind): (usize, &Kind)| Bar {
+        name: kind.name.to_owned(),
+        value: kind.p95_ms,
+        shade: shade(place),
+    };
+    Panel::new(title, " ms", kinds.iter().enumerate().map(bar).collect())
 }
 
 /// Runs the benchmark.
@@ -133,17 +149,17 @@ pub async fn page(options: &PageOptions) -> Result<PageFigures> {
     ];
     let mut kinds: Vec<Kind> = Vec::new();
     for (name, paths) in paths {
-        kinds.push(kind(&node, name, paths, None, kinds.first(), options).await?);
+        kinds.push(kind(&node, name, paths, None, kinds.first(), &options.load).await?);
     }
     let app = App::sign_up(&node, "app", PASSWORD).await?;
     app.use_it(&node, PAGE).await?;
     let pages = (0..200).map(|_| zipf(&mut rng, (options.videos / PAGE).max(2)) * PAGE).collect::<Vec<_>>();
     for (name, paths) in app.home_screen(&pages, PAGE) {
-        kinds.push(kind(&node, name, paths, Some(&app.authorization), kinds.first(), options).await?);
+        kinds.push(kind(&node, name, paths, Some(&app.authorization), kinds.first(), &options.load).await?);
     }
-    let comes_and_says_ms = comes_and_says(&node, options).await?;
+    let comes_and_says_ms = comes_and_says(&node, &options.load).await?;
     let rss_mib = process::memory(node.pid(), "VmRSS:")? as f64 / MIB;
-    let (videos, rate) = (options.videos, options.rate);
+    let (videos, rate) = (options.videos, options.load.rate);
     Ok(PageFigures { videos, rate, kinds, comes_and_says_ms, indexed_s, rss_mib })
 }
 
@@ -165,13 +181,13 @@ pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
 }
 
 /// Compares one type of page with the empty handler.
-async fn kind(
+pub(super) async fn kind(
     node: &Node,
     name: &'static str,
     paths: Vec<String>,
     authorization: Option<&str>,
     empty: Option<&Kind>,
-    options: &PageOptions,
+    options: &Load,
 ) -> Result<Kind> {
     let (p50_ms, p95_ms) =
         load(node, paths, authorization, options).await.with_context(|| name.to_owned())?;
@@ -192,7 +208,7 @@ async fn sign_up(node: &Node, name: &str) -> Result<String> {
 }
 
 /// Users sign up and comment one after the other, while the home page is requested as before.
-async fn comes_and_says(node: &Node, options: &PageOptions) -> Result<f64> {
+async fn comes_and_says(node: &Node, options: &Load) -> Result<f64> {
     let origin = node.url("").trim_end_matches('/').to_owned();
     let people = async {
         let mut took = Vec::new();
@@ -239,6 +255,16 @@ pub(super) async fn sample(node: &Node) -> Result<VideoRow> {
 }
 
 pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
+    fill_with(db, sample, videos, |_, _| {})
+}
+
+/// Writes generated videos into a database. `change` gets each video with its number first.
+pub(super) fn fill_with(
+    db: &Path,
+    sample: &VideoRow,
+    videos: usize,
+    change: impl Fn(usize, &mut VideoRow),
+) -> Result<()> {
     let (store, mut rng) = (Store::open(db)?, Rng::with_seed(1));
     let mut batch = Transaction::begin(&store);
     for number in 0..videos {
@@ -246,7 +272,7 @@ pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
         let creator = zipf(&mut rng, CREATORS_OF);
         let added = Timestamp(BEGUN + YEARS + number as u64);
         let length = 1 + rng.usize(2..8);
-        let row = VideoRow {
+        let mut row = VideoRow {
             id: id.clone(),
             title: words(&mut rng, length),
             creator: Some(format!("{}P{creator}", word(&mut Rng::with_seed(creator as u64)))),
@@ -258,6 +284,7 @@ pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
             url: format!("https://www.nicovideo.jp/watch/sm{number}"),
             ..sample.clone()
         };
+        change(number, &mut row);
         batch.put_video(&row);
         batch.put(&VIDEOS_BY_AGE, &aged_key(added, id.as_str().as_bytes()), &id);
         batch.put(&CREATORS, &creator_video_key("niconico", &format!("u{creator}"), added, &id), &id);
@@ -269,7 +296,7 @@ pub(super) fn fill(db: &Path, sample: &VideoRow, videos: usize) -> Result<()> {
 }
 
 /// A random number below `max`. Small numbers are much more frequent (Zipf's law with exponent 1, by inversion).
-fn zipf(rng: &mut Rng, max: usize) -> usize {
+pub(super) fn zipf(rng: &mut Rng, max: usize) -> usize {
     let scale = (max as f64).ln();
     ((rng.f64() * scale).exp() as usize).min(max) - 1
 }
@@ -300,7 +327,7 @@ async fn load(
     node: &Node,
     paths: Vec<String>,
     authorization: Option<&str>,
-    options: &PageOptions,
+    options: &Load,
 ) -> Result<(f64, f64)> {
     let (client, paths) = (Arc::new(Client::builder().no_proxy().build()?), Arc::new(paths));
     let (count, gap) =
