@@ -335,6 +335,7 @@ async fn run_until_exit(
     let (stop, file) = (tasks.stopping(), state.config.data_dir.join(ADDRESS_FILE));
     state.cleaner.start(tasks);
     state.notifier.start(tasks);
+    state.text_reader.start(tasks);
     state.wanted.start(tasks, &state.notifier);
     let net = state.net.clone();
     let serve = crate::router::serve(listener, state, stop.clone());

@@ -9,8 +9,8 @@ use clap::{Parser, Subcommand};
 use horahora_testnet::{
     bench::{
         ClaimsOptions, HistoryOptions, ListsOptions, LookupOptions, MediaOptions, PageOptions, RestOptions,
-        ServeOptions, SideArguments, SyncOptions, claims, exchange, history, lists, lookup, media, page,
-        rest, serve, side, sync,
+        SearchOptions, ServeOptions, SideArguments, SyncOptions, claims, exchange, history, lists, lookup,
+        media, page, rest, search, serve, side, sync,
     },
     chaos, chart,
     fixture::{Fixture, Media},
@@ -131,6 +131,8 @@ enum Bench {
     Page(PageOptions),
     /// An idle node: start time, memory and processor time. Also the scrub, compared with hashing alone
     Rest(RestOptions),
+    /// Search in the subtitles of a large archive, compared with an empty handler
+    Search(SearchOptions),
     /// Blobs over HTTP, compared with nginx
     Serve(ServeOptions),
     /// Download of another node's feed, compared with hashing, one signature per batch and writing to disk
@@ -230,6 +232,10 @@ async fn bench(what: Bench, out: Option<&Path>) -> anyhow::Result<()> {
         Bench::Rest(options) => {
             let figures = rest(&options).await?;
             Report::new("rest", options.json, &figures, figures.to_string(), figures.panels())?
+        }
+        Bench::Search(options) => {
+            let figures = search(&options).await?;
+            Report::new("search", options.json, &figures, figures.to_string(), figures.panels())?
         }
         Bench::Serve(options) => {
             let figures = serve(&options).await?;

@@ -1193,6 +1193,12 @@ videos =
 
 ## Counts, times and messages
 
+count-views-rounded = { $n } views
+count-likes =
+    { $n ->
+        [one] 1 like
+       *[other] { $n } likes
+    }
 count-views = 
     { $n ->
         [one] 1 view
@@ -1380,6 +1386,10 @@ keep-fetches = Downloads the original and all encoded versions from the nodes th
 keep-to-fetch = { $size } to download: the original and all encoded versions.
 keep-some-here = { $size } of { $all } already on this node.
 keep-progress = { $size } of { $all }
+talk-site-counts = { $counts } on { $site }
+talk-views-archive = In this archive: { $views }
+search-reading = Subtitles, descriptions and comments are still being indexed. Some results may be missing. Try again later.
+search-reading-count = Subtitles, descriptions and comments of { $n } videos are still being indexed. Some results may be missing. Try again later.
 talk-views-here = { $views }, { $here } of them on this node
 talk-reach-node = It stays on this node and is sent to nodes that follow it.
 talk-reach-group = It is sent to all { $members } nodes of the group.

@@ -1102,6 +1102,8 @@ videos = 動画 { $n } 本
 
 ## Counts, times and messages
 
+count-views-rounded = { $n } 回再生
+count-likes = 高評価 { $n } 件
 count-views = { $n } 回再生
 count-requests = リクエスト { $n } 件
 count-jobs = 作業 { $n } 件
@@ -1229,6 +1231,10 @@ keep-fetches = オリジナルとすべての画質を、保存しているノ�
 keep-to-fetch = オリジナルとすべての画質で { $size } を取得します。
 keep-some-here = { $all } のうち { $size } はこのノードにあります。
 keep-progress = { $all } 中 { $size }
+talk-site-counts = { $site } で { $counts }
+talk-views-archive = このアーカイブ: { $views }
+search-reading = 字幕、説明文、コメントのインデックスを作成中です。一部の結果が表示されないことがあります。しばらくしてからもう一度お試しください。
+search-reading-count = 残り { $n } 本の動画の字幕、説明文、コメントのインデックスを作成中です。一部の結果が表示されないことがあります。しばらくしてからもう一度お試しください。
 talk-views-here = { $views }（うちこのノードで { $here }）
 talk-reach-node = このノードに保存され、フォローしているノードにも届きます。
 talk-reach-group = グループの全 { $members } ノードに届きます。

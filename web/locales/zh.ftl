@@ -1102,6 +1102,8 @@ videos = { $n } 个视频
 
 ## Counts, times and messages
 
+count-views-rounded = { $n } 次播放
+count-likes = { $n } 次点赞
 count-views = { $n } 次播放
 count-requests = { $n } 个请求
 count-jobs = { $n } 个任务
@@ -1229,6 +1231,10 @@ keep-fetches = 从已保存的节点下载原始文件和所有清晰度。
 keep-to-fetch = 需下载 { $size }，包括原始文件和所有清晰度。
 keep-some-here = 本节点已有 { $size }，共 { $all }。
 keep-progress = { $size } / { $all }
+talk-site-counts = { $site } 上 { $counts }
+talk-views-archive = 本站：{ $views }
+search-reading = 正在为字幕、简介和评论建立索引，结果可能不完整。请稍后再试。
+search-reading-count = 正在为剩余 { $n } 个视频的字幕、简介和评论建立索引，结果可能不完整。请稍后再试。
 talk-views-here = { $views }，其中本节点 { $here }
 talk-reach-node = 保存在本节点，并传到关注它的节点。
 talk-reach-group = 会传到群组的全部 { $members } 个节点。

@@ -32,6 +32,8 @@ pub struct Talk {
     pub danmaku_off: bool,
     /// `12 views, 3 of them on this node`
     pub views: Option<String>,
+    /// `784,325 views · 1,203 likes on niconico`
+    pub site_counts: Option<String>,
     /// Addresses of archived videos and lists, by their ID or link in the description or in a comment.
     pub mentions: HashMap<String, String>,
 }
@@ -78,6 +80,13 @@ pub(crate) struct Piece<'a> {
 }
 
 impl Talk {
+    /// The views in this archive, for a page that also shows those on the original site.
+    #[must_use]
+    pub fn archive_views(&self) -> String {
+        let views = self.views.clone().unwrap_or_else(|| crate::tr("count-views").with("n", 0_u64).into());
+        crate::tr("talk-views-archive").with("views", views).into()
+    }
+
     /// Splits a text at its links, its times and its mentions.
     pub(crate) fn pieces<'a>(&'a self, text: &'a str) -> Vec<Piece<'a>> {
         if self.mentions.is_empty() {

@@ -128,4 +128,5 @@ mod users {
     mod moderation;
     mod search;
     mod selections;
+    mod search_texts;
 }

@@ -1676,6 +1676,8 @@ type-Video = A video.
     .published_at = Time of publication on the site (Unix time in ms), or null.
     .reason = Explanation in English, or null. For a `done` video it may name a resolution that could not be encoded, or say that
         there is only audio.
+    .site_likes = Likes on the original site at its latest check. Null if unknown.
+    .site_views = Views on the original site at its latest check. Null if unknown.
     .state = State of the video. A video with a manifest is `running` while lower resolutions are encoded, but it can already be
         played.
     .title = Title. Until the site provides it, the title from the listing or the id.

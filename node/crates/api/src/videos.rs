@@ -235,6 +235,7 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, 
     groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
     let growing = |capture: &Cid| held == "part" || state.in_progress.elsewhere(capture).is_some();
     let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
+    let counts = horahora_ledger::catalogue::site_counts::of(&state.store, &row.id)?;
     Ok(Video {
         id: row.id.to_string(),
         title: row.title.clone(),
@@ -258,6 +259,8 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VideoRow) -> Result<Video, 
         added_at: row.added.0,
         published_at: row.published_at.map(|at| at.0),
         gone_at: row.gone.map(|at| at.0),
+        site_views: counts.views,
+        site_likes: counts.likes,
         poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
     })
 }

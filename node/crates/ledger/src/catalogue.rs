@@ -30,6 +30,7 @@ mod captures;
 pub(super) mod creators;
 mod holdings;
 mod manifests;
+pub mod site_counts;
 pub mod site_states;
 pub mod tags;
 mod transaction;

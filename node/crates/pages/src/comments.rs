@@ -98,6 +98,7 @@ pub(super) fn talk(state: &AppState, video: &VideoRow, headers: &HeaderMap) -> R
     let (here, all) = (tally.viewed_on(&state.key.node_id()), tally.viewed());
     let views = |number: u64| count(usize::try_from(number).unwrap_or(usize::MAX), "count-views");
     let vote = me.map(|me| state.community.vote(&video.id, &me)).transpose()?.unwrap_or(Vote::None);
+    let site_counts = crate::site_counts::exact(state, video)?;
     Ok(Talk {
         count: state.visible_comments.count(Viewer(who.rank), video, tally.comments, &rows)?,
         more: rows.len() >= MAX_COMMENTS,
@@ -120,6 +121,7 @@ pub(super) fn talk(state: &AppState, video: &VideoRow, headers: &HeaderMap) -> R
             (here, all) if here == all || here == 0 => Some(views(all)),
             (here, all) => Some(tr("talk-views-here").with("views", views(all)).with("here", here).into()),
         },
+        site_counts,
         ..Talk::default()
     })
 }

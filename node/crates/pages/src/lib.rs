@@ -67,6 +67,7 @@ mod setup;
 pub mod share;
 mod shared_links;
 mod sharing;
+mod site_counts;
 mod sites;
 mod ticket_link;
 mod tokens;
@@ -124,7 +125,7 @@ fn card(state: &AppState, video: &VideoRow) -> Card {
         why: reason_text(video.code, video.reason.as_ref())
             .filter(|_| video.state.ended() && video.state != JobState::Done),
         tags: Vec::new(),
-        views: None,
+        views: site_counts::rounded_views(state, video),
         own: library::own(&video.id),
     }
 }

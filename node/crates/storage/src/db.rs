@@ -55,7 +55,10 @@ const ATTEMPTS: u32 = 30;
 /// Number of records up to which a scan hardly changes the cache.
 const SHORT_SCAN: usize = 50;
 /// Tables with video ids as keys whose content is shown in video lists.
-const VIDEO_TABLES: [usize; 2] = [index_of("videos"), index_of("tallies")];
+const VIDEO_TABLES: [usize; 3] = [index_of("videos"), index_of("tallies"), index_of("site_counts")];
+/// Tables that decide which texts of a video are searched. Their keys are a video's id, or begin with it and a zero.
+const TEXT_TABLES: [usize; 3] = [index_of("videos"), index_of("said"), index_of("dropped")];
+const HOLDINGS_TABLE: usize = index_of("holdings");
 
 /// Reason why a database operation failed.
 #[derive(Debug, Error)]
@@ -147,6 +150,8 @@ pub struct Store {
     /// Locked for writing by a backup and for reading by every write.
     quiet: Arc<RwLock<()>>,
     videos: Changes,
+    texts: Changes,
+    holdings: Changes,
 
     /// Cancelled once a write has failed.
     failed: CancellationToken,
@@ -185,6 +190,8 @@ impl Store {
             changing: Arc::default(),
             quiet: Arc::default(),
             videos: Changes::default(),
+            texts: Changes::default(),
+            holdings: Changes::default(),
             access: watch::Sender::new(()),
 
             failed: CancellationToken::new(),
@@ -359,6 +366,10 @@ impl Store {
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
         }
+        let texts = batch.0.keys().filter(|(index, _)| TEXT_TABLES.contains(index));
+        self.texts.add(texts.map(|(_, key)| key.iter().copied().take_while(|byte| *byte != 0).collect()));
+        let holdings = batch.0.keys().filter(|(index, _)| *index == HOLDINGS_TABLE);
+        self.holdings.add(holdings.map(|(_, key)| key.clone()));
         let videos = batch.0.into_keys().filter(|(index, _)| VIDEO_TABLES.contains(index));
         self.videos.add(videos.map(|(_, key)| key));
         Ok(())
@@ -368,6 +379,18 @@ impl Store {
     #[must_use]
     pub fn changed_videos(&self) -> &Changes {
         &self.videos
+    }
+
+    /// Ids of videos whose texts may have changed.
+    #[must_use]
+    pub fn changed_texts(&self) -> &Changes {
+        &self.texts
+    }
+
+    /// Addresses of manifests whose stored part has changed.
+    #[must_use]
+    pub fn changed_holdings(&self) -> &Changes {
+        &self.holdings
     }
 
     /// Notifies when an account, a session or a token changes.

@@ -53,11 +53,10 @@ pub(crate) async fn restorable_videos(node: &Node) -> Vec<Value> {
     let mut all =
         node.get_as_admin("/api/v1/videos?limit=200").await.unwrap()["items"].as_array().unwrap().clone();
     for video in &mut all {
-        // The safety state follows the reports of other nodes, which come later.
-        video
-            .as_object_mut()
-            .unwrap()
-            .retain(|key, _| !["added_at", "reason", "safety"].contains(&key.as_str()));
+        // The safety state follows the reports of other nodes, which come later. So do the counts of the site.
+        video.as_object_mut().unwrap().retain(|key, _| {
+            !["added_at", "reason", "safety", "site_views", "site_likes"].contains(&key.as_str())
+        });
     }
     all.sort_by_key(|video| video["id"].as_str().unwrap().to_owned());
     all

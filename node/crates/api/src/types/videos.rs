@@ -45,6 +45,8 @@ pub(crate) struct Video {
     pub(crate) added_at: u64,
     pub(crate) published_at: Option<u64>,
     pub(crate) gone_at: Option<u64>,
+    pub(crate) site_views: Option<u64>,
+    pub(crate) site_likes: Option<u64>,
     pub(crate) poster: Option<String>,
 }
 

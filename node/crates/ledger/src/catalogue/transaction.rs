@@ -49,6 +49,7 @@ impl<'a> Transaction<'a> {
         let key = video.id.as_str().as_bytes();
         self.batch.remove(&VIDEOS, key);
         self.batch.remove(&WITHHELD, key);
+        super::site_counts::remove(&video.id, &mut self.batch);
         self.batch.remove(&VIDEOS_BY_AGE, &aged_key(video.added, key));
     }
 

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 85] = [
+pub(super) const TREES: [(&str, Origin); 86] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -106,6 +106,7 @@ pub(super) const TREES: [(&str, Origin); 85] = [
     ("user_requests", Database),
     ("list_checks", Machine),
     ("issued_tickets", Machine),
+    ("site_counts", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
