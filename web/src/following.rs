@@ -1,31 +1,51 @@
-//! The page of followed searches and their new videos.
+//! The page of subscriptions, and the button that follows a creator or a search.
 
 use askama::Template;
 
 use crate::{Card, Frame};
 
 #[derive(Debug, Clone, Default)]
-pub struct FollowingPage {
+pub struct SubscriptionsPage {
     pub frame: Frame,
-    /// Recently archived videos of all followed searches.
+    /// Recently archived videos of all subscriptions.
     pub videos: Vec<Card>,
-    pub searches: Vec<FollowedSearch>,
+    /// Whether the page has more videos instead of the list.
+    pub only_videos: bool,
+    /// Number of subscriptions, without the filter.
+    pub total: usize,
+    pub rows: Vec<SubscriptionRow>,
+    pub filter: String,
+    /// Number of this page of the list, from 1.
+    pub number: usize,
+    pub previous: Option<String>,
+    pub next: Option<String>,
+    /// Whether the viewer can follow a link.
+    pub may_archive: bool,
+    /// A link that was rejected, and the reason.
+    pub url: String,
+    pub error: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct FollowedSearch {
-    /// Description, such as `tag: 音MAD, without piano`.
-    pub label: String,
-    /// The search as a query string.
-    pub search: String,
-    pub href: String,
-    pub feed: String,
-    /// When the user followed it, such as `3 h ago`.
-    pub since: String,
-    /// Last and next check for new uploads, if they are archived automatically.
-    pub archived: Option<String>,
-    /// Link to the request that archives them.
+pub struct SubscriptionRow {
+    pub id: String,
+    pub name: String,
+    pub href: Option<String>,
+    pub picture: Option<String>,
+    /// Kind, number of videos and size.
+    pub facts: Vec<String>,
+    /// Whether new uploads are archived, with the last check. Empty for a search.
+    pub archiving: String,
+    /// Reason why the check failed or is late, and the site's own message.
+    pub problem: Option<String>,
+    pub details: Option<String>,
+    /// Links to the request and to the Atom feed.
     pub request: Option<String>,
+    pub feed: Option<String>,
+    pub archives: bool,
+    /// Whether the viewer can change `archives`.
+    pub may_switch: bool,
+    pub may_unfollow: bool,
 }
 
 /// The button that follows the search or creator of a page.
@@ -45,8 +65,16 @@ pub struct Follow {
 pub struct ArchiveNew {
     /// Whether the viewer has to sign up first. Nothing else is shown then.
     pub needs_account: bool,
-    /// Last and next check, if new uploads are archived already.
-    pub now: Option<String>,
+    /// Whether the viewer can follow without archiving.
+    pub has_account: bool,
+    /// Whether new uploads are archived, with the last and the next check.
+    pub now: String,
+    pub archives: bool,
+    /// Whether the request includes the older videos.
+    pub has_existing: bool,
+    /// Whether unfollowing also stops the archiving.
+    pub may_stop: bool,
+    pub may_unfollow: bool,
     /// Link to the request that archives them.
     pub request: Option<String>,
     /// Whether the site has an address with all uploads.
@@ -64,10 +92,10 @@ pub struct ArchiveNew {
 #[derive(Template)]
 #[template(path = "following.html")]
 struct Full<'a> {
-    page: &'a FollowingPage,
+    page: &'a SubscriptionsPage,
     here: &'static str,
 }
 
-pub fn following(page: &FollowingPage) -> String {
-    crate::render(&Full { page, here: "library" })
+pub fn subscriptions(page: &SubscriptionsPage) -> String {
+    crate::render(&Full { page, here: "subscriptions" })
 }

@@ -1,69 +1,31 @@
-//! The page of followed searches and their new videos.
+//! The button that follows a creator or a search, and its form.
 
-use axum::{
-    Form,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{Form, http::HeaderMap};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
-use horahora_archive::requests::RequestView;
+use horahora_archive::requests::{RequestView, SourceChecks};
 use horahora_http::{
     error::ApiError,
     format::{ago, reason_text, size, until},
     queries::search::SearchQuery,
-    services::creators::UploadEstimate,
-    state::{AppState, frame::page_frame},
+    services::{
+        creators::UploadEstimate,
+        subscriptions::{Subscriber, Subscription},
+    },
+    state::AppState,
 };
-use horahora_protocol::{VideoId, request::RequestStatus};
+use horahora_ledger::apply::requests::options_of;
+use horahora_protocol::VideoId;
 use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
-use horahora_web::{ArchiveNew, Follow, FollowedSearch, FollowingPage, tr};
+use horahora_web::{ArchiveNew, Follow, tr};
 use serde::Deserialize;
 
-use crate::{
-    PageResult, account::to_sign_up, card, creators, extract::Visit, redirect, search::words, show,
-    watch_path,
-};
+use crate::{PageResult, creators, extract::Visit, redirect, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
 /// Number of users to name who can archive new uploads.
 const NAMED: usize = 5;
-
-/// `GET /following`
-pub(crate) async fn page(Visit { state, headers, viewer }: Visit) -> PageResult {
-    let Some(user) = state.auth.who(&headers).person else { return Ok(to_sign_up()) };
-    let mut searches = Vec::new();
-    for (search, since) in state.accounts.lists.followed(&user.id)? {
-        let query = SearchQuery::read(Some(&search))?;
-        let request = match query.creator() {
-            Some((site, id)) => state.creators.uploads_request(viewer, site, id)?.1,
-            None => None,
-        };
-        let request = request.filter(archives_new);
-        searches.push(FollowedSearch {
-            archived: request.as_ref().map(|request| checks_text(request).unwrap_or_default()),
-            request: request.map(|request| format!("/archive/{}", request.id)),
-            label: words(&state, &query)?,
-            href: query.href(),
-            feed: query.feed_href(),
-            since: ago(since.0),
-            search,
-        });
-    }
-    let page = FollowingPage {
-        frame: page_frame(&state, &headers),
-        videos: state
-            .following
-            .new_videos(&user.id, viewer)
-            .await?
-            .iter()
-            .map(|video| card(&state, video))
-            .collect(),
-        searches,
-    };
-    show(horahora_web::following(&page))
-}
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -72,10 +34,9 @@ pub(crate) struct FollowingForm {
     #[serde(rename = "do")]
     what: String,
     search: String,
-    /// The page with the form: `search`, `creator`, `watch/` and the ID of a video, or empty for the page of followed
-    /// searches.
+    /// The page with the form: `search`, `creator`, `watch/` and the ID of a video, or empty for the subscriptions.
     at: String,
-    /// `new` to also archive new uploads of the creator.
+    /// `new` to also start or stop archiving the new uploads of the creator.
     archive: String,
     /// `1` to also archive the existing ones.
     existing: String,
@@ -83,8 +44,7 @@ pub(crate) struct FollowingForm {
 
 /// `POST /following`
 pub(crate) async fn change(
-    Visit { state, headers, viewer }: Visit,
-
+    Visit { state, headers, .. }: Visit,
     Form(change): Form<FollowingForm>,
 ) -> PageResult {
     let follows = match change.what.as_str() {
@@ -92,26 +52,34 @@ pub(crate) async fn change(
         "unfollow" => false,
         _ => return Err(ApiError::bad("bad-change", "`do` must be follow or unfollow.")),
     };
-    let (archive, existing) = (!change.archive.is_empty(), !change.existing.is_empty());
-    if follows && (archive || existing) {
-        if !viewer.is(Rank::Trusted) {
-            let message = "Only users with the role trusted or higher can archive new uploads.";
-            return Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message));
-        }
-        let query = SearchQuery::read(Some(&change.search))?;
+    let query = SearchQuery::read(Some(&change.search))?.whole();
+    let subscriber = state.following.subscriber(&headers);
+    let existing = !change.existing.is_empty();
+    if existing || !change.archive.is_empty() {
         let Some((site, id)) = query.creator() else {
             return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
         };
-        state.creators.archive_uploads(viewer, site, id, existing).await?;
+        let subscription = state.subscriptions.of_creator(subscriber, site, id)?;
+        if follows {
+            state.following.archive(subscriber, &subscription, existing).await?;
+            // The request lists the creator even for an admin without an account, or a user with too many followed searches.
+            match state.following.set_followed(&headers, &change.search, true) {
+                Err(error) if !["account-needed", "shelf-full"].contains(&error.code) => return Err(error),
+                _ => {}
+            }
+        } else {
+            state.following.unfollow(subscriber, &subscription).await?;
+        }
+    } else {
+        state.following.set_followed(&headers, &change.search, follows)?;
     }
-    let query = state.following.set_followed(&headers, &change.search, follows)?;
     let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
     let video = video.and_then(|id| state.videos.get(id.as_str()).ok());
     let to = match (change.at.as_str(), query.creator(), video) {
         (_, _, Some(video)) => watch_path(&video),
         ("creator", Some((site, id)), _) => creators::path(site, id),
         ("search", ..) => query.href(),
-        _ => "/following".to_owned(),
+        _ => "/subscriptions".to_owned(),
     };
     redirect(&to)
 }
@@ -125,15 +93,17 @@ pub(super) fn follow_button(
     at: &str,
 ) -> Result<Option<Follow>, ApiError> {
     let Some(search) = query.clone().whole().followable() else { return Ok(None) };
-    let Some(user) = state.auth.who(headers).person else {
-        let archive = Some(ArchiveNew { needs_account: true, ..ArchiveNew::default() });
-        let button = Follow { on: false, search, at: at.to_owned(), archive };
-        return Ok(Some(button).filter(|_| at != "search"));
-    };
-    let on = state.accounts.lists.follows(&user.id, &search)?;
-    let archive = match query.creator().filter(|_| at != "search") {
-        Some((site, id)) => Some(archive_new(state, state.auth.viewer(headers), site, id)?),
-        None => None,
+    let subscriber = state.following.subscriber(headers);
+    let (on, archive) = match (query.creator().filter(|_| at != "search"), &subscriber.user) {
+        (Some(_), _) if !subscriber.viewer.is(Rank::Viewer) => {
+            (false, Some(ArchiveNew { needs_account: true, ..ArchiveNew::default() }))
+        }
+        (Some((site, id)), _) => {
+            let subscription = state.subscriptions.of_creator(subscriber, site, id)?;
+            (subscription.is_followed(), Some(archive_new(state, subscriber, &subscription, (site, id))?))
+        }
+        (None, Some(user)) => (state.accounts.lists.follows(user, &search)?, None),
+        (None, None) => return Ok(None),
     };
     Ok(Some(Follow { on, search, at: at.to_owned(), archive }))
 }
@@ -150,21 +120,37 @@ pub(super) fn follow_video(
 }
 
 /// The part of the follow form that archives the new uploads of a creator.
-fn archive_new(state: &AppState, viewer: Viewer, site: &str, id: &str) -> Result<ArchiveNew, ApiError> {
-    let (sources, request) = state.creators.uploads_request(viewer, site, id)?;
-    if let Some(request) = request.filter(archives_new) {
-        return Ok(ArchiveNew {
-            now: Some(checks_text(&request).unwrap_or_default()),
-            request: Some(format!("/archive/{}", request.id)),
-            ..ArchiveNew::default()
-        });
-    }
-    let (possible, may) = (!sources.is_empty(), viewer.is(Rank::Trusted));
+fn archive_new(
+    state: &AppState,
+    subscriber: Subscriber,
+    subscription: &Subscription,
+    (site, id): (&str, &str),
+) -> Result<ArchiveNew, ApiError> {
+    let request = subscription.request();
+    let possible = request.is_some() || !state.subscriptions.links(site, id)?.is_empty();
+    let (may, archives) = (subscriber.viewer.is(Rank::Trusted), subscription.archives_new());
+    let may_stop = state.subscriptions.may_stop(subscriber, subscription);
+    let form = ArchiveNew {
+        needs_account: subscriber.user.is_none() && !(may && possible),
+        has_account: subscriber.user.is_some(),
+        now: archiving_text(subscription, &state.subscriptions.checks(subscription)?),
+        request: request.map(|request| format!("/archive/{}", request.id)),
+        archives,
+        has_existing: request
+            .map(options_of)
+            .is_some_and(|options| options.since.is_none() && options.newest.is_none()),
+        possible,
+        may,
+        may_stop,
+        may_unfollow: may_stop || !subscription.searches.is_empty(),
+        who: if may || archives { String::new() } else { who_can_request(state)? },
+        ..ArchiveNew::default()
+    };
     if !possible || !may {
-        let who = if may { String::new() } else { who_can_request(state)? };
-        return Ok(ArchiveNew { possible, may, who, ..ArchiveNew::default() });
+        return Ok(form);
     }
-    let UploadEstimate { per_month, mean_bytes } = state.creators.estimate_uploads(viewer, site, id)?;
+    let UploadEstimate { per_month, mean_bytes } =
+        state.creators.estimate_uploads(subscriber.viewer, site, id)?;
     let monthly = match (per_month, mean_bytes) {
         (Some(number), Some(bytes)) => tr("follow-monthly")
             .with("size", size((number * bytes as f64) as u64))
@@ -175,7 +161,7 @@ fn archive_new(state: &AppState, viewer: Viewer, site: &str, id: &str) -> Result
         Some(bytes) => tr("follow-each").with("size", size(bytes)),
         None => tr("follow-each-unknown"),
     };
-    Ok(ArchiveNew { possible, may, monthly: monthly.into(), each: each.into(), ..ArchiveNew::default() })
+    Ok(ArchiveNew { monthly: monthly.into(), each: each.into(), ..form })
 }
 
 /// Names of users who can request videos, those with the highest role first.
@@ -200,7 +186,13 @@ pub(super) fn checks_text(request: &RequestView) -> Option<String> {
     Some(text + &late.unwrap_or_default())
 }
 
-/// Whether a request archives new videos of its source.
-fn archives_new(request: &RequestView) -> bool {
-    request.options.follow && request.stand == RequestStatus::Active
+/// Whether the new videos of a subscription are archived, with its last and next check.
+pub(super) fn archiving_text(subscription: &Subscription, checks: &SourceChecks) -> String {
+    let text = match (checks.last, checks.next) {
+        _ if subscription.requests.is_empty() => tr("follow-not-archived"),
+        _ if !subscription.archives_new() => tr("follow-paused"),
+        (Some(last), Some(next)) => tr("follow-checked").with("ago", ago(last.0)).with("next", until(next.0)),
+        _ => tr("follow-not-checked"),
+    };
+    text.into()
 }

@@ -1,17 +1,11 @@
-//! Creators: their archived videos, and requests for their uploads.
+//! Creators: their archived videos, and how much they upload.
 
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_archive::requests::{RequestView, Requests, uploads_of};
-use horahora_ledger::{
-    apply::requests::default_options,
-    catalogue::{Catalogue, NameRow},
-    feeds::Feeds,
-};
-use horahora_protocol::request::Options;
+use horahora_ledger::catalogue::{Catalogue, NameRow};
 use horahora_storage::tables::VideoRow;
-use horahora_system::clock::{self, DAY_MS};
+use horahora_system::clock::DAY_MS;
 
-use crate::{error::ApiError, services::memberships::Memberships, state::NodeParts};
+use crate::{error::ApiError, state::NodeParts};
 
 /// Number of a creator's latest videos that estimates are based on.
 const SAMPLE: usize = 30;
@@ -19,9 +13,6 @@ const SAMPLE: usize = 30;
 const SPAN_MS: u64 = 7 * DAY_MS;
 /// Average length of a month.
 const MONTH_MS: f64 = 30.44 * DAY_MS as f64;
-/// Maximum number of videos to look at when only new uploads are wanted. Some sites list videos without dates, and each of
-/// those costs several requests.
-const NEWEST: u32 = 10;
 
 /// An estimate from the archived videos of a creator. A value is `None` if there are too few videos.
 #[derive(Debug)]
@@ -38,25 +29,16 @@ pub struct CreatorVideos {
     pub next: Option<Vec<u8>>,
 }
 
-/// Lists and archives the videos of a creator.
+/// Lists the videos of a creator.
 #[derive(Debug, Clone)]
 pub struct Creators {
     catalogue: Catalogue,
-    feeds: Feeds,
-    requests: Requests,
-    memberships: Memberships,
     visibility: VisibilityRules,
 }
 
 impl Creators {
-    pub fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
-        Self {
-            catalogue: parts.catalogue.clone(),
-            feeds: parts.feeds.clone(),
-            requests: parts.requests.clone(),
-            memberships: memberships.clone(),
-            visibility: visibility.clone(),
-        }
+    pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+        Self { catalogue: parts.catalogue.clone(), visibility: visibility.clone() }
     }
 
     pub fn get(
@@ -113,49 +95,5 @@ impl Creators {
         sizes.retain(|bytes| *bytes > 0);
         let mean_bytes = sizes.iter().sum::<u64>().checked_div(sizes.len() as u64);
         Ok(UploadEstimate { per_month, mean_bytes })
-    }
-
-    /// Addresses of a creator's uploads on the original site, and the request for one of them that the viewer may see.
-    pub fn uploads_request(
-        &self,
-        viewer: Viewer,
-        site: &str,
-        id: &str,
-    ) -> Result<(Vec<String>, Option<RequestView>), ApiError> {
-        let names = self.catalogue.creators.names(site, id)?;
-        let sources = uploads_of(site, id, names.iter().filter_map(|row| row.url.as_deref()));
-        let mut groups: Vec<_> = self.visibility.groups_for(viewer).iter().map(|view| view.id).collect();
-        groups.extend(viewer.is_insider().then(|| self.catalogue.groups().local()));
-        let request = self.requests.for_any(&sources, &groups)?;
-        Ok((sources, request))
-    }
-
-    /// Archives the new uploads of a creator from now on, and the existing ones if they are wanted.
-    pub async fn archive_uploads(
-        &self,
-        viewer: Viewer,
-        site: &str,
-        id: &str,
-        existing: bool,
-    ) -> Result<(), ApiError> {
-        let (sources, request) = self.uploads_request(viewer, site, id)?;
-        let Some(source) = request.as_ref().map(|request| &request.url).or(sources.first()) else {
-            let message = "This site has no address with all uploads of the creator.";
-            return Err(ApiError::bad("unsupported-source", message));
-        };
-        let since = (request.is_none() && !existing).then(clock::now);
-        let group = match &request {
-            Some(request) => request.group.parse().ok().filter(|group| *group != self.feeds.home()),
-            None => self.memberships.joined_groups().await.first().map(|view| view.id),
-        };
-        let change_options = |known: Options| {
-            Ok::<_, ApiError>(match (&request, existing) {
-                (None, _) => Options { since, newest: since.map(|_| NEWEST), ..default_options() },
-                (Some(_), true) => Options { follow: true, since: None, newest: None, ..known },
-                (Some(_), false) => Options { follow: true, ..known },
-            })
-        };
-        self.requests.submit(source, group, change_options).await?;
-        Ok(())
     }
 }

@@ -1,48 +1,69 @@
-//! Searches that users follow.
+//! Following and unfollowing of creators, lists and searches.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
-use axum::http::HeaderMap;
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_protocol::NodeId;
-use horahora_search::{Page, Search, Sort};
-use horahora_storage::tables::VideoRow;
+use axum::http::{HeaderMap, StatusCode};
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::VisibilityRules;
+use horahora_archive::requests::Requests;
+use horahora_ledger::apply::requests::{default_options, options_of};
+use horahora_protocol::{
+    Cid,
+    group::GroupId,
+    request::{Options, RequestStatus},
+};
+use horahora_sources::{of_link, sites::pasted_links};
+use horahora_storage::tables::RequestRow;
+use horahora_system::{clock, source_url::SourceError};
+use horahora_web::tr;
 
 use crate::{
     error::ApiError,
     queries::search::SearchQuery,
-    services::videos::Videos,
+    services::{
+        archiving::Archiving,
+        memberships::Memberships,
+        subscriptions::{Subscriber, Subscription, Subscriptions},
+    },
     state::{NodeParts, auth::Auth},
 };
 
-/// Maximum number of new videos.
-const SHOWN: usize = 48;
+/// Maximum number of videos to look at when only new uploads are wanted. Some sites list videos without dates, and each of
+/// those costs several requests.
+const NEWEST: u32 = 10;
 
-/// Follows searches and finds their new videos.
+/// Starts, pauses and ends subscriptions.
 #[derive(Debug, Clone)]
 pub struct Following {
+    archiving: Archiving,
     auth: Arc<Auth>,
-    search: Search,
-    videos: Videos,
+    memberships: Memberships,
+    requests: Requests,
+    subscriptions: Subscriptions,
     visibility: VisibilityRules,
 }
 
 impl Following {
-    pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
         Self {
+            archiving: Archiving::new(parts, visibility),
             auth: Arc::clone(&parts.auth),
-            search: parts.search.clone(),
-            videos: videos.clone(),
+            memberships: memberships.clone(),
+            requests: parts.requests.clone(),
+            subscriptions: Subscriptions::new(parts, visibility),
             visibility: visibility.clone(),
         }
     }
 
-    pub fn set_followed(
-        &self,
-        headers: &HeaderMap,
-        search: &str,
-        follows: bool,
-    ) -> Result<SearchQuery, ApiError> {
+    pub fn subscriber(&self, headers: &HeaderMap) -> Subscriber {
+        Subscriber {
+            viewer: self.auth.viewer(headers),
+            user: self.auth.who(headers).person.map(|user| user.id),
+        }
+    }
+
+    /// Follows or unfollows a search for one user. Nothing is archived.
+    pub fn set_followed(&self, headers: &HeaderMap, search: &str, follows: bool) -> Result<(), ApiError> {
         let me = self.auth.me(headers)?.id;
         let query = SearchQuery::read(Some(search))?.whole();
         if follows {
@@ -51,22 +72,141 @@ impl Following {
         let Some(search) = query.followable() else {
             return Err(ApiError::bad("bad-search", "Enter keywords or choose a filter to follow a search."));
         };
-        self.auth.accounts.lists.set_followed(&me, &search, follows)?;
-        Ok(query)
+        Ok(self.auth.accounts.lists.set_followed(&me, &search, follows)?)
     }
 
-    /// The latest videos from all searches that a user follows.
-    pub async fn new_videos(&self, user: &NodeId, viewer: Viewer) -> Result<Vec<VideoRow>, ApiError> {
-        let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
-        for (search, _) in self.auth.accounts.lists.followed(user)? {
-            let mut query = SearchQuery::read(Some(&search))?;
-            query.sort = Sort::Added;
-            let found = self.search.find(query.query(viewer), Page { skip: 0, limit: SHOWN }).await?;
-            let fresh = self.videos.found_rows(viewer, &found)?.into_iter();
-            rows.extend(fresh.filter(|row| seen.insert(row.id.clone())));
+    /// Archives the new videos of a channel, playlist or tag from now on, and the existing ones if they are wanted.
+    /// Returns the request.
+    pub async fn follow_link(
+        &self,
+        subscriber: Subscriber,
+        text: &str,
+        group: Option<GroupId>,
+        existing: bool,
+    ) -> Result<Cid, ApiError> {
+        may_archive(subscriber)?;
+        let links = pasted_links(text)?;
+        let link = links.first().ok_or(SourceError::NotAUrl)?;
+        if links.len() > 1 || of_link(link).is_some() {
+            let text = || tr("follow-one-list");
+            return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
-        rows.sort_by(|a, b| b.added.cmp(&a.added).then_with(|| a.id.cmp(&b.id)));
-        rows.truncate(SHOWN);
-        Ok(rows)
+        let in_group = |request: &RequestRow| group.is_none() || request.group == group;
+        let known = self.subscriptions.of_link(subscriber.viewer, link)?.into_iter().find(in_group);
+        if let Some(request) = known {
+            self.resume(&request, existing).await?;
+            return Ok(request.id);
+        }
+        let since = (!existing).then(clock::now);
+        let change_options = |known: Options| -> Result<Options, ApiError> {
+            Ok(if known == default_options() {
+                Options { since, newest: since.map(|_| NEWEST), ..known }
+            } else {
+                followed(known, existing)
+            })
+        };
+        self.archiving.by(subscriber.user).request_pasted(link, group, change_options).await
     }
+
+    /// Archives the new videos of a subscription from now on, and the existing ones if they are wanted.
+    pub async fn archive(
+        &self,
+        subscriber: Subscriber,
+        subscription: &Subscription,
+        existing: bool,
+    ) -> Result<(), ApiError> {
+        may_archive(subscriber)?;
+        if let Some(request) = subscription.request() {
+            return self.resume(request, existing).await;
+        }
+        let Some((site, id)) = &subscription.creator else {
+            return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
+        };
+        let links = self.subscriptions.links(site, id)?;
+        let mut groups: Vec<GroupId> =
+            self.memberships.joined_groups().await.iter().map(|view| view.id).collect();
+        let default_group = groups.first().copied();
+        groups.extend([self.visibility.feeds.home(), self.visibility.catalogue.groups().local()]);
+        // An earlier request for the creator keeps its group and its options.
+        if let Some(request) = self.requests.for_any(&links, &groups)? {
+            if let Some(user) = &subscriber.user {
+                self.auth.accounts.user_requests.add_requests(user, &[request.id])?;
+            }
+            return self.resume(&request, existing).await;
+        }
+        let Some(link) = links.first() else {
+            let message = "This site has no address with all uploads of the creator.";
+            return Err(ApiError::bad("unsupported-source", message));
+        };
+        self.follow_link(subscriber, link, default_group, existing).await?;
+        Ok(())
+    }
+
+    /// Stops archiving the videos of a subscription, which stays in the list.
+    pub async fn pause(&self, subscriber: Subscriber, subscription: &Subscription) -> Result<(), ApiError> {
+        if !self.subscriptions.may_stop(subscriber, subscription) {
+            return Err(cannot_stop());
+        }
+        for request in &subscription.requests {
+            self.requests.change(&request.id, Some(RequestStatus::Paused), None).await?;
+        }
+        Ok(())
+    }
+
+    /// Ends the user's own part of a subscription, and its requests if the user may stop them. Archived videos stay.
+    pub async fn unfollow(
+        &self,
+        subscriber: Subscriber,
+        subscription: &Subscription,
+    ) -> Result<(), ApiError> {
+        if let Some(user) = &subscriber.user {
+            for search in &subscription.searches {
+                self.auth.accounts.lists.set_followed(user, search, false)?;
+            }
+        }
+        if !self.subscriptions.may_stop(subscriber, subscription) {
+            let is_unchanged = subscription.searches.is_empty() && !subscription.requests.is_empty();
+            return if is_unchanged { Err(cannot_stop()) } else { Ok(()) };
+        }
+        for request in &subscription.requests {
+            let options = Options { follow: false, ..options_of(request) };
+            self.requests.change(&request.id, None, Some(options)).await?;
+        }
+        Ok(())
+    }
+
+    async fn resume(&self, request: &RequestRow, existing: bool) -> Result<(), ApiError> {
+        let options = followed(options_of(request), existing);
+        if request.stand != RequestStatus::Active || options != options_of(request) {
+            self.requests.change(&request.id, Some(RequestStatus::Active), Some(options)).await?;
+        }
+        self.requests.want_too(&request.id).await?;
+        if existing {
+            // Checks find only new videos, so the older ones need a complete listing.
+            self.requests.retry(&request.id).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The options of a known request once it is followed.
+fn followed(known: Options, existing: bool) -> Options {
+    if existing {
+        Options { follow: true, since: None, newest: None, ..known }
+    } else {
+        Options { follow: true, ..known }
+    }
+}
+
+fn may_archive(subscriber: Subscriber) -> Result<(), ApiError> {
+    if subscriber.viewer.is(Rank::Trusted) {
+        return Ok(());
+    }
+    let message = "Only users with the role trusted or higher can archive new uploads.";
+    Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
+}
+
+fn cannot_stop() -> ApiError {
+    let text = || tr("follow-stays");
+    ApiError::new(StatusCode::FORBIDDEN, "rank-needed", text()).with_text(text())
 }

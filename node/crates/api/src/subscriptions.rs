@@ -1,0 +1,88 @@
+//! Followed creators, lists and searches.
+
+use axum::{
+    Json,
+    extract::{Query, State},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_http::{
+    error::ApiError,
+    format::without_folders,
+    params::{Paging, cursor_text},
+    services::archiving::without_path,
+    state::Shared,
+};
+use serde::Deserialize;
+
+use crate::{
+    body::Body,
+    requests::group_of,
+    types::{
+        Id, Page,
+        subscriptions::{NewSubscription, Subscription},
+    },
+};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Selection {
+    #[serde(default)]
+    id: String,
+}
+
+pub(crate) async fn list(
+    State(state): Shared,
+    headers: HeaderMap,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<Subscription>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let skip = after.and_then(|bytes| String::from_utf8(bytes).ok()?.parse::<usize>().ok()).unwrap_or(0);
+    let subscriber = state.following.subscriber(&headers);
+    let all = state.subscriptions.all(subscriber).await?;
+    let end = skip.saturating_add(limit);
+    let next = (end < all.len()).then(|| cursor_text(end.to_string().as_bytes()));
+    let mut items = Vec::new();
+    for subscription in all.into_iter().skip(skip).take(limit) {
+        let contents = state.subscriptions.contents(&state.browsing, subscriber, &subscription).await?;
+        let checks = state.subscriptions.checks(&subscription)?;
+        items.push(Subscription {
+            creator: subscription.creator.as_ref().map(|(site, id)| format!("{site}/{id}")),
+            search: subscription.search().map(str::to_owned),
+            url: subscription.request().map(|request| without_path(&request.url)),
+            request: subscription.request().map(|request| request.id.to_string()),
+            picture: contents.picture,
+            videos: contents.videos,
+            bytes: contents.bytes,
+            partial: contents.is_partial,
+            archives_new: subscription.archives_new(),
+            checked_at: checks.last.map(|at| at.0),
+            problem: checks.problem.map(|problem| without_folders(&problem.reason)),
+            id: subscription.id,
+            name: subscription.name,
+        });
+    }
+    Ok(Json(Page { items, next }))
+}
+
+pub(crate) async fn follow(
+    State(state): Shared,
+    headers: HeaderMap,
+    body: Body<NewSubscription>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let NewSubscription { url, group, existing } = body.read("missing-url")?;
+    let group = group_of(&state, group.as_deref()).await?;
+    let subscriber = state.following.subscriber(&headers);
+    let request = state.following.follow_link(subscriber, &url, group, existing.unwrap_or(false)).await?;
+    Ok((StatusCode::ACCEPTED, Json(Id { id: request.to_string() })))
+}
+
+pub(crate) async fn unfollow(
+    State(state): Shared,
+    headers: HeaderMap,
+    Query(selection): Query<Selection>,
+) -> Result<StatusCode, ApiError> {
+    let subscriber = state.following.subscriber(&headers);
+    if let Some(subscription) = state.subscriptions.get(subscriber, &selection.id).await? {
+        state.following.unfollow(subscriber, &subscription).await?;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,184 @@
+//! The page with everything that is followed, and its newest videos.
+
+use axum::{
+    Form,
+    extract::Query,
+    response::{IntoResponse, Redirect, Response},
+};
+use horahora_accounts::Rank;
+use horahora_http::{
+    error::ApiError,
+    format::{host, reason_details, reason_text, size},
+    queries::search::SearchQuery,
+    services::subscriptions::{Subscriber, Subscription},
+    state::{AppState, frame::page_frame},
+};
+use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
+use serde::Deserialize;
+use url::form_urlencoded;
+
+use crate::{
+    PageResult, card, creators, extract::Visit, following::archiving_text, redirect, search::words, show,
+    show_error,
+};
+
+const ROWS: usize = 30;
+/// Number of videos above the list, and on their own page.
+const FIRST_VIDEOS: usize = 6;
+const ALL_VIDEOS: usize = 48;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ListQuery {
+    /// Text that the name or the link must contain.
+    q: String,
+    page: usize,
+    /// `videos` to show only the newest videos.
+    show: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct SubscriptionForm {
+    /// `follow`, `unfollow`, `archive` or `pause`.
+    #[serde(rename = "do")]
+    action: String,
+    id: String,
+    /// The link to follow.
+    url: String,
+    /// `1` to also archive the existing videos.
+    existing: String,
+    /// Filter and page of the list with the form.
+    q: String,
+    page: usize,
+}
+
+/// `GET /following`: the address of earlier versions.
+pub(crate) async fn moved() -> Response {
+    Redirect::to("/subscriptions").into_response()
+}
+
+/// `GET /subscriptions`
+pub(crate) async fn page(visit: Visit, Query(query): Query<ListQuery>) -> PageResult {
+    show(horahora_web::subscriptions(&build(&visit, query).await?))
+}
+
+/// `POST /subscriptions`
+pub(crate) async fn change(visit: Visit, Form(form): Form<SubscriptionForm>) -> PageResult {
+    let state = &visit.state;
+    let subscriber = state.following.subscriber(&visit.headers);
+    let existing = !form.existing.is_empty();
+    if form.action == "follow" {
+        let group = state.memberships.joined_groups().await.first().map(|view| view.id);
+        let error = match state.following.follow_link(subscriber, &form.url, group, existing).await {
+            // The page of the request shows the first listing, and the reason if it fails.
+            Ok(request) => return redirect(&format!("/archive/{request}")),
+            Err(error) => error,
+        };
+        let mut page = build(&visit, ListQuery::default()).await?;
+        (page.url, page.error) = (form.url, Some(error.said()));
+        return show_error(error.status, horahora_web::subscriptions(&page));
+    }
+    if let Some(subscription) = state.subscriptions.get(subscriber, &form.id).await? {
+        match form.action.as_str() {
+            "unfollow" => state.following.unfollow(subscriber, &subscription).await?,
+            "archive" => state.following.archive(subscriber, &subscription, existing).await?,
+            "pause" => state.following.pause(subscriber, &subscription).await?,
+            _ => return Err(ApiError::bad("bad-change", "`do` must be follow, unfollow, archive or pause.")),
+        }
+    }
+    redirect(&path(&form.q, form.page))
+}
+
+async fn build(
+    Visit { state, headers, viewer }: &Visit,
+    query: ListQuery,
+) -> Result<SubscriptionsPage, ApiError> {
+    let subscriber = state.following.subscriber(headers);
+    let mut all = state.subscriptions.all(subscriber).await?;
+    let total = all.len();
+    let only_videos = query.show == "videos";
+    let mut videos = Vec::new();
+    if only_videos || (query.q.is_empty() && query.page <= 1) {
+        let limit = if only_videos { ALL_VIDEOS } else { FIRST_VIDEOS };
+        videos = state.subscriptions.newest_videos(&state.browsing, subscriber, &all, limit).await?;
+    }
+    all.retain(|subscription| !only_videos && subscription.matches(&query.q));
+    let pages = all.len().div_ceil(ROWS).max(1);
+    let number = query.page.clamp(1, pages);
+    let mut rows = Vec::new();
+    for subscription in all.into_iter().skip((number - 1) * ROWS).take(ROWS) {
+        rows.push(row(state, subscriber, subscription).await?);
+    }
+    Ok(SubscriptionsPage {
+        frame: page_frame(state, headers),
+        videos: videos.iter().map(|video| card(state, video)).collect(),
+        only_videos,
+        total,
+        rows,
+        previous: (number > 1).then(|| path(&query.q, number - 1)),
+        next: (number < pages).then(|| path(&query.q, number + 1)),
+        number,
+        filter: query.q,
+        may_archive: viewer.is(Rank::Trusted),
+        ..SubscriptionsPage::default()
+    })
+}
+
+async fn row(
+    state: &AppState,
+    subscriber: Subscriber,
+    subscription: Subscription,
+) -> Result<SubscriptionRow, ApiError> {
+    let contents = state.subscriptions.contents(&state.browsing, subscriber, &subscription).await?;
+    let checks = state.subscriptions.checks(&subscription)?;
+    let search = subscription.search().map(|search| SearchQuery::read(Some(search))).transpose()?;
+    let request = subscription.request().map(|request| format!("/archive/{}", request.id));
+    let (mut name, mut href, mut feed) = (subscription.name.clone(), request.clone(), None);
+    let (kind, can_archive) = if let Some((site, id)) = &subscription.creator {
+        // A creator has a page only once a video is archived.
+        href = (contents.videos > 0).then(|| creators::path(site, id)).or(href);
+        feed = Some(SearchQuery::of_creator(site, id).feed_href());
+        let has_link = request.is_some() || !state.subscriptions.links(site, id)?.is_empty();
+        (tr("subscriptions-creator").with("site", site), has_link)
+    } else if let Some(query) = &search {
+        (name, href, feed) = (words(state, query)?, Some(query.href()), Some(query.feed_href()));
+        (tr("subscriptions-search"), false)
+    } else {
+        let site = subscription.request().map(|request| host(&request.url)).unwrap_or_default();
+        (tr("subscriptions-list").with("site", site), true)
+    };
+    let videos = tr("subscriptions-videos").with("n", contents.videos).to_string();
+    let bytes = (contents.bytes > 0).then(|| size(contents.bytes));
+    let figures = [videos].into_iter().chain(bytes).map(|figure| {
+        if contents.is_partial {
+            tr("subscriptions-at-least").with("figure", figure).to_string()
+        } else {
+            figure
+        }
+    });
+    let facts = [kind.to_string()].into_iter().chain(figures).collect();
+    let (archives, may_stop) =
+        (subscription.archives_new(), state.subscriptions.may_stop(subscriber, &subscription));
+    let problem = checks.problem.as_ref();
+    Ok(SubscriptionRow {
+        name,
+        href,
+        feed,
+        request,
+        facts,
+        picture: contents.picture,
+        archiving: if search.is_some() { String::new() } else { archiving_text(&subscription, &checks) },
+        problem: problem.and_then(|problem| reason_text(Some(problem.code), Some(&problem.reason))),
+        details: problem.and_then(|problem| reason_details(Some(problem.code), Some(&problem.reason))),
+        archives,
+        may_switch: if archives { may_stop } else { can_archive && subscriber.viewer.is(Rank::Trusted) },
+        may_unfollow: may_stop || !subscription.searches.is_empty(),
+        id: subscription.id,
+    })
+}
+
+fn path(filter: &str, page: usize) -> String {
+    let filter: String = form_urlencoded::byte_serialize(filter.as_bytes()).collect();
+    format!("/subscriptions?q={filter}&page={}#list", page.max(1))
+}
