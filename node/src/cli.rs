@@ -24,6 +24,7 @@ mod config_file;
 mod delete;
 mod failure;
 mod folder;
+mod follow;
 mod follow_links;
 mod groups;
 mod handover;
@@ -111,6 +112,13 @@ enum Command {
     /// Archive videos, playlists or channels by URL
     #[command(visible_aliases = ["add", "download"])]
     Archive(Box<archive::Archive>),
+    /// List subscriptions, or follow a channel, playlist or tag
+    Follow(follow::Follow),
+    /// End a subscription (archived videos stay)
+    Unfollow {
+        /// Link, name or ID of the subscription
+        subscription: String,
+    },
     /// List and manage archive requests
     Requests {
         #[command(subcommand)]
@@ -390,6 +398,8 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         }
         Some(Command::Export { file, query, .. }) => car::export(global, &file, query.as_deref()).await,
         Some(Command::Approve(args)) => approve::approve(global, args).await,
+        Some(Command::Follow(args)) => follow::follow(global, args).await,
+        Some(Command::Unfollow { subscription }) => follow::unfollow(global, &subscription).await,
         Some(Command::Requests { command }) => requests::requests(global, command).await,
         Some(Command::Inspect { url, offline }) => show::inspect(global, &url, offline).await,
         Some(Command::Search { words, filters }) => videos::search(global, &words, &filters).await,

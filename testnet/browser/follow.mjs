@@ -1,5 +1,5 @@
-// Drives a real Chromium through the follow form on the page of a creator: opens it, also archives new uploads, and reads what
-// the form says afterwards. Prints the results as one JSON object.
+// Drives a real Chromium through the follow button on the watch page: opens its options, follows with one click, and unfollows.
+// Prints the results as one JSON object.
 
 import { begin, sign } from "./session.mjs";
 import { shoot } from "./shots.mjs";
@@ -16,18 +16,24 @@ const shots = [];
 for (const [width, height] of [[1440, 900], [390, 844]]) {
   await page.setViewportSize({ width, height });
   await page.goto(at(options.path));
-  await page.click("#follow > summary");
+  await page.click("#follow summary");
+  await page.locator("#follow .pop").evaluate((pop) => pop.scrollIntoView({ block: "center" }));
   const box = await page.locator("#follow .pop").boundingBox();
   const inside = box.x >= 0 && box.y >= 0 && box.x + box.width <= width && box.y + box.height <= height;
   shots.push({ inside, ...(await shoot(page, options.shots, `follow-${width}`)) });
 }
 const offered = await page.innerText("#follow .pop");
-await page.check("#follow input[name=archive]");
-await page.click("#follow button[value=follow]");
-await page.waitForSelector("#follow > summary.on");
-await page.click("#follow > summary");
+await page.keyboard.press("Escape");
+await page.evaluate(() => (window.samePage = true));
+await page.click("button#follow-main");
+await page.click("#follow summary.on");
 const archived = await page.innerText("#follow .pop");
-await page.goto(at("/following"));
-const following = await page.innerText("main");
+const other = await page.context().newPage();
+await other.goto(at("/following"));
+const following = await other.innerText("main");
+await other.close();
+await page.click("#follow button[value=unfollow]");
+await page.waitForSelector("button#follow-main");
+const reloaded = await page.evaluate(() => !window.samePage);
 
-await finish({ shots, offered, archived, following });
+await finish({ shots, offered, archived, following, reloaded });

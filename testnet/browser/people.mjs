@@ -94,12 +94,12 @@ await page.waitForSelector("text=No videos yet");
 await page.goto(at("/search?q=" + encodeURIComponent("tag:音MAD") + "&sort=added"));
 await page.click("button[value=follow]");
 await page.waitForSelector("button[value=unfollow][aria-pressed=true]");
-await page.goto(at("/following"));
-const followed = { fresh: await texts(".card h2"), words: await texts(".rows h3") };
-shelf.push(...(await takeShots(page, options.shots, { following: at("/following") })));
-await page.goto(at("/following"));
+await page.goto(at("/subscriptions"));
+const followed = { fresh: await texts(".card h3"), words: await texts(".rows h3") };
+shelf.push(...(await takeShots(page, options.shots, { following: at("/subscriptions") })));
+await page.goto(at("/subscriptions"));
 await page.click("button[value=unfollow]");
-await page.waitForSelector("text=You do not follow any searches yet");
+await page.waitForSelector("text=No subscriptions yet");
 
 // Hides the video as a moderator, and shows it again.
 await page.goto(watch);

@@ -442,23 +442,19 @@ account-key = Your public key, by which other nodes know you: <code class="id">{
 
 ## Followed searches, lists and favourites
 
-following = New in followed searches
-following-none = You do not follow any searches yet
-following-how = Search for a tag, creator or keyword and press Follow. New videos then appear here.
+following-none = No subscriptions yet
+following-how = Press Follow on a creator, a video or a search. Their new videos then appear on this page.
 following-empty = No videos yet. New ones will appear here.
-following-what = Followed searches
-following-since = followed { $since }
 following-feed-of = for { $words }
 following-end = Unfollow
-follow-lists = New archived videos of this creator appear in “New in followed searches”.
-follow-archived = New uploads are archived
+follow-lists = New archived videos of this creator appear in <a href="/subscriptions">Subscriptions</a>.
 follow-request = Show request
-follow-stays = Unfollowing does not stop this. To stop it, remove the request.
+follow-stays = This node follows the source for all users. Only a moderator or the user who requested it can stop that.
 follow-account = You need an account to follow creators: <a href="/sign-up">sign up</a>.
 follow-impossible = New uploads of this creator cannot be archived automatically: the site has no list of them.
 follow-who = New uploads can be archived by users with the role trusted or higher.
 follow-who-here = On this node: { $names }.
-follow-new = Also archive new uploads
+follow-new = Archive new uploads
 follow-monthly = { $n ->
     [one] About { $size } per month ({ $n } upload)
    *[other] About { $size } per month ({ $n } uploads)
@@ -467,6 +463,32 @@ follow-monthly-unknown = Disk space unknown: the archived videos do not show how
 follow-existing = Also archive existing videos
 follow-each = About { $size } per video
 follow-each-unknown = Disk space unknown
+follow-stops = Unfollowing or pausing stops the archiving of new uploads for the whole group. Archived videos stay.
+follow-options = Options for following
+follow-without = Follow without archiving
+follow-checked = New uploads are archived, checked { $ago }, next check { $next }.
+follow-not-checked = New uploads are archived. The first check has not finished yet.
+follow-not-archived = New uploads are not archived.
+follow-paused = Archiving is paused.
+follow-one-list = Enter one link to a channel, playlist or tag. A single video cannot be followed.
+subscriptions = Subscriptions
+subscriptions-newest = Newest videos
+subscriptions-more = Show more
+subscriptions-all = All subscriptions
+subscriptions-find = Browse creators
+subscriptions-add = New subscription
+subscriptions-link = Link to a channel, playlist or tag
+subscriptions-filter = Name or link
+subscriptions-no-match = No subscription matches. Shorten or clear the filter.
+subscriptions-previous = Previous
+subscriptions-creator = Creator on { $site }
+subscriptions-list = List on { $site }
+subscriptions-search = Search in this archive
+subscriptions-videos = { $n ->
+    [one] { $n } video
+   *[other] { $n } videos
+}
+subscriptions-at-least = at least { $figure }
 library-again = Resume watch history
 library-rest = Pause watch history
 library-clear = Clear watch history

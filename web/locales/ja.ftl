@@ -410,28 +410,47 @@ account-key = ほかの人からはこの鍵で識別されます: <code class="
 
 ## Followed searches, lists and favourites
 
-following = フォロー中の新着
 following-none = まだ何もフォローしていません
-following-how = タグ・投稿者・キーワードを検索して「フォロー」を押すと、新しい動画がここに並びます。
+following-how = 投稿者・動画・検索のページで「フォロー」を押すと、新着動画がこのページに並びます。
 following-empty = 該当する動画はまだアーカイブされていません。届きしだいここに並びます。
-following-what = フォロー中
-following-since = { $since } から
 following-feed-of = : { $words }
 following-end = フォロー解除
-follow-lists = この投稿者の新しくアーカイブされた動画が「フォロー中の新着」に並びます。
-follow-archived = 新着動画を自動でアーカイブしています
+follow-lists = この投稿者の新しくアーカイブされた動画が<a href="/subscriptions">フォロー</a>に並びます。
 follow-request = リクエストを表示
-follow-stays = フォローを解除しても止まりません。止めるにはリクエストを削除してください。
+follow-stays = このノードが全ユーザーのためにフォローしています。止められるのはモデレーターとリクエストした本人だけです。
 follow-account = 投稿者をフォローするには<a href="/sign-up">アカウントの登録</a>が必要です。
 follow-impossible = この投稿者の新着動画は自動でアーカイブできません。元サイトに投稿動画の一覧がありません。
 follow-who = 新着動画を自動でアーカイブできるのは「信頼済み」以上のユーザーです。
 follow-who-here = このノードでは: { $names }
-follow-new = 新着動画も自動でアーカイブする
+follow-new = 新着を自動アーカイブ
 follow-monthly = 月に約 { $size }（{ $n } 本）
 follow-monthly-unknown = 容量は不明です（投稿の頻度がまだ分からないため）
 follow-existing = 投稿済みの動画もアーカイブする
 follow-each = 1 本あたり約 { $size }
 follow-each-unknown = 容量は不明です
+follow-stops = フォロー解除や一時停止をすると、グループ全体で新着動画のアーカイブが止まります。アーカイブ済みの動画は残ります。
+follow-options = フォローのオプション
+follow-without = アーカイブせずにフォロー
+follow-checked = 新着動画を自動でアーカイブしています。最終確認: { $ago }、次回: { $next }。
+follow-not-checked = 新着動画を自動でアーカイブします。最初の確認はまだ終わっていません。
+follow-not-archived = 新着動画は自動でアーカイブされません。
+follow-paused = アーカイブは一時停止中です。
+follow-one-list = チャンネル・プレイリスト・タグのリンクを 1 つ入力してください。動画単体はフォローできません。
+subscriptions = フォロー
+subscriptions-newest = 新着動画
+subscriptions-more = もっと見る
+subscriptions-all = フォロー一覧
+subscriptions-find = 投稿者を探す
+subscriptions-add = フォローを追加
+subscriptions-link = チャンネル・プレイリスト・タグのリンク
+subscriptions-filter = 名前またはリンク
+subscriptions-no-match = 一致するフォローはありません。絞り込みを短くするか、消してください。
+subscriptions-previous = 前へ
+subscriptions-creator = { $site } の投稿者
+subscriptions-list = { $site } のリスト
+subscriptions-search = このアーカイブ内の検索
+subscriptions-videos = { $n } 本
+subscriptions-at-least = { $figure }以上
 library-again = 視聴履歴の記録を再開
 library-rest = 視聴履歴の記録を一時停止
 library-clear = 視聴履歴をすべて消去

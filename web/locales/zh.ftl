@@ -410,28 +410,47 @@ account-key = 其他人以此密钥识别你：<code class="id">{ $id }</code>
 
 ## Followed searches, lists and favourites
 
-following = 关注的最新内容
 following-none = 还没有关注任何内容
-following-how = 搜索标签、UP主或关键词并点“关注”，之后的新内容会列在这里。
+following-how = 在UP主、视频或搜索页面点“关注”，之后的新视频会列在本页。
 following-empty = 相关内容尚未归档。有新内容时会列在这里。
-following-what = 我的关注
-following-since = 自 { $since } 起
 following-feed-of = ：{ $words }
 following-end = 取消关注
-follow-lists = 该UP主新归档的视频会显示在“关注的最新内容”中。
-follow-archived = 新投稿会自动归档
+follow-lists = 该UP主新归档的视频会显示在<a href="/subscriptions">关注</a>中。
 follow-request = 查看请求
-follow-stays = 取消关注不会停止归档。如需停止，请删除该请求。
+follow-stays = 本节点为所有用户关注了该来源。只有审核员或提交请求的用户可以停止。
 follow-account = 关注UP主需要账号：<a href="/sign-up">注册</a>。
 follow-impossible = 无法自动归档该UP主的新投稿：源站没有投稿列表。
 follow-who = 只有“受信任”及以上权限的用户可以自动归档新投稿。
 follow-who-here = 本节点上有：{ $names }。
-follow-new = 同时自动归档新投稿
+follow-new = 自动归档新投稿
 follow-monthly = 每月约 { $size }（{ $n } 个视频）
 follow-monthly-unknown = 所需空间未知：尚不清楚投稿频率
 follow-existing = 同时归档已有视频
 follow-each = 每个视频约 { $size }
 follow-each-unknown = 所需空间未知
+follow-stops = 取消关注或暂停后，整个群组都不再归档新投稿。已归档的视频会保留。
+follow-options = 关注选项
+follow-without = 仅关注，不归档
+follow-checked = 新投稿会自动归档。上次检查：{ $ago }，下次检查：{ $next }。
+follow-not-checked = 新投稿会自动归档。首次检查尚未完成。
+follow-not-archived = 新投稿不会自动归档。
+follow-paused = 归档已暂停。
+follow-one-list = 请输入一个频道、播放列表或标签的链接。无法关注单个视频。
+subscriptions = 关注
+subscriptions-newest = 最新视频
+subscriptions-more = 查看更多
+subscriptions-all = 全部关注
+subscriptions-find = 浏览UP主
+subscriptions-add = 添加关注
+subscriptions-link = 频道、播放列表或标签的链接
+subscriptions-filter = 名称或链接
+subscriptions-no-match = 没有匹配的关注。请缩短或清除筛选条件。
+subscriptions-previous = 上一页
+subscriptions-creator = { $site } 的UP主
+subscriptions-list = { $site } 的列表
+subscriptions-search = 本站搜索
+subscriptions-videos = { $n } 个视频
+subscriptions-at-least = 至少 { $figure }
 library-again = 恢复记录观看历史
 library-rest = 暂停记录观看历史
 library-clear = 清空观看历史

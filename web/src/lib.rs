@@ -69,7 +69,7 @@ pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections
 pub use creator::{CreatorPage, creator};
 pub use find::{FindPage, FoundRow, find};
 pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_link};
-pub use following::{ArchiveNew, Follow, FollowedSearch, FollowingPage, following};
+pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subscriptions};
 pub use frame::{Frame, Lede, Me, ToolRow};
 pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
 pub use health::{Chart, Curve, Finding, HealthPage, Severity, health};

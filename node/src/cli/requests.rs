@@ -167,7 +167,7 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Value]) {
         let text = |key: &str| request[key].as_str().unwrap_or_default().to_owned();
         let count = |key: &str| request["counts"][key].as_u64().unwrap_or(0);
         let state = if request["stand"] == "active" { state_of(request).to_owned() } else { text("stand") };
-        let title = request["title"].as_str().map_or_else(|| text("url"), str::to_owned);
+        let title = request["name"].as_str().map_or_else(|| text("url"), str::to_owned);
         print(format_args!(
             "{:<14} {}  {}",
             labels::state(&state),

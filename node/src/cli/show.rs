@@ -63,7 +63,7 @@ pub(super) async fn follow(client: &Client, path: &str, quiet: bool) -> Result<V
     loop {
         let request = client.get(path).await?;
         let (state, percent) = (text(&request["state"]), request["progress"].as_f64().unwrap_or(0.0) * 100.0);
-        let what = request["reason"].as_str().or(request["title"].as_str()).unwrap_or_default();
+        let what = request["reason"].as_str().or(request["name"].as_str()).unwrap_or_default();
         let line = format!("{:<10} {percent:3.0} %  {what}", labels::state(state_of(&request)));
         if !quiet && line != last {
             progress(&line);

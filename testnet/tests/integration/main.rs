@@ -21,6 +21,7 @@ mod archiving {
     mod site_access;
     mod site_failures;
     mod sources;
+    mod subscriptions;
     mod video_history;
     mod wanted;
     mod web_archives;

@@ -11,6 +11,7 @@ use horahora_http::{
     format::{size, time},
     state::{AppState, Shared, viewer::CurrentViewer},
 };
+use horahora_ledger::catalogue::source_names;
 use horahora_sources::{Kind, LinkInfo, sites};
 use horahora_web::tr;
 use serde::Deserialize;
@@ -48,8 +49,15 @@ fn inspected(state: &AppState, viewer: Viewer, url: String, found: LinkInfo) -> 
         None => None,
     };
     let (first, estimate) = (first_of(state, &found)?, estimate(state, &url, &found));
+    let name = source_names::of_link(&state.store, &url, found.title.as_deref())?;
     Ok(Inspected {
-        says: summary(&found, here.is_some(), first, estimate.as_ref()),
+        says: summary(
+            &found,
+            name.filter(|_| found.title.is_some()),
+            here.is_some(),
+            first,
+            estimate.as_ref(),
+        ),
         url,
         extractor: found.extractor,
         kind: found.kind,
@@ -111,7 +119,13 @@ const REQUESTS_A_VIDEO: u64 = 4;
 const LINE_BYTES_A_SECOND: u64 = 5_000_000;
 
 /// Summary of the result for users.
-fn summary(found: &LinkInfo, here: bool, first: Option<First>, estimate: Option<&Estimate>) -> String {
+fn summary(
+    found: &LinkInfo,
+    name: Option<String>,
+    here: bool,
+    first: Option<First>,
+    estimate: Option<&Estimate>,
+) -> String {
     let site = found.site.as_deref().unwrap_or("generic");
     let what = match (found.kind, site) {
         (Kind::Unsupported, _) => {
@@ -124,7 +138,7 @@ fn summary(found: &LinkInfo, here: bool, first: Option<First>, estimate: Option<
             None => tr("says-list").with("site", site),
         },
     };
-    let title = found.title.as_ref().map(|title| format!(" \u{201c}{title}\u{201d}")).unwrap_or_default();
+    let title = name.map(|title| format!(" \u{201c}{title}\u{201d}")).unwrap_or_default();
     let here = match first {
         _ if here => Some(tr("says-here")),
         Some(First { listed, archived }) if archived > 0 && found.count == Some(listed) => {

@@ -36,6 +36,7 @@ mod selections;
 mod settings;
 mod sharing;
 mod sites;
+mod subscriptions;
 mod types;
 mod uploads;
 mod video_history;

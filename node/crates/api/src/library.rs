@@ -173,7 +173,11 @@ pub(crate) async fn followed_videos(
     CurrentViewer(viewer): CurrentViewer,
     headers: HeaderMap,
 ) -> Result<Json<Items<Video>>, ApiError> {
-    let rows = state.following.new_videos(&state.auth.me(&headers)?.id, viewer).await?;
+    state.auth.me(&headers)?;
+    let subscriber = state.following.subscriber(&headers);
+    let mut own = state.subscriptions.all(subscriber).await?;
+    own.retain(|subscription| !subscription.searches.is_empty());
+    let rows = state.subscriptions.newest_videos(&state.browsing, subscriber, &own, 48).await?;
     Ok(Json(Items { items: videos_for(&state, viewer, &rows)? }))
 }
 

@@ -146,6 +146,7 @@ impl From<RequestView> for types::requests::Request {
             id: view.id,
             url: view.url,
             title: view.title,
+            name: view.name,
             at: view.at.0,
             state: view.state.into(),
             code: view.code,

@@ -192,6 +192,20 @@ fn requests() -> Vec<Op> {
             .paged()
             .gives::<Page<RequestedVideo>>(200),
         post("/api/v1/requests/{request}/retry", Moderator, requests::retry).gives::<Request>(202),
+        get("/api/v1/subscriptions", Viewer, crate::subscriptions::list)
+            .paged()
+            .gives::<Page<crate::types::subscriptions::Subscription>>(200),
+        post("/api/v1/subscriptions", Trusted, crate::subscriptions::follow)
+            .checks::<crate::types::subscriptions::NewSubscription>()
+            .gives::<Id>(202)
+            .fails(400, LINK_ERRORS)
+            .fails(400, "missing-url, unsupported-source")
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-group"),
+        delete("/api/v1/subscriptions", Viewer, crate::subscriptions::unfollow)
+            .asks("id", text())
+            .done()
+            .fails(403, "rank-needed, not-a-member"),
         get("/api/v1/imports", Admin, imports::preview)
             .asks("dir", text())
             .query("group", text())

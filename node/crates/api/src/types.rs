@@ -22,6 +22,7 @@ pub(crate) mod progress;
 pub(crate) mod requests;
 pub(crate) mod safety;
 pub(crate) mod selections;
+pub(crate) mod subscriptions;
 pub(crate) mod talk;
 pub(crate) mod video_history;
 pub(crate) mod videos;

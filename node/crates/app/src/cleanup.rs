@@ -160,7 +160,10 @@ impl Cleanup {
     /// Videos that are not among the newest of any followed source that lists them. Videos that were also requested on their own
     /// are not included.
     fn older(&self, newest: u32) -> Result<BTreeMap<VideoId, String>, StoreError> {
-        let requests = self.catalogue.store.scan(&REQUESTS, b"", None, usize::MAX)?;
+        let mut requests = self.catalogue.store.scan(&REQUESTS, b"", None, usize::MAX)?;
+        for (_, row) in &mut requests {
+            row.title = horahora_ledger::catalogue::source_names::of_request(&self.catalogue.store, row)?;
+        }
         let videos = self.catalogue.store.scan(&VIDEOS, b"", None, usize::MAX)?;
         Ok(not_newest(
             newest,

@@ -47,6 +47,7 @@ mod approve;
 mod checks;
 mod control;
 mod creators;
+mod followed;
 mod new_videos;
 mod view;
 
@@ -58,6 +59,7 @@ use view::Views;
 pub use approve::{Filter, Queue, ruling};
 pub use checks::Late;
 pub use creators::uploads_of;
+pub use followed::{FollowedSources, SourceChecks};
 
 pub use view::{Counts, RequestView};
 
@@ -74,6 +76,7 @@ pub struct Requests {
     submitting: Arc<Mutex<()>>,
     views: Arc<Views>,
     checks: Arc<CheckPlanner>,
+    followed: FollowedSources,
 }
 
 /// Videos of a request per database read.
@@ -126,7 +129,14 @@ impl Requests {
         let checks = Arc::new(CheckPlanner::new(store.clone(), feeds.clone(), ingest.clone(), jobs.clone()));
         let views =
             Arc::new(Views::new(store.clone(), feeds.clone(), jobs.clone(), events.clone(), checks.clone()));
-        Ok(Self { store, feeds, ingest, jobs, events, approver, submitting: Arc::default(), views, checks })
+        let (followed, submitting) = (FollowedSources::new(store.clone(), checks.clone()), Arc::default());
+        Ok(Self { store, feeds, ingest, jobs, events, approver, submitting, views, checks, followed })
+    }
+
+    /// The requests that follow a source.
+    #[must_use]
+    pub fn followed(&self) -> &FollowedSources {
+        &self.followed
     }
 
     /// Access to the source sites.
@@ -167,6 +177,7 @@ impl Requests {
             return Err(RequestError::TooLong.into());
         }
         let (id, row) = self.find_or_create(text, group, options).await?;
+        self.followed.note(&row);
         let before = options_of(&row);
         let options = edit_options(before.clone())?;
         if row.stand == RequestStatus::Paused || options != before {
@@ -362,6 +373,7 @@ impl Requests {
             })
             .await?;
         written?;
+        self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
         self.events.emit(Event::Request(*id));
         Ok(())
@@ -442,9 +454,8 @@ impl Requests {
     }
 
     /// Returns the request for one of these sources in these groups. One that archives new videos comes first.
-    pub fn for_any(&self, sources: &[String], groups: &[GroupId]) -> Result<Option<RequestView>, StoreError> {
-        let found = creators::request_for_any(&self.store, sources, groups)?;
-        found.map(|row| self.views.view(&row)).transpose()
+    pub fn for_any(&self, sources: &[String], groups: &[GroupId]) -> Result<Option<RequestRow>, StoreError> {
+        creators::request_for_any(&self.store, sources, groups)
     }
 
     /// The approval rules and verdicts of the groups.
@@ -485,7 +496,8 @@ impl Requests {
     /// Starts the tasks that check followed sources for new videos and apply approvals.
     pub fn start(&self, tasks: &Tasks) {
         self.approver.follow_approvals(tasks);
-        tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), self.checks.clone()));
+        let (checks, followed) = (self.checks.clone(), self.followed.clone());
+        tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), checks, followed));
     }
 }
 

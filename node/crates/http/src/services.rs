@@ -30,6 +30,7 @@ pub mod reply_codes;
 pub mod reports;
 pub mod settings;
 pub mod text_reader;
+pub mod subscriptions;
 pub mod user_uploads;
 pub mod video_history;
 pub mod video_links;

@@ -32,6 +32,7 @@ mod holdings;
 mod manifests;
 pub mod site_counts;
 pub mod site_states;
+pub mod source_names;
 pub mod tags;
 mod transaction;
 mod versions;

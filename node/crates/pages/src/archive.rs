@@ -20,6 +20,7 @@ use horahora_http::{
 use horahora_ledger::apply;
 use horahora_protocol::{Cid, request::RequestStatus};
 use horahora_storage::tables::{Code, LeftOut, State as JobState};
+use horahora_system::clock;
 use horahora_web::{ArchivePage, Lede, RequestRow as RequestView, StateView, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
@@ -125,7 +126,11 @@ async fn archive_page(
     error: Option<String>,
 ) -> Result<ArchivePage, ApiError> {
     let viewer = state.auth.viewer(headers);
-    let (requests, _) = state.archiving.requests_page(viewer, None, ROWS)?;
+    let (mut requests, _) = state.archiving.requests_page(viewer, None, ROWS)?;
+    // Without other requests, the page would claim that there are none.
+    if !requests.iter().all(is_idle_subscription) {
+        requests.retain(|request| !is_idle_subscription(request));
+    }
     let jobs = job_views(state, viewer, false).await?;
     let running = jobs.iter().filter(|job| job.state.class == "busy").count();
     let waiting = jobs.len() - running;
@@ -185,6 +190,12 @@ async fn archive_page(
     })
 }
 
+/// Whether a request only waits for new videos, so that the Subscriptions page is enough. New ones stay for a day.
+fn is_idle_subscription(request: &requests::RequestView) -> bool {
+    let is_done = request.state == JobState::Done && request.counts.failed == 0;
+    is_done && request.next_check_at.is_some() && clock::now().ms_since(request.at) > clock::DAY_MS
+}
+
 /// The row of a request. It names up to `named` videos that could not be archived.
 pub(super) fn request_view(
     state: &AppState,
@@ -236,7 +247,7 @@ pub(super) fn request_view(
     };
     Ok(RequestView {
         id: request.id.clone(),
-        title: request.title.clone().unwrap_or_else(|| without_path(&request.url)),
+        title: request.name.clone().unwrap_or_else(|| without_path(&request.url)),
         href: video.as_ref().map(watch_path),
         url: request.url.clone(),
         what: asked + &wanted + &next.unwrap_or_default(),

@@ -9,6 +9,7 @@ use horahora_http::{
     services::{archiving::without_path, job_status::job_keys},
     state::AppState,
 };
+use horahora_ledger::catalogue::source_names;
 use horahora_net::claims::JobView as Claimed;
 use horahora_storage::tables::{Code, JobKey, JobRow, State as JobState};
 use horahora_web::{JobRow as JobView, StateView, tr};
@@ -57,9 +58,10 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
         JobKey::Look { .. } => tr("job-look"),
     };
     let href = job.video.as_ref().map(|video| format!("/watch/{}", video.in_path()));
+    let name = source_names::of_link(&state.store, &job.url, Some(&job.title)).ok().flatten();
     JobView {
         id: job.key.text(),
-        title: without_path(&job.title),
+        title: without_path(name.as_ref().unwrap_or(&job.title)),
         href,
         what: what.with("site", site).into(),
         doing,

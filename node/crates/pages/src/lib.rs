@@ -69,6 +69,7 @@ mod shared_links;
 mod sharing;
 mod site_counts;
 mod sites;
+mod subscriptions;
 mod ticket_link;
 mod tokens;
 mod uploads;

@@ -14,7 +14,10 @@ use horahora_http::{
     auth::audit::ActionText,
     error::ApiError,
     format::{ago, duration},
-    services::approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
+    services::{
+        approvals::{self, ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions},
+        wanted::request_name,
+    },
     state::{AppState, frame::page_frame},
 };
 use horahora_ledger::{apply, approval::VerdictRow, feeds::membership, groups::View};
@@ -260,7 +263,7 @@ fn with_approvals(
 fn waiting_row(state: &AppState, video: &VideoRow, category: Option<&str>) -> WaitingRow {
     let asked_by =
         video.requests.first().and_then(|id| apply::requests::find(&state.store, id).ok().flatten());
-    let asked_by = asked_by.map(|(_, row)| row.title.unwrap_or_else(|| secrets::hide(&row.url).into_owned()));
+    let asked_by = asked_by.map(|(_, row)| request_name(&state.store, &row));
     WaitingRow {
         id: video.id.to_string(),
         title: video.title.clone(),
@@ -365,7 +368,7 @@ fn categories(queue: &Queue, filter: &Filter) -> Vec<Choice> {
 
 fn creator_choice((video, count): &(VideoRow, u64)) -> Choice {
     let id = video.creator_id.clone().unwrap_or_default();
-    let name = video.creator.clone().unwrap_or_else(|| id.clone());
+    let name = video.creator.clone().unwrap_or_else(|| tr("mod-creator-id").with("id", &id).into());
     Choice { value: format!("{}/{id}", video.id.site()), label: format!("{name} ({count})"), chosen: false }
 }
 

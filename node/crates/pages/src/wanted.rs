@@ -29,7 +29,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Query(query): 
     show(horahora_web::wanted(&WantedPage {
         frame,
         news: news.iter().map(news_row).collect(),
-        rows: found.iter().map(wanted_row).collect(),
+        rows: found.iter().map(|wanted| wanted_row(&state, wanted)).collect(),
         next: next.as_deref().map(cursor_text),
     }))
 }
@@ -52,7 +52,7 @@ fn news_row(video: &VideoRow) -> WantedNews {
     WantedNews { title: video.title.clone(), href, is_recovered }
 }
 
-fn wanted_row(wanted: &WantedVideo) -> WantedRow {
+fn wanted_row(state: &horahora_http::state::AppState, wanted: &WantedVideo) -> WantedRow {
     let video = &wanted.video;
     // A video without a title has its ID as the heading.
     let mut facts: Vec<String> =
@@ -70,7 +70,7 @@ fn wanted_row(wanted: &WantedVideo) -> WantedRow {
         facts: facts.join(" · "),
         times: times.join(" · "),
         reason: reason_text(video.code, video.reason.as_ref()).unwrap_or_else(|| tr("find-working").into()),
-        lists: lists.map(|request| (request.id.to_string(), request_name(request))).collect(),
+        lists: lists.map(|request| (request.id.to_string(), request_name(&state.store, request))).collect(),
         offers: wanted.offers(),
     }
 }

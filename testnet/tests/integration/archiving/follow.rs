@@ -151,7 +151,7 @@ async fn the_follow_button_also_archives_new_uploads() {
     assert!(request["options"]["since"].is_u64(), "only new uploads: {request}");
     let id = request["id"].as_str().unwrap();
     node.settled(id, &["done"]).await.unwrap();
-    let page = ada.get("/following").await.html().await;
+    let page = ada.get("/subscriptions").await.html().await;
     assert!(page.contains("New uploads are archived, checked ") && page.contains(id), "{page}");
     // The existing videos can be added later.
     let all = [("do", "follow"), ("search", "by=fixtube/u1"), ("existing", "1")];
@@ -164,13 +164,14 @@ async fn the_follow_form_works_in_a_browser() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
-    let args = ["--login", &login_link(&node).await, "--path", "/creators/fixtube/u1"];
+    let args = ["--login", &login_link(&node).await, "--path", "/watch/fixtube%3Afx1"];
     let seen = run_browser_script("follow.mjs", &args, "follow", &[&node]).await;
     for shot in seen["shots"].as_array().unwrap() {
         assert_eq!((&shot["inside"], &shot["axe"]), (&json!(true), &json!([])), "{shot}");
     }
     let text = |name: &str| seen[name].as_str().unwrap().to_owned();
-    assert!(text("offered").contains("Also archive new uploads"), "{seen}");
+    assert!(text("offered").contains("Also archive existing videos"), "{seen}");
+    assert_eq!(seen["reloaded"], false, "{seen}");
     for place in ["archived", "following"] {
         assert!(text(place).contains("New uploads are archived"), "{place}: {seen}");
     }

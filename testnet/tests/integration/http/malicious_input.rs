@@ -107,7 +107,7 @@ async fn scripts_in_any_field_are_escaped_on_every_page() {
         "/lists".to_owned(),
         format!("/lists/{list}"),
         "/library".to_owned(),
-        "/following".to_owned(),
+        "/subscriptions".to_owned(),
         "/settings".to_owned(),
         "/sites".to_owned(),
         "/upload".to_owned(),

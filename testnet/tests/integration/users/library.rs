@@ -92,7 +92,7 @@ async fn favourites_and_history_are_private_to_each_user() {
         .await;
     import_folder(&node, later.path(), None).await;
     node.until("the video is listed", async || Ok(new(&ada).await == 1)).await.unwrap();
-    let page = ada.get("/following").await.html().await;
+    let page = ada.get("/subscriptions").await.html().await;
     assert!(page.contains("Boil Major") && page.contains("tag: YTPMV") && !page.contains("Minor"), "{page}");
     let to = ada.form("/following", &[("do", "unfollow"), ("search", "q=tag:YTPMV"), ("at", "search")]).await;
     assert_eq!(to.headers()[header::LOCATION], "/search?q=tag%3AYTPMV");

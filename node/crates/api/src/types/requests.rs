@@ -90,6 +90,7 @@ pub(crate) struct Request {
     pub(crate) id: String,
     pub(crate) url: String,
     pub(crate) title: Option<String>,
+    pub(crate) name: Option<String>,
     pub(crate) at: u64,
     pub(crate) state: State,
     #[schema(value_type = Option<String>)]

@@ -10,15 +10,15 @@ use horahora_storage::{
 };
 use horahora_system::clock::{self, DAY_MS};
 
-use super::{checks::CheckPlanner, is_followed};
+use super::{FollowedSources, checks::CheckPlanner, is_followed};
 use crate::jobs::Jobs;
 
 /// Keeps starting the listings and checks of followed sources.
-pub(super) async fn follow(store: Store, jobs: Jobs, checks: Arc<CheckPlanner>) {
+pub(super) async fn follow(store: Store, jobs: Jobs, checks: Arc<CheckPlanner>, followed: FollowedSources) {
     let mut ticks = tokio::time::interval(checks.tick());
     loop {
         ticks.tick().await;
-        if let Err(error) = start_due(&store, &jobs, &checks, clock::now()).await {
+        if let Err(error) = start_due(&store, &jobs, &checks, &followed, clock::now()).await {
             tracing::error!("could not check which followed sources are due: {error}");
         }
     }
@@ -29,10 +29,12 @@ async fn start_due(
     store: &Store,
     jobs: &Jobs,
     checks: &CheckPlanner,
+    followed: &FollowedSources,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut listed = Vec::new();
     for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
+        followed.note(&row);
         if !is_followed(&row) {
             continue;
         }

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of, videos_of},
+    catalogue::source_names,
     events::Events,
     feeds::Feeds,
 };
@@ -41,6 +42,8 @@ pub struct RequestView {
     pub url: String,
     /// Title of the source.
     pub title: Option<String>,
+    /// Name to show: that of the creator, or else the title.
+    pub name: Option<String>,
     /// Time when the request was made.
     pub at: Timestamp,
     /// State of the request.
@@ -164,6 +167,7 @@ impl Views {
             id: row.id.to_string(),
             url: row.url.clone(),
             title: row.title.clone(),
+            name: None,
             at: row.at,
             state: State::Queued,
             code: None,
@@ -231,6 +235,9 @@ impl Views {
             }
         }
         view.left_out = left;
+        let title =
+            if row.is_list() { row.title.as_ref().or(view.title.as_ref()) } else { view.title.as_ref() };
+        view.name = source_names::of_link(&self.store, &row.url, title.map(String::as_str))?;
         Ok(view)
     }
 

@@ -90,7 +90,7 @@ fn default_text(state: &AppState, method: &Method, path: &str) -> ActionText {
         known.map_or_else(
             || id.to_owned(),
             |request| {
-                request.title.unwrap_or_else(|| horahora_system::secrets::hide(&request.url).into_owned())
+                request.name.unwrap_or_else(|| horahora_system::secrets::hide(&request.url).into_owned())
             },
         )
     };

@@ -56,6 +56,7 @@ const ROUTES: [&str; 39] = [
     "sign-up",
     "sites",
     "tags",
+    "subscriptions",
     "upload",
     "wanted",
     "watch",

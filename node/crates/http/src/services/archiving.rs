@@ -138,6 +138,7 @@ pub fn without_secrets(viewer: Viewer, mut view: RequestView) -> RequestView {
     if !viewer.is(Rank::Admin) {
         view.url = secrets::hide(&view.url).into_owned();
         view.title = view.title.map(|title| secrets::hide(&title).into_owned());
+        view.name = view.name.map(|name| secrets::hide(&name).into_owned());
     }
     view
 }

@@ -259,7 +259,11 @@ impl Health {
     /// Checks for followed sources that have stopped working. The link of a source can be secret, so only its host is named.
     fn check_followed(&self) -> Result<Option<Finding>, ApiError> {
         let failing = self.requests.failing_sources()?.into_iter().take(ROWS);
-        let names: Vec<_> = failing.map(|row| row.title.unwrap_or_else(|| host(&row.url))).collect();
+        let mut names = Vec::new();
+        for row in failing {
+            let name = horahora_ledger::catalogue::source_names::of_request(&self.store, &row)?;
+            names.push(name.unwrap_or_else(|| host(&row.url)));
+        }
         let message = tr("health-followed-said").with("sources", names.join(", "));
         Ok((!names.is_empty())
             .then(|| finding(Warning, "health-followed", message, Some(tr("health-followed-do")))))

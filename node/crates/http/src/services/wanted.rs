@@ -189,8 +189,9 @@ impl Wanted {
 
 /// The name of a request, without secrets and folders.
 #[must_use]
-pub fn request_name(request: &RequestRow) -> String {
-    without_path(request.title.as_deref().unwrap_or(&request.url))
+pub fn request_name(store: &horahora_storage::db::Store, request: &RequestRow) -> String {
+    let name = horahora_ledger::catalogue::source_names::of_request(store, request).ok().flatten();
+    without_path(name.as_deref().unwrap_or(&request.url))
 }
 
 fn pause_after(reading: Duration) -> Duration {

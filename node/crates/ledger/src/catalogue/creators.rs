@@ -150,6 +150,16 @@ impl CreatorIndex {
         Ok(self.store.get(&CREATOR_IDS, &key)?.map_or(key, |filed| creator_key(site, &filed)))
     }
 
+    /// The ID under which the videos of a creator are stored, found by any of their IDs.
+    pub fn main_id(&self, site: &str, id: &str) -> Result<String, StoreError> {
+        Ok(self.store.get(&CREATOR_IDS, &creator_key(site, id))?.unwrap_or_else(|| id.to_owned()))
+    }
+
+    /// The latest name of a creator.
+    pub fn name(&self, site: &str, id: &str) -> Result<Option<String>, StoreError> {
+        Ok(self.names(site, id)?.into_iter().next().map(|row| row.name))
+    }
+
     /// Known names of a creator, newest first.
     pub fn names(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
         let rows = self.store.scan(&CREATOR_NAMES, &self.key_of_creator(site, id)?, None, MAX_NAMES)?;
