@@ -2,14 +2,13 @@
 
 use std::ops::Bound;
 
-use horahora_system::text;
 use tantivy::{
     Term,
     query::{BoostQuery, PhraseQuery, Query as Clause, RangeQuery, TermQuery},
     schema::{Field, IndexRecordOption},
 };
 
-use super::any_of::AnyOf;
+use super::{any_of::AnyOf, tokens::Token};
 
 /// Weight of longer words that start with the keyword.
 const BEGINNING: f32 = 0.3;
@@ -27,31 +26,37 @@ pub(super) fn exact(term: Term) -> Box<dyn Clause> {
     Box::new(TermQuery::new(term, IndexRecordOption::Basic))
 }
 
-pub(super) fn in_field(field: Field, phrase: &[text::Token]) -> Option<Box<dyn Clause>> {
-    let term = |token: &text::Token| Term::from_field_text(field, &token.text);
+/// Matches a phrase. A single word also matches longer words.
+pub(super) fn in_field(field: Field, phrase: &[Token]) -> Option<Box<dyn Clause>> {
+    match phrase {
+        [only] if (MIN_PREFIX_CHARS..=MAX_PREFIX_CHARS).contains(&only.text.chars().count()) => {
+            Some(word_or_longer(field, &only.text))
+        }
+        _ => whole_words(field, phrase),
+    }
+}
+
+/// Matches a phrase of complete words.
+pub(super) fn whole_words(field: Field, phrase: &[Token]) -> Option<Box<dyn Clause>> {
+    let term = |token: &Token| Term::from_field_text(field, &token.text);
     match phrase {
         [] => None,
-        [only] => {
-            let word = Box::new(TermQuery::new(term(only), IndexRecordOption::WithFreqs));
-            Some(match beginning(field, &only.text) {
-                Some(longer) => Box::new(AnyOf(vec![word, longer])),
-                None => word,
-            })
-        }
+        [only] => Some(Box::new(TermQuery::new(term(only), IndexRecordOption::WithFreqs))),
         several => {
-            let first = several[0].place;
-            let places = several.iter().map(|token| (token.place - first, term(token)));
+            let places = several.iter().map(|token| (token.place, term(token)));
             Some(Box::new(PhraseQuery::new_with_offset(places.collect())))
         }
     }
 }
 
-/// Finds longer words that start with this one. They are next to each other in the index. A regular expression would give the
-/// same result, but building its automaton takes longer than the search.
-fn beginning(field: Field, word: &str) -> Option<Box<dyn Clause>> {
-    let long = (MIN_PREFIX_CHARS..=MAX_PREFIX_CHARS).contains(&word.chars().count())
-        && word.chars().all(char::is_alphanumeric);
-    let bound = |text: &str| Bound::Excluded(Term::from_field_text(field, text));
-    let clause = long.then(|| RangeQuery::new(bound(word), bound(&format!("{word}{}", char::MAX))))?;
-    Some(Box::new(BoostQuery::new(Box::new(clause), BEGINNING)))
+/// Matches a word, and longer words that start with it. They are next to each other in the index. A regular expression would
+/// give the same result, but building its automaton takes longer than the search.
+pub(super) fn word_or_longer(field: Field, word: &str) -> Box<dyn Clause> {
+    let term = |text: &str| Term::from_field_text(field, text);
+    let end = term(&format!("{word}{}", char::MAX));
+    let longer = RangeQuery::new(Bound::Excluded(term(word)), Bound::Excluded(end));
+    Box::new(AnyOf(vec![
+        Box::new(TermQuery::new(term(word), IndexRecordOption::WithFreqs)),
+        Box::new(BoostQuery::new(Box::new(longer), BEGINNING)),
+    ]))
 }

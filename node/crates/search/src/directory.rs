@@ -16,7 +16,7 @@ use tantivy::{
     schema::{Field, IndexRecordOption},
 };
 
-use super::{Search, SearchError, index::SearchIndex, names::sort_name, order::Order};
+use super::{Search, SearchError, index::SearchIndex, names::sort_name, order::Order, schema::BYTES};
 
 /// Maximum number of tags. Most of the others have one video, and there can be more of them than videos.
 const MAX_TAGS: usize = 5_000;
@@ -36,6 +36,8 @@ pub struct Entry {
     pub sort: String,
     /// Number of videos that each [`Visibility`] includes.
     pub visible: [u64; 3],
+    /// Total size of these videos, for each [`Visibility`].
+    pub bytes: [u64; 3],
     /// One of the videos with the widest audience.
     pub video: VideoId,
 }
@@ -138,16 +140,18 @@ impl Search {
     }
 }
 
-/// Number of videos of a term, and one of them by segment and number.
+/// Number and size of the videos of a term, and one of them by segment and number.
 #[derive(Debug, Clone, Copy, Default)]
 struct Count {
     visible: [u64; 3],
+    bytes: [u64; 3],
     video: (u32, u32),
 }
 
 impl Count {
-    fn of(visibility: Visibility, video: (u32, u32)) -> Self {
-        Self { visible: Visibility::ALL.map(|sees| u64::from(visibility <= sees)), video }
+    fn of(visibility: Visibility, bytes: u64, video: (u32, u32)) -> Self {
+        let visible = Visibility::ALL.map(|sees| u64::from(visibility <= sees));
+        Self { visible, bytes: visible.map(|count| count * bytes), video }
     }
 
     fn all(&self) -> u64 {
@@ -159,6 +163,8 @@ impl Count {
             self.video = more.video;
         }
         self.visible.iter_mut().zip(more.visible).for_each(|(known, more)| *known += more);
+        // Other nodes report these sizes.
+        self.bytes.iter_mut().zip(more.bytes).for_each(|(known, more)| *known = known.saturating_add(more));
     }
 }
 
@@ -202,6 +208,7 @@ impl SearchIndex {
         let mut counts = BTreeMap::<Vec<u8>, Count>::new();
         for (number, segment) in (0..).zip(searcher.segment_readers()) {
             let (shown, visibility) = (&shown[number as usize], &visibility[number as usize]);
+            let sizes = segment.fast_fields().u64(BYTES)?;
             let index = segment.inverted_index(field)?;
             let mut terms = index.terms().stream()?;
             while terms.advance() {
@@ -211,7 +218,7 @@ impl SearchIndex {
                 while videos.doc() != TERMINATED {
                     let (doc, place) = (videos.doc(), videos.doc() as usize);
                     if shown[place] {
-                        found.add(Count::of(visibility[place], (number, doc)));
+                        found.add(Count::of(visibility[place], sizes.first(doc).unwrap_or(0), (number, doc)));
                     }
                     videos.advance();
                 }
@@ -224,10 +231,10 @@ impl SearchIndex {
         counts.sort_by_key(|(_, count)| Reverse(count.all()));
         counts.truncate(limit);
         let mut entries = Vec::with_capacity(counts.len());
-        for (term, Count { visible, video }) in counts {
+        for (term, Count { visible, bytes, video }) in counts {
             let video = self.id(searcher, tantivy::DocAddress::new(video.0, video.1))?;
             if let (Ok(term), Some(video)) = (String::from_utf8(term), video) {
-                entries.push(Entry { term, name: String::new(), sort: String::new(), visible, video });
+                entries.push(Entry { term, name: String::new(), sort: String::new(), visible, bytes, video });
             }
         }
         Ok(entries)

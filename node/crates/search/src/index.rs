@@ -10,6 +10,7 @@ use tantivy::{
     DocAddress, Index, IndexReader, IndexSettings, IndexWriter, Order, ReloadPolicy, Searcher,
     TantivyDocument, TantivyError, Term,
     collector::{Count, TopDocs},
+    indexer::LogMergePolicy,
     query::{
         AllQuery, BooleanQuery, BoostQuery, ConstScoreQuery, Occur, Query as Clause, RangeQuery, TermSetQuery,
     },
@@ -20,13 +21,17 @@ use tantivy::{
 use super::{
     Document, Found, Page, Query, Sort,
     any_of::AnyOf,
-    clauses::{exact, in_field, maker_term},
+    clauses::{exact, in_field, maker_term, whole_words},
     counts::{Counted, Counts},
     files::IndexFiles,
+    matches::{SentenceTokenizer, best_sentences},
     query::{In, Part},
     related,
-    schema::{ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, VIEWS, schema},
-    years,
+    schema::{
+        ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, SENTENCES, SITE_VIEWS, VIEWS,
+        schema,
+    },
+    tokens, years,
 };
 
 /// Memory for collecting documents before a segment is written. This is the minimum that tantivy allows.
@@ -36,6 +41,14 @@ const ID_BLOCK_BYTES: usize = 1024;
 /// Weights of matches in titles and tags. Creator names have a weight of 1.
 const TITLE_BOOST: f32 = 3.0;
 const TAGS_BOOST: f32 = 1.5;
+/// Weight of matches in texts. It is so small that even the weakest match in another field ranks higher.
+const TEXTS_BOOST: f32 = 1e-10;
+/// Segments with fewer videos are merged with each other. tantivy's 10,000 would rewrite all their texts after a few changes.
+const SMALL_SEGMENT_VIDEOS: u32 = 300;
+/// Number of segments of similar size that are merged. Each segment makes every search slower.
+const MERGED_SEGMENTS: usize = 4;
+/// Share of replaced and deleted videos at which a segment is rewritten.
+const MAX_DELETED_SHARE: f32 = 0.3;
 
 /// Handle to the index. Cheap to clone.
 #[derive(Clone)]
@@ -68,6 +81,7 @@ impl SearchIndex {
         };
         let index =
             Index::builder().schema(schema).settings(settings).open_or_create(IndexFiles::open(dir)?)?;
+        index.tokenizers().register(SENTENCES, SentenceTokenizer);
         let writer = index.writer_with_num_threads(1, ARENA_BYTES)?;
         let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
         let (reader, writer) = (Opaque::new(reader), Opaque::new(Mutex::new(writer)));
@@ -98,6 +112,12 @@ impl SearchIndex {
     }
 
     fn write(&self, writer: &mut IndexWriter, all: &[(u64, Option<Document>)]) -> Result<(), TantivyError> {
+        // A rollback resets the policy.
+        let mut policy = LogMergePolicy::default();
+        policy.set_min_layer_size(SMALL_SEGMENT_VIDEOS);
+        policy.set_min_num_segments(MERGED_SEGMENTS);
+        policy.set_del_docs_ratio_before_merge(MAX_DELETED_SHARE);
+        writer.set_merge_policy(Box::new(policy));
         for (key, document) in all {
             writer.delete_term(Term::from_field_u64(self.fields.key, *key));
             if let Some(document) = document {
@@ -145,6 +165,16 @@ impl SearchIndex {
 
     /// Searches for videos.
     pub(super) fn find(&self, query: &Query, page: Page) -> Result<Found, TantivyError> {
+        Ok(self.find_with_sentences(query, page, &[])?.0)
+    }
+
+    /// Searches for videos. Also returns the number of the best sentence for each video that has `keywords` in its texts.
+    pub(super) fn find_with_sentences(
+        &self,
+        query: &Query,
+        page: Page,
+        keywords: &[&str],
+    ) -> Result<(Found, Vec<(VideoId, usize)>), TantivyError> {
         let searcher = self.reader.searcher();
         let (clause, counts) = (self.clause(query), Counts { only_total: query.only_total });
         // tantivy reserves memory for the page and all results before it.
@@ -153,7 +183,7 @@ impl SearchIndex {
         let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
         let by = |field: &str, order| top_by(&searcher, &clause, counts, page, field, order);
         let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
-        let (docs, counts) = match query.sort {
+        let (docs, counts): (Vec<DocAddress>, Counted) = match query.sort {
             Sort::Relevance if relevant => {
                 let (docs, counts) = searcher.search(&clause, &(top.order_by_score(), counts))?;
                 (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
@@ -165,6 +195,7 @@ impl SearchIndex {
             Sort::Shortest => by(DURATION, Order::Asc)?,
             Sort::Views => by(VIEWS, Order::Desc)?,
             Sort::ViewsHere => by(HERE, Order::Desc)?,
+            Sort::SiteViews => by(SITE_VIEWS, Order::Desc)?,
             Sort::Rating => by(RATING, Order::Desc)?,
             Sort::Earliest => by(ADDED, Order::Asc)?,
             // The keys are hashes.
@@ -176,13 +207,15 @@ impl SearchIndex {
                 (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
             }
         };
-        let ids = docs.into_iter().map(|doc| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
-        Ok(Found {
-            ids: ids.into_iter().flatten().collect(),
-            total: counts.total,
-            sites: counts.sites,
-            lengths: counts.lengths,
-        })
+        let best = best_sentences(&searcher, self.fields.texts, keywords, &docs)?;
+        let (mut ids, mut sentences) = (Vec::new(), Vec::new());
+        for doc in docs {
+            let Some(id) = self.id(&searcher, doc)? else { continue };
+            sentences.extend(best.get(&doc).map(|sentence| (id.clone(), *sentence)));
+            ids.push(id);
+        }
+        let Counted { total, sites, lengths } = counts;
+        Ok((Found { ids, total, sites, lengths, ..Found::default() }, sentences))
     }
 
     /// Finds a video by its key.
@@ -254,7 +287,7 @@ impl SearchIndex {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));
         }
         for part in &query.parts {
-            let Some(clause) = self.part(part) else { continue };
+            let Some(clause) = self.part(part, query.texts) else { continue };
             all.push((if part.not { Occur::MustNot } else { Occur::Must }, clause));
         }
         BooleanQuery::new(all)
@@ -268,9 +301,9 @@ impl SearchIndex {
     }
 
     /// The query for a part of the search. None if the part contains no letters or digits.
-    fn part(&self, part: &Part) -> Option<Box<dyn Clause>> {
+    fn part(&self, part: &Part, texts: bool) -> Option<Box<dyn Clause>> {
         let fields = &self.fields;
-        let phrase = text::phrase(&part.text);
+        let phrase = tokens::phrase(&part.text);
         match part.field {
             In::Tag => Some(exact(Term::from_field_text(fields.tag, &text::fold(&part.text)))),
             In::Site => Some(exact(Term::from_field_text(fields.site, &part.text.to_lowercase()))),
@@ -280,7 +313,14 @@ impl SearchIndex {
                 let clauses = boosted.into_iter().filter_map(|(field, boost)| {
                     Some(Box::new(BoostQuery::new(in_field(field, &phrase)?, boost)) as Box<dyn Clause>)
                 });
-                let clauses: Vec<_> = clauses.collect();
+                let mut clauses: Vec<_> = clauses.collect();
+                // Exclusions ignore the texts, or a single comment could remove a video from the results.
+                if texts
+                    && !part.not
+                    && let Some(clause) = whole_words(fields.texts, &tokens::sparse_phrase(&part.text))
+                {
+                    clauses.push(Box::new(BoostQuery::new(clause, TEXTS_BOOST)));
+                }
                 (!clauses.is_empty()).then(|| Box::new(AnyOf(clauses)) as Box<dyn Clause>)
             }
         }
@@ -320,6 +360,10 @@ mod tests {
             shown: !title.contains("hidden"),
             gone: false,
             views: minutes * 10,
+            site_views: 100 - minutes,
+            bytes: minutes,
+            texts: None,
+            sentences: String::new(),
             here: 100 - minutes,
             groups: vec![if id.starts_with("niconico") { "a" } else { "b" }.to_owned()],
             rating: 100 - minutes,
@@ -401,6 +445,30 @@ mod tests {
     }
 
     #[test]
+    fn texts_are_found_with_their_sentence_and_rank_last() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        let sentences =
+            "kettle kettle kettle\nA kettle on a PC-98\nslow\ntransfer\n深夜の自動販 売機\nฉันรักแมวมาก";
+        put(&index, Document { sentences: sentences.to_owned(), ..document("youtube:t2", "Talk", &[], 7) });
+        for (text, ids, sentence) in [
+            ("kettle", "a1 t2", Some(0)),
+            ("kettle PC98", "t2", Some(1)),
+            ("自動販売機", "sm1 t2", Some(4)),
+            ("แมว", "t2", Some(5)),
+            ("talk -slow", "t2", None),
+            ("\"slow transfer\"", "", None),
+        ] {
+            let query = Query { texts: true, ..of(text) };
+            assert_eq!(found(&index, &query), ids, "{text}");
+            let page = Page { skip: 0, limit: 9 };
+            let (_, best) = index.find_with_sentences(&query, page, &query.keywords()).unwrap();
+            assert_eq!(best.first().map(|(_, number)| *number), sentence, "{text}");
+        }
+        assert_eq!(found(&index, &of("kettle")), "a1");
+    }
+
+    #[test]
     fn results_are_filtered_and_sorted() {
         let dir = tempfile::tempdir().unwrap();
         let index = index(dir.path());
@@ -470,7 +538,7 @@ mod tests {
         }
         let tags: Vec<_> = directory.tags.iter().map(|tag| (tag.term.as_str(), tag.visible[2])).collect();
         assert!(tags.contains(&("音mad", 2)) && tags[0].1 == 2, "{tags:?}");
-        assert_eq!(directory.creators.len(), 3);
+        assert_eq!((directory.creators.len(), directory.creators[0].bytes), (3, [12, 12, 13]));
         let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
         assert_eq!((second.ids.len(), second.total), (1, 4));
     }

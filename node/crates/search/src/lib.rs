@@ -1,27 +1,27 @@
 //! Full-text search for videos. The index contains only data from the database, so it can be rebuilt at any time.
 //!
-//! It covers all videos that can be watched, with their titles, tags and creators.
+//! It covers all videos that can be watched, with their titles, tags, creators and texts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::Path,
+    path::{Path, PathBuf},
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
 };
 
 use horahora_ledger::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, site_counts},
     events::{Event, Events},
     groups::Visibility,
 };
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{TALLIES, Tally, VIDEOS, VideoRow},
+    tables::{SUMMARIES, TALLIES, Tally, VIDEOS, VideoRow, summary_key},
 };
 use horahora_system::{disk::entries, tasks::Tasks};
 use parking_lot::Mutex;
@@ -37,20 +37,30 @@ mod directory;
 mod earlier_titles;
 mod files;
 mod index;
+mod matches;
 mod names;
 mod order;
 pub mod query;
 mod related;
 mod schema;
+mod sentences;
+mod spelling;
+mod suggestions;
+mod text_files;
+mod tokens;
 mod years;
 
 pub use change_log::{ChangeLog, Cursor, Listed, Listing};
 pub use directory::{Directory, Entry};
+pub use matches::Match;
 pub use names::sort_name;
 pub use order::Order;
+pub use sentences::{Passage, TextKind};
+pub use suggestions::Suggestion;
 
 use index::SearchIndex;
 use query::Part;
+use text_files::{Stamp, TextFiles};
 
 /// Changes within this time are written together.
 const BATCH_DELAY: Duration = Duration::from_millis(300);
@@ -59,8 +69,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(5);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
 /// Maximum number of documents per write. Between two writes, searches can already find the first ones.
 const BATCH: usize = 5_000;
+/// Maximum size of the texts per write, because they wait in memory.
+const BATCH_TEXT_BYTES: usize = 4_000_000;
+/// Larger pages are for exports, which need no sentences.
+const MAX_SHOWN_RESULTS: usize = 200;
 /// Version of the index format. Each version has its own folder and is built from the database.
-const FORMAT: &str = "5";
+const FORMAT: &str = "6";
 
 /// An error of the search.
 #[derive(Debug, Error)]
@@ -81,6 +95,8 @@ pub enum SearchError {
 pub struct Query {
     /// Keywords and other parts of the text that the user entered.
     pub parts: Vec<Part>,
+    /// Whether keywords also match descriptions, subtitles, danmaku and comments.
+    pub texts: bool,
     /// Only videos from one of these sites. Empty for all sites.
     pub sites: Vec<String>,
     /// Only videos by this creator: the site, and the creator's ID there.
@@ -113,6 +129,12 @@ pub struct Query {
     pub only_total: bool,
 }
 
+impl Query {
+    fn keywords(&self) -> Vec<&str> {
+        self.parts.iter().filter(|part| part.is_keyword()).map(|part| part.text.as_str()).collect()
+    }
+}
+
 /// Order of search results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Sort {
@@ -133,6 +155,8 @@ pub enum Sort {
     Views,
     /// Most views on this node first.
     ViewsHere,
+    /// Most views on the original site first.
+    SiteViews,
     /// Best rating first.
     Rating,
     /// Oldest in the archive first.
@@ -147,7 +171,7 @@ pub enum Sort {
 
 impl Sort {
     /// The orders that people can choose, with their names.
-    pub const ALL: [(&'static str, Self); 9] = [
+    pub const ALL: [(&'static str, Self); 10] = [
         ("relevance", Self::Relevance),
         ("added", Self::Added),
         ("newest", Self::Newest),
@@ -157,6 +181,7 @@ impl Sort {
         ("views", Self::Views),
         ("views-here", Self::ViewsHere),
         ("rating", Self::Rating),
+        ("site-views", Self::SiteViews),
     ];
 }
 
@@ -219,6 +244,8 @@ pub struct Found {
     pub sites: BTreeMap<String, u64>,
     /// Number of results by [`Length`].
     pub lengths: [u64; Length::ALL.len()],
+    /// The best sentence of each video on the page that has keywords in its texts.
+    pub matches: BTreeMap<VideoId, Match>,
 }
 
 /// The indexed data of a video.
@@ -226,8 +253,6 @@ pub struct Found {
 struct Document {
     id: VideoId,
     title: String,
-    /// Left out if empty, so that the fingerprints in existing indexes stay valid.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     earlier_titles: BTreeSet<String>,
     creator: String,
     creator_id: Option<String>,
@@ -239,10 +264,19 @@ struct Document {
     shown: bool,
     gone: bool,
     views: u64,
+    site_views: u64,
     here: u64,
     rating: u64,
     groups: Vec<String>,
+    bytes: u64,
+    texts: Option<Stamp>,
+    /// The texts with one sentence per line. They are read only if the document is written.
+    #[serde(skip)]
+    sentences: String,
 }
+
+/// The key of a video with its new document, or with none if the video leaves the index.
+type Change = (u64, Option<Document>);
 
 impl Document {
     /// A hash of the content, which shows whether the document changed.
@@ -257,6 +291,11 @@ pub struct Search {
     store: Store,
     catalogue: Catalogue,
     index: SearchIndex,
+    /// The folder of the index.
+    dir: Arc<PathBuf>,
+    texts: Arc<TextFiles>,
+    /// Whether changes are being indexed.
+    is_writing: Arc<AtomicBool>,
     /// Fingerprints of the indexed documents by key.
     fingerprints: Arc<Mutex<BTreeMap<u64, u64>>>,
     /// Number of indexed documents.
@@ -289,6 +328,9 @@ impl Search {
             store,
             catalogue,
             index,
+            texts: Arc::new(TextFiles::open(&form.join("texts"))),
+            dir: Arc::new(form),
+            is_writing: Arc::new(AtomicBool::new(true)),
             fingerprints,
             count,
             directory,
@@ -322,8 +364,10 @@ impl Search {
             }
             let mut delay = RETRY_DELAY;
             loop {
+                search.is_writing.store(false, Ordering::SeqCst);
                 search.store.changed_videos().some().await;
                 tokio::time::sleep(BATCH_DELAY).await;
+                search.is_writing.store(true, Ordering::SeqCst);
                 let changed = search.store.changed_videos().take();
                 let keys = changed.clone();
                 let failure = search.clone().run_blocking(move |search| search.follow(&keys)).await.err();
@@ -348,7 +392,45 @@ impl Search {
 
     /// Searches for videos.
     pub async fn find(&self, query: Query, page: Page) -> Result<Found, SearchError> {
-        self.clone().run_blocking(move |search| Ok(search.index.find(&query, page)?)).await
+        self.clone().run_blocking(move |search| search.results(query, page)).await
+    }
+
+    /// The text of a search with its misspelt keywords corrected. None if there is nothing to correct.
+    pub async fn correct(&self, query: Query) -> Result<Option<String>, SearchError> {
+        self.clone().run_blocking(move |search| spelling::correct(search, &query)).await
+    }
+
+    /// Creators, tags and videos for an unfinished search. Hidden videos contribute nothing.
+    pub async fn suggest(&self, text: String, sees: Visibility) -> Result<Vec<Suggestion>, SearchError> {
+        self.clone().run_blocking(move |search| suggestions::of(search, &text, sees)).await
+    }
+
+    /// Replaces the texts of a video. `source` is a fingerprint of their origin. Blocks; the index follows in the background.
+    pub fn set_texts(&self, video: &VideoId, source: u64, passages: Vec<Passage>) -> Result<(), SearchError> {
+        let Some(row) = self.catalogue.video(video)? else { return Ok(()) };
+        let sentences = sentences::of(passages);
+        self.texts.write(key_of(video), source, capture_of(&row), &sentences).map_err(TantivyError::from)?;
+        self.store.changed_videos().put_back([video.as_str().as_bytes().to_vec()].into());
+        Ok(())
+    }
+
+    /// The fingerprint that was stored with the texts of a video. None if the texts must be read. Blocks.
+    #[must_use]
+    pub fn texts_source(&self, video: &VideoId) -> Option<u64> {
+        Some(self.texts_of(&self.catalogue.video(video).ok()??)?.source)
+    }
+
+    /// Size of the index and the texts on disk. Blocks.
+    #[must_use]
+    pub fn size_bytes(&self) -> u64 {
+        let files = entries(&self.dir).filter_map(|path| path.metadata().ok()).filter(fs::Metadata::is_file);
+        files.map(|file| file.len()).sum::<u64>() + self.texts.size_bytes()
+    }
+
+    /// Whether nothing waits to be indexed.
+    #[must_use]
+    pub fn is_up_to_date(&self) -> bool {
+        self.store.changed_videos().is_empty() && !self.is_writing.load(Ordering::SeqCst)
     }
 
     /// Finds a video by the first eight bytes of the BLAKE3 hash of its ID.
@@ -381,6 +463,55 @@ impl Search {
         })
     }
 
+    fn results(&self, mut query: Query, page: Page) -> Result<Found, SearchError> {
+        if !query.texts || query.parts.is_empty() || page.limit > MAX_SHOWN_RESULTS {
+            return Ok(self.index.find(&query, page)?);
+        }
+        let (mut found, mut sentences) = self.index.find_with_sentences(&query, page, &query.keywords())?;
+        // The index can be outdated. A count alone would reveal a word of a video that was just hidden.
+        let excluded = query.except.len();
+        for id in &found.ids {
+            if self.visible_row(id, query.sees, query.shown)?.is_none() {
+                query.except.push(key_of(id));
+            }
+        }
+        let keywords = query.keywords();
+        if query.except.len() > excluded {
+            (found, sentences) = self.index.find_with_sentences(&query, page, &keywords)?;
+        }
+        for (id, number) in sentences {
+            let key = key_of(&id);
+            let sentence = self.texts.stamp(key).and_then(|stamp| self.texts.read(key, stamp)?.get(number));
+            if let Some(best) = sentence.and_then(|sentence| Match::new(sentence, &keywords)) {
+                found.matches.insert(id, best);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The current row of a video, if a search with this access may find it.
+    fn visible_row(
+        &self,
+        id: &VideoId,
+        sees: Visibility,
+        only_shown: bool,
+    ) -> Result<Option<VideoRow>, StoreError> {
+        let Some(row) = self.catalogue.video(id)? else { return Ok(None) };
+        let (shown, visibility) = self.audience(&row)?;
+        Ok((visibility <= sees && (shown || !only_shown)).then_some(row))
+    }
+
+    /// Whether a video is neither hidden nor waits for approval, and its visibility.
+    fn audience(&self, row: &VideoRow) -> Result<(bool, Visibility), StoreError> {
+        let shown = row.unseen.is_none() && self.catalogue.measures().of_video(row)?.is_none();
+        Ok((shown, if shown { self.catalogue.visibility(row)? } else { Visibility::Trusted }))
+    }
+
+    /// The stored texts, unless they belong to another capture. That capture may be private.
+    fn texts_of(&self, row: &VideoRow) -> Option<Stamp> {
+        self.texts.stamp(key_of(&row.id)).filter(|stamp| stamp.capture == capture_of(row))
+    }
+
     fn report(&self, failure: Option<&SearchError>) {
         *self.failure.lock() = failure.map(ToString::to_string);
     }
@@ -396,6 +527,7 @@ impl Search {
     /// Compares the whole index with the database.
     fn catch_up(&self) -> Result<(), SearchError> {
         let mut stale = self.fingerprints.lock().clone();
+        let mut orphans: BTreeSet<u64> = self.texts.keys().into_iter().collect();
         let mut after = None::<Vec<u8>>;
         loop {
             let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
@@ -403,8 +535,12 @@ impl Search {
             after = Some(last.clone());
             for (key, _) in &rows {
                 stale.remove(&number(key));
+                orphans.remove(&number(key));
             }
             self.update(rows.into_iter().map(|(_, row)| (row.id.clone(), Some(row))).collect())?;
+        }
+        for key in orphans {
+            self.texts.remove(key);
         }
         let deleted = stale.into_keys().filter_map(|key| self.index.by_key(key).transpose());
         self.update(deleted.map(|id| Ok((id?, None))).collect::<Result<_, SearchError>>()?)
@@ -427,9 +563,12 @@ impl Search {
         for (id, row) in rows {
             let fingerprint = row.as_ref().map_or(0, Listed::fingerprint);
             let document = row.map(|row| self.document(row)).transpose()?.flatten();
+            if document.is_none() {
+                self.texts.remove(key_of(&id));
+            }
             let shown = document.as_ref().filter(|document| document.shown);
             let listed = shown.map(|document| Listed::new(document.visibility, fingerprint));
-            documents.push((number(id.as_str().as_bytes()), document));
+            documents.push((key_of(&id), document));
             states.push((id, listed));
         }
         self.put(documents)?;
@@ -437,14 +576,16 @@ impl Search {
     }
 
     /// Writes the documents that differ from the index.
-    fn put(&self, mut changes: Vec<(u64, Option<Document>)>) -> Result<(), SearchError> {
+    fn put(&self, mut changes: Vec<Change>) -> Result<(), SearchError> {
         let mut fingerprints = self.fingerprints.lock();
         changes.retain(|(key, document)| {
             fingerprints.get(key).copied() != document.as_ref().map(Document::fingerprint)
         });
-        for portion in changes.chunks(BATCH) {
-            self.index.put(portion)?;
-            for (key, document) in portion {
+        let mut changes = changes.into_iter().peekable();
+        while changes.peek().is_some() {
+            let portion = self.with_texts(&mut changes);
+            self.index.put(&portion)?;
+            for (key, document) in &portion {
                 match document {
                     Some(document) => fingerprints.insert(*key, document.fingerprint()),
                     None => fingerprints.remove(key),
@@ -457,17 +598,37 @@ impl Search {
         Ok(())
     }
 
+    /// Takes the changes for one write, and reads their texts.
+    fn with_texts(&self, changes: &mut impl Iterator<Item = Change>) -> Vec<Change> {
+        let (mut portion, mut bytes) = (Vec::new(), 0);
+        while portion.len() < BATCH && bytes < BATCH_TEXT_BYTES {
+            let Some((key, mut document)) = changes.next() else { break };
+            if let Some(document) = &mut document {
+                match document.texts.and_then(|stamp| self.texts.read(key, stamp)) {
+                    Some(sentences) => document.sentences = sentences.text(),
+                    None => document.texts = None,
+                }
+                bytes += document.sentences.len();
+            }
+            portion.push((key, document));
+        }
+        portion
+    }
+
     /// Creates the document of a video. None if it cannot be watched.
     fn document(&self, row: VideoRow) -> Result<Option<Document>, StoreError> {
-        if row.manifest.is_none() {
-            return Ok(None);
-        }
-        let shown = row.unseen.is_none() && self.catalogue.measures().of_video(&row)?.is_none();
-        let visibility = if shown { self.catalogue.visibility(&row)? } else { Visibility::Trusted };
+        let Some(manifest) = row.manifest else { return Ok(None) };
+        let (shown, visibility) = self.audience(&row)?;
+        let summary =
+            row.capture.map(|capture| self.store.get(&SUMMARIES, &summary_key(&capture, &manifest)));
         let groups = self.catalogue.groups_of_video(&row)?;
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
             earlier_titles: earlier_titles::of(&self.store, &row)?,
+            texts: self.texts_of(&row),
+            sentences: String::new(),
+            site_views: site_counts::of(&self.store, &row.id)?.views.unwrap_or(0),
+            bytes: summary.transpose()?.flatten().map_or(0, |stored| stored.summary.bytes),
             id: row.id,
             title: row.title,
             creator: row.creator.unwrap_or_default(),
@@ -498,6 +659,14 @@ pub fn number(bytes: &[u8]) -> u64 {
 #[must_use]
 pub fn mark_key(kind: &str, text: &str) -> u64 {
     number(&[kind.as_bytes(), b"\0", text.as_bytes()].concat())
+}
+
+fn key_of(video: &VideoId) -> u64 {
+    number(video.as_str().as_bytes())
+}
+
+fn capture_of(row: &VideoRow) -> u64 {
+    row.capture.map_or(0, |capture| number(&capture.to_bytes()))
 }
 
 /// Rounds a number down to its first two digits. This barely affects the order, and avoids updating a video for every view.

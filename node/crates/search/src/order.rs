@@ -10,12 +10,12 @@ use tantivy::{Searcher, TantivyDocument, TantivyError, schema::Value as _};
 use super::{
     Page, Sort,
     index::SearchIndex,
-    schema::{ADDED, DURATION, HERE, KEY, NAME, PUBLISHED, RATING, VIEWS},
+    schema::{ADDED, DURATION, HERE, KEY, NAME, PUBLISHED, RATING, SITE_VIEWS, VIEWS},
     years,
 };
 
 /// The fields by which the videos are also sorted.
-const FIELDS: [&str; 7] = [ADDED, PUBLISHED, DURATION, VIEWS, HERE, RATING, KEY];
+const FIELDS: [&str; 8] = [ADDED, PUBLISHED, DURATION, VIEWS, SITE_VIEWS, HERE, RATING, KEY];
 
 /// The IDs of the videos that are not hidden, in all orders.
 #[derive(Debug, Default)]
@@ -77,6 +77,7 @@ impl Order {
             Sort::Shortest => (Some(DURATION), true),
             Sort::Views => (Some(VIEWS), false),
             Sort::ViewsHere => (Some(HERE), false),
+            Sort::SiteViews => (Some(SITE_VIEWS), false),
             Sort::Rating => (Some(RATING), false),
             // The keys are hashes.
             Sort::Random => (Some(KEY), true),

@@ -11,7 +11,7 @@ const PARTS: usize = 32;
 /// The field that is searched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum In {
-    /// Title, tags and creator.
+    /// Title, tags and creator, and the texts if the search includes them.
     Anything,
     /// A complete tag.
     Tag,
@@ -30,6 +30,13 @@ pub struct Part {
     pub field: In,
     /// The text as entered.
     pub text: String,
+}
+
+impl Part {
+    /// Whether videos must have this part in any field.
+    pub(super) fn is_keyword(&self) -> bool {
+        !self.not && self.field == In::Anything
+    }
 }
 
 /// Parses a text. Duplicates are removed. Every text is a valid search.

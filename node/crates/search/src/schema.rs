@@ -10,12 +10,20 @@ use tantivy::{
     tokenizer::{PreTokenizedString, Token},
 };
 
-use super::{Document, clauses::maker_term, mark_key, names::sort_name};
+use super::{
+    Document,
+    clauses::maker_term,
+    mark_key,
+    names::sort_name,
+    tokens::{self, Gap},
+};
 
 /// Names of fields that collectors use.
 pub(super) const SITE: &str = "site";
 pub(super) const DURATION: &str = "duration";
 pub(super) const VIEWS: &str = "views";
+pub(super) const SITE_VIEWS: &str = "site_views";
+pub(super) const BYTES: &str = "bytes";
 pub(super) const HERE: &str = "here";
 pub(super) const RATING: &str = "rating";
 pub(super) const KEY: &str = "key";
@@ -23,6 +31,8 @@ pub(super) const PRINT: &str = "print";
 pub(super) const NAME: &str = "name";
 pub(super) const ADDED: &str = "added";
 pub(super) const PUBLISHED: &str = "published";
+/// Name of the tokenizer for the texts of a video.
+pub(super) const SENTENCES: &str = "sentences";
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fields {
@@ -32,6 +42,8 @@ pub(super) struct Fields {
     pub(super) title: Field,
     pub(super) tags: Field,
     pub(super) creator: Field,
+    /// The sentences of the description, subtitles, danmaku and comments.
+    pub(super) texts: Field,
     pub(super) tag: Field,
     pub(super) maker: Field,
     /// Keys of the tags and the creator. Apps for Jellyfin know them only by a hash.
@@ -48,6 +60,8 @@ pub(super) struct Fields {
     pub(super) shown: Field,
     pub(super) gone: Field,
     pub(super) views: Field,
+    pub(super) site_views: Field,
+    pub(super) bytes: Field,
     pub(super) here: Field,
     pub(super) rating: Field,
     pub(super) group: Field,
@@ -55,8 +69,9 @@ pub(super) struct Fields {
 
 pub(super) fn schema() -> (Schema, Fields) {
     let mut schema = Schema::builder();
-    // The texts are already split into tokens, so the tokenizer does not matter.
+    // Titles, tags and names are already split into tokens, so their tokenizer does not matter.
     let indexing = TextFieldIndexing::default().set_index_option(IndexRecordOption::WithFreqsAndPositions);
+    let sentences = TextOptions::default().set_indexing_options(indexing.clone().set_tokenizer(SENTENCES));
     let text = TextOptions::default().set_indexing_options(indexing);
     let fields = Fields {
         key: schema.add_u64_field(KEY, INDEXED | FAST),
@@ -65,6 +80,7 @@ pub(super) fn schema() -> (Schema, Fields) {
         title: schema.add_text_field("title", text.clone()),
         tags: schema.add_text_field("tags", text.clone()),
         creator: schema.add_text_field("creator", text),
+        texts: schema.add_text_field("texts", sentences),
         tag: schema.add_text_field("tag", STRING),
         maker: schema.add_text_field("maker", STRING),
         marks: schema.add_u64_field("marks", INDEXED),
@@ -78,6 +94,8 @@ pub(super) fn schema() -> (Schema, Fields) {
         shown: schema.add_bool_field("shown", INDEXED),
         gone: schema.add_bool_field("gone", INDEXED),
         views: schema.add_u64_field(VIEWS, FAST),
+        site_views: schema.add_u64_field(SITE_VIEWS, FAST),
+        bytes: schema.add_u64_field(BYTES, FAST),
         here: schema.add_u64_field(HERE, FAST),
         rating: schema.add_u64_field(RATING, FAST),
         group: schema.add_text_field("group", STRING),
@@ -102,11 +120,12 @@ impl Fields {
         doc.add_text(self.id, from.id.as_str());
         doc.add_text(self.name, sort_name(&from.title));
         for title in std::iter::once(&from.title).chain(&from.earlier_titles) {
-            doc.add_pre_tokenized_text(self.title, tokens(title));
+            doc.add_pre_tokenized_text(self.title, tokenized(title));
         }
-        doc.add_pre_tokenized_text(self.creator, tokens(&from.creator));
+        doc.add_pre_tokenized_text(self.creator, tokenized(&from.creator));
+        doc.add_text(self.texts, &from.sentences);
         for tag in &from.tags {
-            doc.add_pre_tokenized_text(self.tags, tokens(tag));
+            doc.add_pre_tokenized_text(self.tags, tokenized(tag));
             let tag = text::fold(tag);
             doc.add_u64(self.marks, mark_key("tag", &tag));
             doc.add_text(self.tag, tag);
@@ -127,6 +146,8 @@ impl Fields {
         doc.add_bool(self.shown, from.shown);
         doc.add_bool(self.gone, from.gone);
         doc.add_u64(self.views, from.views);
+        doc.add_u64(self.site_views, from.site_views);
+        doc.add_u64(self.bytes, from.bytes);
         doc.add_u64(self.here, from.here);
         doc.add_u64(self.rating, from.rating);
         for group in &from.groups {
@@ -136,8 +157,8 @@ impl Fields {
     }
 }
 
-fn tokens(text: &str) -> PreTokenizedString {
-    let tokens = text::tokens(text).into_iter();
+fn tokenized(text: &str) -> PreTokenizedString {
+    let tokens = tokens::all(text, Gap::Nothing).into_iter();
     let tokens = tokens.map(|token| Token {
         position: token.place,
         text: token.text,

@@ -1,0 +1,175 @@
+//! Stores the sentences of each video in a compressed file. Documents can then be written again without reading blobs.
+//!
+//! The files are derived data and are not synced. A damaged file is deleted, so that the texts are read again.
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicU64, Ordering},
+};
+
+use horahora_system::disk::entries;
+use parking_lot::Mutex;
+use serde::Serialize;
+
+use super::{Passage, TextKind};
+
+const ZSTD_LEVEL: i32 = 3;
+
+/// The version of a video's texts. It is part of the file's name, so a start opens no file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub(super) struct Stamp {
+    /// The caller's fingerprint of the origin of the texts.
+    pub(super) source: u64,
+    /// Hash of the capture that was shown when the texts were stored.
+    pub(super) capture: u64,
+    bytes: u64,
+}
+
+/// The content of a file. Each line has a kind, a time and a sentence, separated by tabs.
+#[derive(Debug)]
+pub(super) struct Sentences(String);
+
+impl Sentences {
+    pub(super) fn get(&self, number: usize) -> Option<Passage> {
+        let mut columns = self.0.lines().nth(number)?.splitn(3, '\t');
+        let kind = TextKind::named(columns.next()?)?;
+        let at_ms = columns.next()?.parse().ok();
+        Some(Passage { kind, at_ms, text: columns.next()?.to_owned() })
+    }
+
+    /// All sentences, one per line.
+    pub(super) fn text(&self) -> String {
+        let texts = self.0.lines().map(|line| line.rsplit('\t').next().unwrap_or_default());
+        texts.collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// The files, by the keys of their videos.
+#[derive(Debug)]
+pub(super) struct TextFiles {
+    dir: PathBuf,
+    stamps: Mutex<BTreeMap<u64, Stamp>>,
+    bytes: AtomicU64,
+    /// Held while a file is written or deleted. Searches do not wait for it.
+    writing: Mutex<()>,
+}
+
+impl TextFiles {
+    pub(super) fn open(dir: &Path) -> Self {
+        let mut stamps = BTreeMap::<u64, Stamp>::new();
+        for path in entries(dir).flat_map(|folder| entries(&folder)) {
+            match parse_name(&path) {
+                Some((key, stamp)) if !stamps.contains_key(&key) => _ = stamps.insert(key, stamp),
+                _ => _ = fs::remove_file(&path),
+            }
+        }
+        let bytes = AtomicU64::new(stamps.values().map(|stamp| stamp.bytes).sum());
+        Self { dir: dir.to_owned(), stamps: Mutex::new(stamps), bytes, writing: Mutex::default() }
+    }
+
+    pub(super) fn stamp(&self, key: u64) -> Option<Stamp> {
+        self.stamps.lock().get(&key).copied()
+    }
+
+    pub(super) fn keys(&self) -> Vec<u64> {
+        self.stamps.lock().keys().copied().collect()
+    }
+
+    pub(super) fn size_bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn write(&self, key: u64, source: u64, capture: u64, sentences: &[Passage]) -> io::Result<()> {
+        let line = |sentence: &Passage| {
+            let at_ms = sentence.at_ms.map(|at_ms| at_ms.to_string()).unwrap_or_default();
+            format!("{}\t{at_ms}\t{}", sentence.kind.name(), sentence.text)
+        };
+        let text = sentences.iter().map(line).collect::<Vec<_>>().join("\n");
+        let packed = zstd::bulk::compress(text.as_bytes(), ZSTD_LEVEL)?;
+        let stamp = Stamp { source, capture, bytes: packed.len() as u64 };
+        let (folder, _turn) = (self.folder(key), self.writing.lock());
+        fs::create_dir_all(&folder)?;
+        let temporary = folder.join("new");
+        fs::write(&temporary, packed)?;
+        fs::rename(&temporary, self.path(key, stamp))?;
+        self.replace(key, Some(stamp));
+        Ok(())
+    }
+
+    /// None if the file is lost or damaged, or was just replaced.
+    pub(super) fn read(&self, key: u64, stamp: Stamp) -> Option<Sentences> {
+        let packed = fs::read(self.path(key, stamp)).ok().filter(|packed| packed.len() as u64 == stamp.bytes);
+        let text = packed.and_then(|packed| unpack(&packed));
+        if text.is_none() {
+            let _turn = self.writing.lock();
+            if self.stamp(key) == Some(stamp) {
+                self.replace(key, None);
+            }
+        }
+        text.map(Sentences)
+    }
+
+    pub(super) fn remove(&self, key: u64) {
+        let _turn = self.writing.lock();
+        self.replace(key, None);
+    }
+
+    fn replace(&self, key: u64, new: Option<Stamp>) {
+        let old = match new {
+            Some(new) => self.stamps.lock().insert(key, new),
+            None => self.stamps.lock().remove(&key),
+        };
+        self.bytes.fetch_add(new.map_or(0, |new| new.bytes), Ordering::Relaxed);
+        self.bytes.fetch_sub(old.map_or(0, |old| old.bytes), Ordering::Relaxed);
+        if let Some(old) = old.filter(|old| Some(*old) != new) {
+            // The next start finds a file that remains.
+            let _ = fs::remove_file(self.path(key, old));
+        }
+    }
+
+    fn folder(&self, key: u64) -> PathBuf {
+        self.dir.join(format!("{:02x}", key >> 56))
+    }
+
+    fn path(&self, key: u64, Stamp { source, capture, bytes }: Stamp) -> PathBuf {
+        self.folder(key).join(format!("{key:x}-{source:x}-{capture:x}-{bytes:x}.zst"))
+    }
+}
+
+fn parse_name(path: &Path) -> Option<(u64, Stamp)> {
+    let name = path.file_name()?.to_str()?.strip_suffix(".zst")?;
+    let mut numbers = name.split('-').map(|number| u64::from_str_radix(number, 16).ok());
+    let mut next = || numbers.next().flatten();
+    Some((next()?, Stamp { source: next()?, capture: next()?, bytes: next()? }))
+}
+
+fn unpack(packed: &[u8]) -> Option<String> {
+    /// More than the limits of [`super::sentences`] allow, even for sentences of one character.
+    const MAX_BYTES: u64 = 16_000_000;
+    let bytes = zstd::zstd_safe::get_frame_content_size(packed).ok()?.filter(|bytes| *bytes <= MAX_BYTES)?;
+    String::from_utf8(zstd::bulk::decompress(packed, usize::try_from(bytes).ok()?).ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_survive_a_restart_and_damaged_ones_are_forgotten() {
+        let dir = tempfile::tempdir().unwrap();
+        let sentence = Passage { kind: TextKind::Danmaku, at_ms: Some(5), text: "弾幕".to_owned() };
+        let files = TextFiles::open(dir.path());
+        files.write(7, 1, 9, &[]).unwrap();
+        assert_eq!(files.read(7, files.stamp(7).unwrap()).unwrap().text(), "");
+        files.write(7, 2, 9, std::slice::from_ref(&sentence)).unwrap();
+
+        let files = TextFiles::open(dir.path());
+        let stamp = files.stamp(7).unwrap();
+        assert_eq!((stamp.source, files.read(7, stamp).unwrap().get(0)), (2, Some(sentence)));
+        fs::write(files.path(7, stamp), "damaged").unwrap();
+        assert!(files.read(7, stamp).is_none());
+        assert_eq!((files.stamp(7), files.size_bytes()), (None, 0));
+    }
+}
