@@ -1,4 +1,4 @@
-//! Search results, and the archived videos of a creator.
+//! Search results and suggestions, and the archived videos of a creator.
 
 use axum::{
     Json,
@@ -12,32 +12,71 @@ use horahora_http::{
     services::creators::CreatorVideos,
     state::{Shared, viewer::CurrentViewer},
 };
-use horahora_search::Length;
+use horahora_search::{Length, Suggestion};
+use horahora_web::{creator_page, tag_search};
+use serde::Deserialize;
 
 use crate::{
-    types::videos::{Creator, Found, Name},
+    types::{
+        search::{SearchMatch, SearchSuggestion, SearchSuggestions},
+        videos::{Creator, Found, Name},
+    },
     videos::videos_for,
 };
+
+/// Maximum length of the text for suggestions in characters. The rest is ignored.
+const MAX_TYPED_CHARS: usize = 256;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Correction {
+    correct: Option<String>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Typed {
+    #[serde(default)]
+    q: String,
+}
 
 pub(crate) async fn list(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
     RawQuery(raw): RawQuery,
+    Query(Correction { correct }): Query<Correction>,
     headers: HeaderMap,
 ) -> Result<Json<Found>, ApiError> {
     let asked = SearchQuery::read(raw.as_deref())?;
     let user = state.auth.who(&headers).person.map(|user| user.id);
     let named = state.video_links.resolve(viewer, &asked.text).await?;
-    let found = match named.as_ref().and_then(|named| named.row.as_ref()) {
+    let mut found = match named.as_ref().and_then(|named| named.row.as_ref()) {
         Some(row) if asked.filters() == 0 => horahora_search::Found {
             ids: if asked.page == 1 { vec![row.id.clone()] } else { Vec::new() },
             total: 1,
             sites: [(row.id.site().to_owned(), 1)].into(),
             lengths: Length::ALL.map(|(_, length)| u64::from(length.includes(row.duration_ms))),
+            ..horahora_search::Found::default()
         },
         _ => state.browsing.find(&asked, viewer, user.as_ref(), asked.window()).await?,
     };
+    // Programs that export or delete results must not get other videos than they searched for.
+    let may_correct = matches!(correct.as_deref(), Some("1" | "true"));
+    let mut corrected = None;
+    if may_correct
+        && found.total == 0
+        && named.is_none()
+        && let Some(text) = state.search.correct(asked.query(viewer)).await?
+    {
+        let other = SearchQuery { text, ..asked };
+        found = state.browsing.find(&other, viewer, user.as_ref(), other.window()).await?;
+        corrected = (found.total > 0).then_some(other.text);
+    }
     let rows = state.videos.found_rows(viewer, &found)?;
+    let matches = rows.iter().filter_map(|row| {
+        let sentence = found.matches.remove(&row.id)?.sentence;
+        let (video, kind) = (row.id.to_string(), sentence.kind.name().to_owned());
+        Some(SearchMatch { video, kind, at_ms: sentence.at_ms, text: sentence.text })
+    });
+    let matches = matches.collect();
     let lengths = Length::ALL.iter().zip(found.lengths).map(|((name, _), count)| ((*name).to_owned(), count));
     Ok(Json(Found {
         items: videos_for(&state, viewer, &rows)?,
@@ -45,7 +84,19 @@ pub(crate) async fn list(
         sites: found.sites,
         lengths: lengths.collect(),
         video: named.map(|named| named.id.to_string()),
+        matches,
+        corrected,
     }))
+}
+
+pub(crate) async fn suggestions(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Query(Typed { q }): Query<Typed>,
+) -> Result<Json<SearchSuggestions>, ApiError> {
+    let typed = q.chars().take(MAX_TYPED_CHARS).collect();
+    let found = state.search.suggest(typed, viewer.sees()).await?;
+    Ok(Json(SearchSuggestions { items: found.into_iter().map(suggestion).collect() }))
 }
 
 pub(crate) async fn creator(
@@ -66,4 +117,13 @@ pub(crate) async fn creator(
         items: videos_for(&state, viewer, &videos)?,
         next: next.as_deref().map(cursor_text),
     }))
+}
+
+fn suggestion(found: Suggestion) -> SearchSuggestion {
+    let (kind, path, text) = match found {
+        Suggestion::Creator { site, id, name } => ("creator", creator_page(&site, &id), name),
+        Suggestion::Tag(tag) => ("tag", tag_search(&tag), tag),
+        Suggestion::Video(id, title) => ("video", format!("/watch/{}", id.in_path()), title),
+    };
+    SearchSuggestion { kind: kind.to_owned(), text, path }
 }

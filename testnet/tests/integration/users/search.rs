@@ -93,3 +93,64 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     node.restart().await.unwrap();
     finds(&node, "pianos", &[two]).await;
 }
+
+#[tokio::test]
+async fn sentences_corrections_and_suggestions_come_only_from_visible_videos() {
+    horahora_testnet::cluster::fixture().await.unwrap();
+    let node = Node::start(&["--encoders", "0"]).await.unwrap();
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let public: [(&str, &str, &[&str]); 2] =
+        [("sm1", "Mandelbrot on a PC-98", &["Fractals"]), ("sm2", "真夜中の自動販売機", &[])];
+    write_audio_folder(dirs[0].path(), &public).await;
+    let subtitles = "WEBVTT\n\n00:00:01.000 --> 00:00:01.500\nThe Mandelbrot set\n\n00:00:01.500 --> 00:00:02.000\nis endless.\n";
+    fs::write(dirs[0].path().join("1 [sm2].en.vtt"), subtitles).unwrap();
+    write_audio_folder(dirs[1].path(), &[("sm3", "Zeppelin diary", &["Fragile"])]).await;
+    import_folder(&node, dirs[0].path(), None).await;
+    node.cli_json(&["group", "create", "夜", "--private"]).await.unwrap();
+    import_folder(&node, dirs[1].path(), Some("夜")).await;
+
+    let (one, two, three) = ("niconico:sm1", "niconico:sm2", "niconico:sm3");
+    finds(&node, "\"set is endless\"", &[two]).await;
+    finds(&node, "PC98", &[one]).await;
+    finds(&node, "zeppelin", &[three]).await;
+    let search = async |text: &str| node.get(&format!("{}&correct=1", path(text))).await.unwrap();
+    let found = search("Mandelbrod").await;
+    assert_eq!((&found["corrected"], &found["items"][0]["id"]), (&json!("mandelbrot"), &json!(one)));
+    let sentence =
+        json!({ "video": two, "kind": "subtitles", "at_ms": 1000, "text": "The Mandelbrot set is endless." });
+    assert_eq!(found["matches"], json!([sentence]));
+    assert_eq!(search("自動販売器").await["corrected"], "自動販売機");
+    assert_eq!(
+        node.get(&path("Mandelbrod")).await.unwrap()["total"],
+        0,
+        "programs get corrections on request"
+    );
+    let page = reqwest::get(node.url("/search?q=endles")).await.unwrap().text().await.unwrap();
+    for part in ["Showing results for", "<mark>endless</mark>", "sm2?t=1"] {
+        assert!(page.contains(part), "{part} is not in {page}");
+    }
+    let printed = String::from_utf8(node.cli(&["search", "endless"]).await.unwrap().stdout).unwrap();
+    assert!(printed.contains("subtitles 0:01: The Mandelbrot set is endless."), "{printed}");
+
+    let suggested = async |text: &str| {
+        let found = node.get(&path(text).replace("search?", "search/suggestions?")).await.unwrap();
+        found["items"].as_array().unwrap().iter().map(|item| item["text"].clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(suggested("fra").await, ["Fractals"]);
+    assert_eq!(suggested("豆腐").await, ["豆腐工場P"]);
+    assert_eq!(suggested("自動販").await, ["真夜中の自動販売機"]);
+    assert!(suggested("zepp").await.is_empty() && search("zeppelim").await["corrected"].is_null());
+    assert_eq!(ids(&node.get_as_admin("/api/v1/search?q=zeppelim&correct=1").await.unwrap()), [three]);
+
+    // The test does not wait for the index, because hiding applies at once.
+    let hide = json!({ "kind": "video", "id": two, "action": "hide", "reason": "A test" });
+    assert!(node.post("/api/v1/measures", &hide).await.unwrap().status().is_success());
+    assert!(suggested("自動販").await.is_empty());
+    for text in ["endless", "endles"] {
+        let found = search(text).await;
+        assert!(
+            found["total"] == 0 && found["corrected"].is_null() && found["matches"] == json!([]),
+            "{found}"
+        );
+    }
+}

@@ -1,0 +1,24 @@
+//! Response bodies for matching sentences and suggestions. The descriptions of types and fields are in `web/locales/api`.
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SearchMatch {
+    pub(crate) video: String,
+    pub(crate) kind: String,
+    pub(crate) at_ms: Option<u64>,
+    pub(crate) text: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SearchSuggestions {
+    pub(crate) items: Vec<SearchSuggestion>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SearchSuggestion {
+    pub(crate) kind: String,
+    pub(crate) text: String,
+    pub(crate) path: String,
+}
