@@ -15,10 +15,11 @@ const NEEDS_NODE: &str = "Building the web interface needs Node.js 20 or newer w
     Install it from https://nodejs.org or with your system's package nodejs, then build again";
 
 /// Name, content type, and whether esbuild creates the file. Other files are embedded unchanged.
-const ASSETS: [(&str, &str, bool); 10] = [
+const ASSETS: [(&str, &str, bool); 14] = [
     ("app.js", "text/javascript; charset=utf-8", true),
     ("watch.js", "text/javascript; charset=utf-8", true),
     ("shaka.js", "text/javascript; charset=utf-8", true),
+    ("suggest.js", "text/javascript; charset=utf-8", true),
     ("upload.js", "text/javascript; charset=utf-8", true),
     ("queue.js", "text/javascript; charset=utf-8", true),
     ("niconico.js", "text/javascript; charset=utf-8", true),

@@ -1340,8 +1340,17 @@ search-match-without =
        *[other] match { $with }, without { $without }.
     }
 search-only-without = without { $without }.
-search-looked = Searched titles, tags and creators.
-search-found = Found in titles, tags and creators in { $ms } ms.
+search-looked = Searched titles, tags, creators, descriptions, subtitles and comments.
+search-found = Found in { $ms } ms.
+search-corrected = Nothing found for “{ $typed }”. Showing results for “{ $corrected }”.
+match-description = Description
+match-subtitles = Subtitles
+match-danmaku = Danmaku
+match-comment = Comment
+suggest-list = Suggestions
+suggest-creator = Creator
+suggest-tag = Tag
+suggest-video = Video
 search-no-video = No videos
 term-tag = tag: { $text }
 term-by = by: { $text }
@@ -2040,6 +2049,7 @@ several = Select several
 error-bad-choice = Select 1 to 200 videos first.
 term-group = in { $name }
 sort-here = Most views on this node
+sort-site-views = Most viewed on the original site
 home-popular-here = Popular here
 home-popular-here-why = most watched on this node
 

@@ -23,11 +23,28 @@ pub struct Card {
     /// Whether the original site has deleted the video, and this archive still has it.
     pub rescued: bool,
     pub why: Option<String>,
+    /// Set only in search results.
+    pub matched: Option<Matched>,
     /// Shown only in search results.
     pub tags: Vec<String>,
     /// `12 views`
     pub views: Option<String>,
     pub own: Own,
+}
+
+/// The sentence in which a search found its keywords.
+#[derive(Debug, Clone, Default)]
+pub struct Matched {
+    /// `Subtitles`
+    pub kind: String,
+    /// `4:12`
+    pub time: Option<String>,
+    /// Opens the video at that time.
+    pub href: String,
+    /// The complete sentence.
+    pub text: String,
+    /// The shown text in parts, each with whether it is a keyword.
+    pub parts: Vec<(String, bool)>,
 }
 
 /// The viewer's own state of a video.

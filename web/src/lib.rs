@@ -64,7 +64,7 @@ pub use archive::{
 };
 pub use asset::{Asset, asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
-pub use card::{Card, Kept, Own};
+pub use card::{Card, Kept, Matched, Own};
 pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections, playlist};
 pub use creator::{CreatorPage, creator};
 pub use find::{FindPage, FoundRow, find};
@@ -107,6 +107,7 @@ pub use sharing::{AudienceView, SharingPage, sharing};
 pub use sites::{SiteRow, SitesPage, sites};
 pub use state::StateView;
 pub use talk::{Comment, Origin, Talk, possible_mentions};
+pub use text::{creator_page, tag_search};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use ticket_link::{TicketLinkPage, ticket_link};
 pub use upload::{

@@ -10,6 +10,8 @@ pub struct SearchPage {
     pub lede: Lede,
     /// The video that the text of the search names.
     pub named: Option<NamedVideo>,
+    /// The note that the results are those of a corrected text.
+    pub corrected: Option<String>,
     pub results: Results,
     /// Address of the results as a feed.
     pub feed: String,

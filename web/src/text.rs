@@ -35,8 +35,15 @@ pub(crate) fn link(address: &str) -> Option<&str> {
     (web || here).then_some(address)
 }
 
+/// Address of a creator's page.
+#[must_use]
+pub fn creator_page(site: &str, id: &str) -> String {
+    format!("/creators/{}/{}", encoded(site), encoded(id))
+}
+
 /// Address of the search for a tag.
-pub(crate) fn tag_search(tag: &str) -> String {
+#[must_use]
+pub fn tag_search(tag: &str) -> String {
     let quoted = tag.contains(char::is_whitespace) || tag.starts_with('"');
     let query = if quoted { format!("tag:\"{}\"", tag.replace('"', "")) } else { format!("tag:{tag}") };
     format!("/search?q={}", encoded(&query))

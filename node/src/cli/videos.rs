@@ -114,12 +114,20 @@ pub(super) async fn search(global: &Global, words: &[String], filters: &Filters)
     let is_filtered = !parameters.is_empty();
     let sort = filters.sort.as_deref().unwrap_or(if words.is_empty() { "added" } else { "relevance" });
     parameters.push(format!("sort={sort}&limit={}&page={}", filters.limit, filters.page));
+    // Scripts must not get other videos than they searched for.
+    parameters.extend((!global.json).then(|| "correct=1".to_owned()));
     let found = client.get(&format!("/api/v1/search?{}", parameters.join("&"))).await?;
     if global.json {
         print(found);
         return Ok(ExitCode::SUCCESS);
     }
-    items(&found["items"]).iter().for_each(print_video);
+    if let Some(corrected) = found["corrected"].as_str() {
+        print(format_args!("Nothing found. Showing results for: {}", one_line(corrected)));
+    }
+    for video in items(&found["items"]) {
+        print_video(video);
+        items(&found["matches"]).iter().filter(|one| one["video"] == video["id"]).for_each(print_match);
+    }
     match (found["total"].as_u64().unwrap_or(0), found["video"].as_str()) {
         (0, Some(id)) => print(format_args!(
             "This node does not have {id}. `horahora who {id}` looks for copies on other nodes."
@@ -141,6 +149,12 @@ pub(super) async fn all(global: &Global) -> Result<ExitCode> {
         all.iter().for_each(print_video);
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn print_match(found: &Value) {
+    let time = found["at_ms"].as_u64().map(|at_ms| format!(" {}", duration(at_ms / 1000 * 1000)));
+    let [kind, sentence] = ["kind", "text"].map(|key| one_line(text(&found[key])));
+    print(format_args!("    {kind}{}: {sentence}", time.unwrap_or_default()));
 }
 
 fn print_video(video: &Value) {

@@ -280,6 +280,9 @@ fn videos() -> Vec<Op> {
             .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
             .fails(400, "bad-safety")
             .gives::<Page<Video>>(200),
+        get("/api/v1/search/suggestions", Watching, search::suggestions)
+            .query("q", text())
+            .gives::<crate::types::search::SearchSuggestions>(200),
         get("/api/v1/search", Watching, search::list)
             .query("q", text())
             .query("site", text())
@@ -298,8 +301,19 @@ fn videos() -> Vec<Op> {
             .query("gone", one_of(&["0", "1"]))
             .query(
                 "sort",
-                one_of(&["relevance", "added", "newest", "oldest", "longest", "shortest", "views", "rating"]),
+                one_of(&[
+                    "relevance",
+                    "added",
+                    "newest",
+                    "oldest",
+                    "longest",
+                    "shortest",
+                    "views",
+                    "rating",
+                    "site-views",
+                ]),
             )
+            .query("correct", one_of(&["0", "1"]))
             .query("page", number(1, None))
             .query("limit", number(1, Some(200)))
             .gives::<Found>(200)

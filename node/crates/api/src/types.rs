@@ -20,6 +20,7 @@ pub(crate) mod measures;
 pub(crate) mod people;
 pub(crate) mod progress;
 pub(crate) mod requests;
+pub(crate) mod search;
 pub(crate) mod safety;
 pub(crate) mod selections;
 pub(crate) mod subscriptions;

@@ -43,6 +43,7 @@ pub mod library;
 mod list_check;
 mod lists;
 mod logs;
+mod matched;
 mod measures;
 pub mod messages;
 mod moderate;
@@ -112,6 +113,7 @@ fn card(state: &AppState, video: &VideoRow) -> Card {
         id: video.id.to_string(),
         href: watch_path(video),
         title,
+        matched: None,
         creator: video.creator.clone(),
         creator_href: creator_path(video),
         duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),

@@ -31,7 +31,7 @@ pub(crate) async fn page(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
     if let Some(path) = crate::follow_links::path_for_query(raw.as_deref()) {
         return redirect(&path);
     }
-    let query = SearchQuery::read_with_limit(raw.as_deref(), GRID)?;
+    let mut query = SearchQuery::read_with_limit(raw.as_deref(), GRID)?;
     query.check_group(&state.visibility, *viewer)?;
     let named = named_video::note(state, *viewer, &query.text).await?;
     let playable = named.as_ref().filter(|named| named.is_playable && query.filters() == 0);
@@ -44,13 +44,26 @@ pub(crate) async fn page(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
         return redirect(&format!("/archive?url={url}"));
     }
     let begun = clock::now();
-    let (results, found) = results(&visit, &Scope::All, &query).await?;
+    let (mut shown, mut corrected) = (results(&visit, &Scope::All, &query).await?, None);
+    if shown.1.total == 0
+        && named.is_none()
+        && let Some(text) = state.search.correct(query.query(*viewer)).await?
+    {
+        let other = SearchQuery { text, ..query.clone() };
+        let instead = results(&visit, &Scope::All, &other).await?;
+        if instead.1.total > 0 {
+            let note = tr("search-corrected").with("typed", query.text).with("corrected", other.text.clone());
+            (shown, query, corrected) = (instead, other, Some(note.to_string()));
+        }
+    }
+    let (results, found) = shown;
     let took = clock::now().ms_since(begun);
     let mut frame = page_frame(state, headers);
     frame.query.clone_from(&query.text);
     let page = SearchPage {
         frame,
         named,
+        corrected,
         lede: lede(&query, &found, took),
         results,
         feed: query.feed_href(),

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 164] = [
+pub(crate) const RIGHTS: [(&str, &str); 169] = [
     ("GET /api/v1/groups/reply", "admin"),
     ("GET /safety", "trusted"),
     ("GET /api/v1/safety", "trusted"),

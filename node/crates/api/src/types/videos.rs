@@ -20,6 +20,8 @@ pub(crate) struct Found {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String)]
     pub(crate) video: Option<String>,
+    pub(crate) matches: Vec<super::search::SearchMatch>,
+    pub(crate) corrected: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

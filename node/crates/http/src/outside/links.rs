@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 39] = [
+const ROUTES: [&str; 41] = [
     "account",
     "api",
     "app.webmanifest",

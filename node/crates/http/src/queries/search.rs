@@ -120,6 +120,7 @@ impl SearchQuery {
     pub fn query(&self, viewer: Viewer) -> Query {
         Query {
             parts: query::parse(&self.text),
+            texts: true,
             sites: self.sites.clone(),
             creator: self.by.clone(),
             group: self.group.clone(),

@@ -17,6 +17,7 @@ use crate::{
     card, creators,
     extract::Visit,
     lists::in_list,
+    matched::with_sentence,
     playlists,
     search::summary::{filter_terms, keyword_terms, length_text},
 };
@@ -82,7 +83,7 @@ pub(crate) async fn results(
         filters: Filters { menus, unwatched: user.map(|_| query.unwatched), ..filters(scope, query, &rows) },
         terms,
         sorts: sorts(scope, query),
-        videos,
+        videos: videos.into_iter().map(|card| with_sentence(card, &found)).collect(),
         pager: Pager::new(query.page, pages, |page| SearchQuery { page, ..query.clone() }.at(&path)),
         // An empty text would mean that the grid is no search.
         all_results: all.unwrap_or_else(|| "page=1".to_owned()),

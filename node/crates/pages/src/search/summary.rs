@@ -149,9 +149,9 @@ mod tests {
         };
         assert_eq!(
             said("音MAD piano -実況", 1284),
-            "1,284 videos match 音MAD and piano, without 実況. Found in titles, tags and creators in 4 ms."
+            "1,284 videos match 音MAD and piano, without 実況. Found in 4 ms."
         );
-        assert_eq!(said("tag:x", 1), "1 video matches tag: x. Found in titles, tags and creators in 4 ms.");
+        assert_eq!(said("tag:x", 1), "1 video matches tag: x. Found in 4 ms.");
         assert_eq!(said("", 3), "3 videos available on this node and known nodes.");
     }
 }

@@ -41,6 +41,12 @@ impl Changes {
         self.add(keys.into_iter());
     }
 
+    /// Whether no key is recorded.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.keys.lock().as_ref().is_none_or(BTreeSet::is_empty)
+    }
+
     /// Returns and clears the recorded keys.
     #[must_use]
     pub fn take(&self) -> BTreeSet<Vec<u8>> {
