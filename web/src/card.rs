@@ -25,8 +25,6 @@ pub struct Card {
     pub why: Option<String>,
     /// Set only in search results.
     pub matched: Option<Matched>,
-    /// Shown only in search results.
-    pub tags: Vec<String>,
     /// `12 views`
     pub views: Option<String>,
     pub own: Own,

@@ -12,6 +12,8 @@ pub struct SearchPage {
     pub named: Option<NamedVideo>,
     /// The note that the results are those of a corrected text.
     pub corrected: Option<String>,
+    /// The notice that the texts of many videos are not searchable yet.
+    pub reading: Option<String>,
     pub results: Results,
     /// Address of the results as a feed.
     pub feed: String,

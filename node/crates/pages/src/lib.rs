@@ -127,7 +127,6 @@ fn card(state: &AppState, video: &VideoRow) -> Card {
             .or_else(|| (video.state != JobState::Done).then(|| StateView::of(video.state.name()))),
         why: reason_text(video.code, video.reason.as_ref())
             .filter(|_| video.state.ended() && video.state != JobState::Done),
-        tags: Vec::new(),
         views: site_counts::rounded_views(state, video),
         own: library::own(&video.id),
     }

@@ -65,6 +65,7 @@ pub(crate) async fn page(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
         named,
         corrected,
         lede: lede(&query, &found, took),
+        reading: state.text_reader.notice(*viewer),
         results,
         feed: query.feed_href(),
         // A followed search has no playlist, so it would find other videos.
