@@ -1,0 +1,84 @@
+//! Share links, which open one video or list without an account.
+
+use axum::{
+    Extension, Json,
+    extract::{Path, Query, State},
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
+use horahora_accounts::ShareTarget;
+use horahora_http::{
+    error::ApiError,
+    params::{Paging, cursor_text},
+    services::{
+        link_base::{AddressScope, link_base},
+        link_sharing::{ShareLinkInfo, Sharer},
+    },
+    state::{AppState, Shared},
+};
+
+use crate::types::{
+    Page,
+    share_links::{NewShareLink, ShareLink},
+};
+
+pub(crate) async fn list(
+    State(state): Shared,
+    headers: HeaderMap,
+    Query(query): Query<Paging>,
+) -> Result<Json<Page<ShareLink>>, ApiError> {
+    let (after, limit) = query.read()?;
+    let sharer = Sharer::from(&state.auth.who(&headers));
+    let (links, next) = state.link_sharing.page(sharer, after.as_deref(), limit)?;
+    let base = link_base(&state, &headers);
+    let items = links.into_iter().map(|link| body(Some(&base), link)).collect();
+    Ok(Json(Page { items, next: next.as_deref().map(cursor_text) }))
+}
+
+pub(crate) async fn create(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(new): Json<NewShareLink>,
+) -> Result<Response, ApiError> {
+    let sharer = Sharer::from(&state.auth.who(&headers));
+    let (link, done) =
+        state.link_sharing.create(sharer, new.video.as_deref(), new.list.as_deref(), new.days).await?;
+    let link = body(Some(&link_base(&state, &headers)), link);
+    Ok((StatusCode::CREATED, Extension(done), Json(link)).into_response())
+}
+
+pub(crate) async fn revoke(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let sharer = Sharer::from(&state.auth.who(&headers));
+    let done = state.link_sharing.revoke(sharer, &id).await?;
+    Ok((StatusCode::NO_CONTENT, Extension(done), ()).into_response())
+}
+
+/// The sender's links for the export of their account, without the secret addresses.
+pub(crate) fn exported(state: &AppState, headers: &HeaderMap) -> Result<Vec<ShareLink>, ApiError> {
+    let links = state.link_sharing.own(Sharer::from(&state.auth.who(headers)), None)?;
+    Ok(links.into_iter().map(|link| body(None, link)).collect())
+}
+
+fn body(base: Option<&str>, link: ShareLinkInfo) -> ShareLink {
+    let url = base.zip(link.path).map(|(base, path)| format!("{base}{path}"));
+    let (video, list) = match &link.row.target {
+        ShareTarget::Video(id) => (Some(id.to_string()), None),
+        ShareTarget::List(id) => (None, Some(id.clone())),
+    };
+    ShareLink {
+        id: link.row.id.clone(),
+        warning: url.as_deref().and_then(|url| AddressScope::of(url).warning()),
+        url,
+        video,
+        list,
+        title: link.title,
+        by: link.user_name,
+        state: link.state.to_owned(),
+        created_at: link.row.created_at.0,
+        expires_at: link.row.expires_at.0,
+    }
+}

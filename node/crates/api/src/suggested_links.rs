@@ -1,0 +1,73 @@
+//! Links that users suggest for the archive, and the moderators' decisions.
+
+use axum::{
+    Extension, Json,
+    extract::{Path, State},
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
+use horahora_http::{
+    error::ApiError,
+    services::link_suggestions::SuggestionInfo,
+    state::{AppState, Shared},
+};
+
+use crate::types::{
+    Items,
+    share_links::{NewSuggestedLink, SuggestedLink, SuggestedLinkDecision},
+};
+
+pub(crate) async fn mine(
+    State(state): Shared,
+    headers: HeaderMap,
+) -> Result<Json<Items<SuggestedLink>>, ApiError> {
+    Ok(Json(Items { items: of_sender(&state, &headers)? }))
+}
+
+pub(crate) async fn suggest(
+    State(state): Shared,
+    headers: HeaderMap,
+    Json(new): Json<NewSuggestedLink>,
+) -> Result<(StatusCode, Json<SuggestedLink>), ApiError> {
+    let me = state.auth.me(&headers)?.id;
+    let link = state.link_suggestions.suggest(&me, &new.url, new.note.as_deref().unwrap_or_default()).await?;
+    Ok((StatusCode::CREATED, Json(body(link))))
+}
+
+pub(crate) async fn waiting(State(state): Shared) -> Result<Json<Items<SuggestedLink>>, ApiError> {
+    Ok(Json(Items { items: state.link_suggestions.waiting()?.into_iter().map(body).collect() }))
+}
+
+pub(crate) async fn decide(
+    State(state): Shared,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Json(decision): Json<SuggestedLinkDecision>,
+) -> Result<Response, ApiError> {
+    let moderator = state.auth.who(&headers).person.map(|user| user.id);
+    let done = if decision.approved {
+        let group = crate::requests::group_of(&state, decision.group.as_deref()).await?;
+        state.link_suggestions.approve(moderator, &id, group).await?
+    } else {
+        state.link_suggestions.decline(&id, decision.reason.as_deref().unwrap_or_default()).await?
+    };
+    Ok((StatusCode::NO_CONTENT, Extension(done), ()).into_response())
+}
+
+pub(crate) fn of_sender(state: &AppState, headers: &HeaderMap) -> Result<Vec<SuggestedLink>, ApiError> {
+    let links = state.link_suggestions.own(state.auth.viewer(headers), &state.auth.me(headers)?.id)?;
+    Ok(links.into_iter().map(body).collect())
+}
+
+fn body(SuggestionInfo { row, user_name, request, reason }: SuggestionInfo) -> SuggestedLink {
+    SuggestedLink {
+        state: row.state.name().to_owned(),
+        id: row.id,
+        url: row.url,
+        note: row.note,
+        by: user_name,
+        created_at: row.at.0,
+        request: request.map(|id| id.to_string()),
+        reason,
+    }
+}

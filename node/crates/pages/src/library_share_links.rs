@@ -1,0 +1,148 @@
+//! The page of a user's share links, and the forms that create them on the pages of videos and lists.
+
+use axum::{Form, extract::Query, http::HeaderMap};
+use horahora_accounts::ShareTarget;
+use horahora_http::{
+    auth::client::base,
+    error::ApiError,
+    format::date,
+    params::{Paging, cursor_text},
+    services::{
+        link_base::{AddressScope, link_base},
+        link_sharing::{ShareLinkInfo, ShareRefusal, Sharer},
+    },
+    state::{AppState, frame::page_frame},
+};
+use horahora_storage::tables::{ListRow, VideoRow};
+use horahora_web::{ShareLinkMenu, ShareLinkView, ShareLinksPage, StateView, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit, redirect_audited, show};
+
+/// Maximum number of links in a menu. The page in the library has all.
+const MENU_LINKS: usize = 3;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct LinkForm {
+    video: Option<String>,
+    list: Option<String>,
+    days: Option<u64>,
+    /// ID of the link to revoke.
+    revoke: Option<String>,
+}
+
+/// `GET /library/share-links`
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Query<Paging>) -> PageResult {
+    let (after, limit) = query.read()?;
+    let sharer = Sharer::from(&state.auth.who(&headers));
+    let (links, next) = state.link_sharing.page(sharer, after.as_deref(), limit)?;
+    let start = link_base(&state, &headers);
+    show(horahora_web::share_links(&ShareLinksPage {
+        frame: page_frame(&state, &headers),
+        warning: AddressScope::of(&start).warning(),
+        links: links.into_iter().map(|link| view(&start, link)).collect(),
+        next: next.as_deref().map(cursor_text),
+    }))
+}
+
+/// `POST /library/share-links`
+pub(crate) async fn change(Visit { state, headers, .. }: Visit, Form(form): Form<LinkForm>) -> PageResult {
+    let sharer = Sharer::from(&state.auth.who(&headers));
+    let done = match &form.revoke {
+        Some(id) => state.link_sharing.revoke(sharer, id).await?,
+        None => {
+            state.link_sharing.create(sharer, form.video.as_deref(), form.list.as_deref(), form.days).await?.1
+        }
+    };
+    redirect_audited(done, "/library/share-links")
+}
+
+/// The part of the Share menu of a video.
+pub(crate) fn video_menu(
+    state: &AppState,
+    headers: &HeaderMap,
+    video: &VideoRow,
+) -> Result<ShareLinkMenu, ApiError> {
+    let refusal = state.link_sharing.refusal(Sharer::from(&state.auth.who(headers)), video)?;
+    let menu = menu(state, headers, &ShareTarget::Video(video.id.clone()), refusal)?;
+    let page_warning = AddressScope::of(&base(headers)).warning();
+    let warning = menu.warning.clone().filter(|warning| Some(warning) != page_warning.as_ref());
+    Ok(ShareLinkMenu { page_warning, warning, ..menu })
+}
+
+/// The form on the page of one of the user's lists.
+pub(crate) fn list_menu(
+    state: &AppState,
+    headers: &HeaderMap,
+    id: &str,
+    list: &ListRow,
+) -> Result<ShareLinkMenu, ApiError> {
+    let who = state.auth.who(headers);
+    if who.person.as_ref().is_none_or(|user| user.id != list.owner) {
+        return Ok(ShareLinkMenu::default());
+    }
+    let shareable = state.link_sharing.shareable(Sharer::from(&who), &list.videos, usize::MAX)?.len();
+    let refusal = match shareable {
+        0 if state.auth.viewer(headers).is_insider() => Some(ShareRefusal::EmptyList),
+        0 => Some(ShareRefusal::Role),
+        _ => None,
+    };
+    let left_out = list.videos.len() - shareable;
+    let note = (left_out > 0).then(|| tr("share-link-left-out").with("n", left_out).to_string());
+    Ok(ShareLinkMenu { note, ..menu(state, headers, &ShareTarget::List(id.to_owned()), refusal)? })
+}
+
+fn menu(
+    state: &AppState,
+    headers: &HeaderMap,
+    target: &ShareTarget,
+    refusal: Option<ShareRefusal>,
+) -> Result<ShareLinkMenu, ApiError> {
+    if let Some(refusal) = refusal {
+        return Ok(ShareLinkMenu {
+            refusal: Some(ApiError::from(refusal).said()),
+            ..ShareLinkMenu::default()
+        });
+    }
+    let start = link_base(state, headers);
+    let links = state.link_sharing.own(Sharer::from(&state.auth.who(headers)), Some(target))?;
+    let active = links.into_iter().filter(|link| link.path.is_some()).take(MENU_LINKS);
+    let (field, id) = match target {
+        ShareTarget::Video(id) => ("video", id.to_string()),
+        ShareTarget::List(id) => ("list", id.clone()),
+    };
+    Ok(ShareLinkMenu {
+        field,
+        id,
+        warning: AddressScope::of(&start).warning(),
+        links: active.map(|link| view(&start, link)).collect(),
+        ..ShareLinkMenu::default()
+    })
+}
+
+fn view(start: &str, link: ShareLinkInfo) -> ShareLinkView {
+    let until = date(link.row.expires_at.0);
+    let (state, detail) = match link.state {
+        "active" => {
+            (StateView::new("ok", "okc", tr("share-link-active")), tr("share-link-until").with("date", until))
+        }
+        "expired" => (
+            StateView::new("warn", "clock", tr("share-link-expired")),
+            tr("share-link-ended").with("date", until),
+        ),
+        _ => (StateView::new("warn", "warn", tr("share-link-unavailable")), tr("share-link-unavailable-why")),
+    };
+    ShareLinkView {
+        href: match &link.row.target {
+            ShareTarget::Video(id) => Some(format!("/watch/{}", id.in_path())),
+            // Admins also see the links of lists that are private.
+            ShareTarget::List(_) => link.path.clone(),
+        },
+        id: link.row.id.clone(),
+        title: link.title,
+        by: link.user_name.unwrap_or_else(|| tr("actor-operator").into()),
+        url: link.path.map(|path| format!("{start}{path}")),
+        state,
+        detail: detail.into(),
+    }
+}

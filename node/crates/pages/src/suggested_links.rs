@@ -1,0 +1,115 @@
+//! The page on which users suggest links, and the moderators' page of waiting suggestions.
+
+use axum::{Form, extract::Query, http::HeaderMap};
+use horahora_accounts::SuggestionState;
+use horahora_http::{
+    error::ApiError,
+    format::ago,
+    services::link_suggestions::SuggestionInfo,
+    state::{AppState, frame::page_frame},
+};
+use horahora_web::{StateView, SuggestedLinkView, SuggestedLinksPage, tr};
+use serde::Deserialize;
+
+use crate::{
+    PageResult, account::to_sign_up, extract::Visit, redirect, redirect_audited, reports::desk, sharing,
+    show, show_error,
+};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct NewLink {
+    url: String,
+    note: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Decision {
+    /// `approve` or `decline`.
+    #[serde(rename = "do")]
+    action: String,
+    id: String,
+    group: String,
+    reason: String,
+}
+
+/// `GET /library/suggested-links`
+pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(new): Query<NewLink>) -> PageResult {
+    if state.auth.who(&headers).person.is_none() {
+        return Ok(to_sign_up());
+    }
+    show(horahora_web::suggested_links(&own_page(&state, &headers, new.url)?))
+}
+
+/// `POST /library/suggested-links`
+pub(crate) async fn suggest(Visit { state, headers, .. }: Visit, Form(new): Form<NewLink>) -> PageResult {
+    let me = state.auth.me(&headers)?.id;
+    let error = match state.link_suggestions.suggest(&me, &new.url, &new.note).await {
+        Ok(_) => return redirect("/library/suggested-links"),
+        Err(error) => error,
+    };
+    let page = SuggestedLinksPage { error: Some(error.said()), ..own_page(&state, &headers, new.url)? };
+    show_error(error.status, horahora_web::suggested_links(&page))
+}
+
+/// `GET /moderate/suggested-links`
+pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
+    show(horahora_web::suggested_links_queue(&queue_page(&state, &headers).await?))
+}
+
+/// `POST /moderate/suggested-links`
+pub(crate) async fn decide(Visit { state, headers, .. }: Visit, Form(form): Form<Decision>) -> PageResult {
+    let moderator = state.auth.who(&headers).person.map(|user| user.id);
+    let decided = match form.action.as_str() {
+        "approve" => {
+            let group = state.memberships.destination(&form.group)?;
+            state.link_suggestions.approve(moderator, &form.id, group).await
+        }
+        "decline" => state.link_suggestions.decline(&form.id, &form.reason).await,
+        _ => Err(ApiError::bad("bad-change", "`do` must be approve or decline.")),
+    };
+    match decided {
+        Ok(done) => redirect_audited(done, "/moderate/suggested-links"),
+        Err(error) => {
+            let page = queue_page(&state, &headers).await?;
+            let page = SuggestedLinksPage { error: Some(error.said()), ..page };
+            show_error(error.status, horahora_web::suggested_links_queue(&page))
+        }
+    }
+}
+
+fn own_page(state: &AppState, headers: &HeaderMap, url: String) -> Result<SuggestedLinksPage, ApiError> {
+    let links = state.link_suggestions.own(state.auth.viewer(headers), &state.auth.me(headers)?.id)?;
+    let links = links.into_iter().map(view).collect();
+    Ok(SuggestedLinksPage { frame: page_frame(state, headers), url, links, ..SuggestedLinksPage::default() })
+}
+
+async fn queue_page(state: &AppState, headers: &HeaderMap) -> Result<SuggestedLinksPage, ApiError> {
+    let groups = sharing::choices(state, "", false).await;
+    Ok(SuggestedLinksPage {
+        frame: page_frame(state, headers),
+        desk: desk(state, headers, "suggested")?,
+        links: state.link_suggestions.waiting()?.into_iter().map(view).collect(),
+        groups,
+        ..SuggestedLinksPage::default()
+    })
+}
+
+fn view(SuggestionInfo { row, user_name, request, reason }: SuggestionInfo) -> SuggestedLinkView {
+    let state = match row.state {
+        SuggestionState::Waiting => StateView::new("warn", "clock", tr("suggested-waiting")),
+        SuggestionState::Approved(_) => StateView::new("ok", "okc", tr("suggested-approved")),
+        SuggestionState::Declined(_) => StateView::new("bad", "x", tr("suggested-declined")),
+    };
+    SuggestedLinkView {
+        id: row.id,
+        url: row.url,
+        note: row.note,
+        by: user_name,
+        when: ago(row.at.0),
+        state,
+        request: request.map(|id| format!("/archive/{id}")),
+        reason,
+    }
+}
