@@ -42,6 +42,7 @@ mod reply_codes;
 mod requests;
 mod run;
 mod safety;
+mod share;
 mod sharing;
 mod show;
 mod site_test;
@@ -218,6 +219,8 @@ enum Command {
         #[command(subcommand)]
         command: groups::PolicyCommand,
     },
+    /// Create, list and revoke links that open a video without an account
+    Share(share::ShareArgs),
     /// List requested videos of which nobody has a copy
     Wanted {
         /// Take this video off the list
@@ -441,6 +444,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Join(args)) => groups::group(global, groups::GroupCommand::Join(args)).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,
         Some(Command::Why { video }) => others::why(global, &video).await,
+        Some(Command::Share(args)) => share::share(global, args).await,
         Some(Command::Wanted { remove }) => wanted::wanted(global, remove.as_deref()).await,
         Some(Command::Who { video }) => groups::who(global, &video).await,
         Some(Command::Config { command }) => config_file::config(global, cli.run, &command),

@@ -99,7 +99,7 @@ function startMoments(player: Player): void {
 function startVoting(): void {
   document.addEventListener("submit", (event) => {
     const { target: form, submitter } = event;
-    if (!(form instanceof HTMLFormElement) || !(submitter instanceof HTMLButtonElement) || !submitter.matches(".acts [aria-pressed], #follow button, #comments [value=comment], #comments [value=erase]")) return;
+    if (!(form instanceof HTMLFormElement) || !(submitter instanceof HTMLButtonElement) || !submitter.matches(".acts [aria-pressed], #follow button, #comments [value=comment], #comments [value=erase], #share-links button")) return;
     event.preventDefault();
     const body = new URLSearchParams();
     for (const [name, value] of new FormData(form, submitter)) if (typeof value === "string") body.append(name, value);

@@ -1120,6 +1120,67 @@ did-login-link = created a login link
 did-else = sent the request { $what }
 reports-none = No open reports
 reports-none-why = Reports of users appear here until a moderator answers them.
+share-links = Share links
+share-links-none = No share links
+share-links-how = Choose Share on the page of a video or of your list.
+share-link-title = Share link:
+share-link-about = Anyone with the link can watch, without an account.
+share-link-lifetime = Lifetime of the link
+share-link-days = { $n ->
+    [one] for 1 day
+   *[other] for { $n } days
+}
+share-link-create = Create share link
+share-link-revoke = Revoke
+share-link-active = Active
+share-link-expired = Expired
+share-link-unavailable = Unavailable
+share-link-until = Expires on { $date }
+share-link-ended = Expired on { $date }
+share-link-unavailable-why = The video or list is hidden or deleted, or the link's user can no longer share it.
+share-link-list = a list
+share-link-deleted-list = Deleted list
+share-link-left-out = { $n ->
+    [one] The link leaves out 1 video that you cannot share.
+   *[other] The link leaves out { $n } videos that you cannot share.
+}
+share-link-no-role = Only trusted users can create links for people without an account. Ask the node's admin.
+share-link-no-video = This video cannot have a share link while it is unfinished, hidden or deleted.
+share-link-no-member = This video is private, and another member archived it. Ask that member for a share link.
+share-link-no-private = This video is not public. Ask the node's admin for a share link.
+share-link-no-list = This list has no video that you can share. Add a public video first.
+address-only-computer = This address works only on this computer. To reach others, an admin sets “Host name for HTTPS” or “Web interface address” in the settings. Behind a reverse proxy, use its address.
+address-only-network = This address works only in this network. To reach others, an admin sets “Host name for HTTPS” in the settings. Behind a reverse proxy, use its address.
+guest-ended = This link does not work
+guest-ended-do = The link is incomplete, has expired or was revoked. Ask its sender for a new one.
+guest-not-playable = This video cannot be played now. Try again later.
+guest-from = Shared from { $name }
+suggested-links = Suggested links
+suggested-new = Suggest a link
+suggested-about = A moderator decides whether to archive the link. Your library shows the decision.
+suggested-url = Link or video ID
+suggested-note = Message to the moderators (optional)
+suggested-send = Suggest
+suggested-one-link = Suggest one link at a time.
+suggested-waiting = Waiting
+suggested-approved = Approved
+suggested-declined = Declined
+suggested-progress = Show request
+suggested-approve = Approve and archive
+suggested-decline = Decline
+suggested-reason = Reason (optional)
+suggested-none = No suggested links
+suggested-none-why = Links that viewers suggest appear here until a moderator decides.
+did-share-link = created a share link for “{ $title }”
+did-share-link-revoke = revoked a share link for “{ $title }”
+did-suggested-approve = approved the suggested link { $link }
+did-suggested-decline = declined the suggested link { $link }
+error-unknown-share-link = This share link does not exist, or it no longer works.
+error-many-share-links = You have 200 share links, which is the limit. Revoke one first.
+error-unknown-suggested-link = This suggested link no longer waits for a decision.
+error-many-suggested-links = Too many suggested links are waiting. Try again after a moderator has decided.
+api-share-links = Shared and suggested links
+api-share-links-about = Links for people without an account, and links that users suggest for the archive.
 reports-answer-to = Answer to { $by }
 reports-answer-hint = Answer (sent to { $by })
 reports-answer = Answer

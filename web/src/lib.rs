@@ -44,9 +44,11 @@ mod search;
 mod selection;
 mod settings;
 mod setup;
+mod share_links;
 mod sharing;
 mod sites;
 mod state;
+mod suggested_links;
 mod talk;
 mod text;
 mod thumbnail;
@@ -103,9 +105,11 @@ pub use settings::{
     CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SettingsPage, SettingsPart, settings,
 };
 pub use setup::{SetupForm, SetupPage, setup};
+pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
 pub use sharing::{AudienceView, SharingPage, sharing};
 pub use sites::{SiteRow, SitesPage, sites};
 pub use state::StateView;
+pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links, suggested_links_queue};
 pub use talk::{Comment, Origin, Talk, possible_mentions};
 pub use text::{creator_page, tag_search};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;

@@ -36,6 +36,7 @@ pub struct ListPage {
     /// Link to the first video.
     pub first: Option<String>,
     pub videos: Vec<InList>,
+    pub share_links: crate::ShareLinkMenu,
 }
 
 /// A video of a list.

@@ -7,10 +7,11 @@ use crate::Frame;
 /// The navigation of the moderation pages, with the number of open items.
 #[derive(Debug, Clone, Default)]
 pub struct Desk {
-    /// The current page: `fetch`, `show`, `uploads`, `reports`, `measures` or `log`.
+    /// The current page: `fetch`, `show`, `uploads`, `suggested`, `reports`, `measures` or `log`.
     pub here: String,
     pub uploads: usize,
     pub reports: usize,
+    pub suggested: usize,
 }
 
 #[derive(Debug, Clone, Default)]

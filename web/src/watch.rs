@@ -74,6 +74,7 @@ pub struct WatchPage {
     pub downloads: Vec<Download>,
     pub related: Vec<Card>,
     pub share: Share,
+    pub share_links: crate::ShareLinkMenu,
     /// Comments and votes.
     pub talk: Talk,
     /// The block or takedown of the video. Only moderators can see the video then.

@@ -128,6 +128,7 @@ mod users {
     mod lists;
     mod moderation;
     mod search;
-    mod selections;
     mod search_texts;
+    mod selections;
+    mod share_links;
 }

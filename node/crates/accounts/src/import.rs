@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::{
     AccountError, AccountSource, Accounts, ListChange, PersonalList, Progress, SETTINGS_EACH, UserRow,
+    import_links,
 };
 
 /// Maximum number of searches and lists that are imported. No node allows more per user.
@@ -28,6 +29,10 @@ pub struct AccountExport {
     app_settings: BTreeMap<String, String>,
     #[serde(default)]
     requests: Vec<String>,
+    #[serde(default)]
+    share_links: Vec<import_links::ShareLink>,
+    #[serde(default)]
+    suggested_links: Vec<import_links::SuggestedLink>,
 }
 
 impl std::fmt::Debug for AccountExport {
@@ -63,6 +68,8 @@ struct Position {
 
 #[derive(Deserialize)]
 struct List {
+    #[serde(default)]
+    id: String,
     name: String,
     #[serde(default)]
     about: String,
@@ -122,11 +129,15 @@ impl AccountExport {
         for search in searches.into_iter().take(MAX_SEARCHES) {
             fits(accounts.lists.set_followed(&user.id, &search, true))?;
         }
-        for List { name, about, public, videos } in self.lists.into_iter().take(MAX_PLAYLISTS).rev() {
+        let mut list_ids = BTreeMap::new();
+        for List { id, name, about, public, videos } in self.lists.into_iter().take(MAX_PLAYLISTS).rev() {
             let (name, about, public, videos) = (Some(name), Some(about), Some(public), Some(videos));
             let list = ListChange { name, about, public, videos, ..ListChange::default() };
-            fits(accounts.playlists.create(&user, list).await.map(|_| ()))?;
+            let created = accounts.playlists.create(&user, list).await;
+            fits(created.map(|new_id| list_ids.extend([(id, new_id)])))?;
         }
+        import_links::share_links(accounts, &user, self.share_links, &list_ids)?;
+        import_links::suggested_links(accounts, &user, &self.suggested_links)?;
         for (name, text) in self.app_settings.iter().take(SETTINGS_EACH) {
             accounts.app_settings.set(&user.id, name, text)?;
         }

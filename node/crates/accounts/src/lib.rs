@@ -18,6 +18,7 @@ mod about_pages;
 mod app_settings;
 mod error;
 mod import;
+mod import_links;
 mod invitations;
 mod login_id;
 mod names;
@@ -27,6 +28,8 @@ mod playlists;
 mod progress;
 mod rank;
 mod sessions;
+mod share_links;
+mod suggested_links;
 mod throttle;
 mod tokens;
 mod unfinished;
@@ -43,6 +46,8 @@ pub use playlists::{ListChange, Playlists};
 pub use progress::{MAX_POSITIONS, PROGRESS, Playback, Positions, Progress};
 pub use rank::{Rank, RegistrationPolicy, SignUp, Uploaders};
 pub use sessions::{SESSION_MS, SessionRow, SessionView, Sessions};
+pub use share_links::{MAX_SHARE_DAYS, MAX_SHARE_LINKS, ShareLinkRow, ShareLinks, ShareTarget};
+pub use suggested_links::{SuggestedLinks, SuggestionRow, SuggestionState};
 pub use throttle::Throttle;
 pub use tokens::{Scope, TOKEN_DAYS, TokenRow, Tokens};
 pub use user_requests::UserRequests;
@@ -147,6 +152,8 @@ pub struct Accounts {
     pub invitations: Invitations,
     pub lists: PersonalLists,
     pub playlists: Playlists,
+    pub share_links: ShareLinks,
+    pub suggested_links: SuggestedLinks,
     pub positions: Positions,
     pub app_settings: AppSettings,
     pub about_pages: AboutPages,
@@ -165,6 +172,8 @@ impl Accounts {
             invitations: Invitations { store: store.clone() },
             lists: PersonalLists { store: store.clone(), positions: positions.clone() },
             playlists: Playlists { store: store.clone() },
+            share_links: ShareLinks { store: store.clone() },
+            suggested_links: SuggestedLinks { store: store.clone() },
             app_settings: AppSettings { store: store.clone() },
             about_pages: AboutPages { store: store.clone() },
             user_requests: UserRequests { store: store.clone() },
@@ -397,6 +406,8 @@ impl Accounts {
             self.sessions.clear(id, &mut batch)?;
             self.lists.clear(id, &mut batch)?;
             self.playlists.clear(id, &mut batch)?;
+            self.share_links.clear(id, &mut batch)?;
+            self.suggested_links.clear(id, &mut batch)?;
             self.tokens.clear(id, &mut batch)?;
             self.positions.clear(id, None, &mut batch)?;
             self.app_settings.clear(id, &mut batch)?;

@@ -95,7 +95,20 @@ pub(crate) async fn export(State(state): Shared, headers: HeaderMap) -> Result<J
     let app_settings = state.accounts.app_settings.all(&person.id)?;
     let requests = state.accounts.user_requests.requests(&person.id)?;
     let Person { id, name, rank, since, locked } = Person::from(&person);
-    Ok(Json(Export { id, name, rank, since, locked, secret_key, shelves, lists, app_settings, requests }))
+    Ok(Json(Export {
+        id,
+        name,
+        rank,
+        since,
+        locked,
+        secret_key,
+        shelves,
+        lists,
+        app_settings,
+        share_links: crate::share_links::exported(&state, &headers)?,
+        suggested_links: crate::suggested_links::of_sender(&state, &headers)?,
+        requests,
+    }))
 }
 
 pub(crate) async fn remove(

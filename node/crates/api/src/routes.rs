@@ -78,7 +78,7 @@ const fn part(
 }
 
 /// The tags, in the order in which the web page shows them.
-pub(crate) const PARTS: [Part; 12] = [
+pub(crate) const PARTS: [Part; 13] = [
     part("Videos", "api-videos", "api-videos-about", || videos().into_iter().chain(selections()).collect()),
     part("Requests", "api-requests", "api-requests-about", requests),
     part("Approvals and sites", "api-approvals", "api-approvals-about", approvals),
@@ -87,6 +87,7 @@ pub(crate) const PARTS: [Part; 12] = [
     part("Uploads", "api-uploads", "api-uploads-about", uploads),
     part("Account", "api-account", "api-account-about", account),
     part("Shelves and lists", "api-shelves", "api-shelves-about", shelves),
+    part("Shared and suggested links", "api-share-links", "api-share-links-about", share_links),
     part("Playback", "api-playback", "api-playback-about", progress),
     part("House", "api-house", "api-house-about", house),
     part("Groups", "api-groups", "api-groups-about", groups),
@@ -547,6 +548,44 @@ fn account() -> Vec<Op> {
             .done()
             .fails(403, "session-needed"),
         get("/api/v1/account/reports", Viewer, reports::mine).gives::<Items<UserReport>>(200),
+    ]
+}
+
+/// Share links, and links that users suggest.
+fn share_links() -> Vec<Op> {
+    use crate::{
+        share_links, suggested_links,
+        types::share_links::{
+            NewShareLink, NewSuggestedLink, ShareLink, SuggestedLink, SuggestedLinkDecision,
+        },
+    };
+    vec![
+        get("/api/v1/share-links", Viewer, share_links::list).paged().gives::<Page<ShareLink>>(200),
+        post("/api/v1/share-links", Trusted, share_links::create)
+            .takes::<NewShareLink>()
+            .gives::<ShareLink>(201)
+            .fails(400, "bad-share-link")
+            .fails(403, "may-not-share")
+            .fails(404, "unknown-video, unknown-list")
+            .fails(409, "many-share-links"),
+        delete("/api/v1/share-links/{link}", Viewer, share_links::revoke)
+            .done()
+            .fails(404, "unknown-share-link"),
+        get("/api/v1/account/suggested-links", Viewer, suggested_links::mine)
+            .gives::<Items<SuggestedLink>>(200),
+        post("/api/v1/account/suggested-links", Viewer, suggested_links::suggest)
+            .takes::<NewSuggestedLink>()
+            .gives::<SuggestedLink>(201)
+            .fails(400, LINK_ERRORS)
+            .fails(409, "many-suggested-links"),
+        get("/api/v1/suggested-links", Moderator, suggested_links::waiting)
+            .gives::<Items<SuggestedLink>>(200),
+        post("/api/v1/suggested-links/{link}", Moderator, suggested_links::decide)
+            .takes::<SuggestedLinkDecision>()
+            .done()
+            .fails(400, LINK_ERRORS)
+            .fails(403, "not-a-member")
+            .fails(404, "unknown-suggested-link, unknown-group"),
     ]
 }
 

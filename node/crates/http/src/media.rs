@@ -21,6 +21,7 @@ pub mod danmaku;
 pub mod download;
 pub mod files;
 pub(crate) mod found;
+pub mod guest;
 pub mod playlists;
 pub mod segments;
 pub mod storyboard;

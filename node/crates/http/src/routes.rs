@@ -56,6 +56,8 @@ pub fn media() -> Routes {
         .get("/find/{video}/{manifest}/manifest.mpd", Trusted, media::found::mpd)
         .get("/find/{video}/{manifest}/playlist.m3u8", Trusted, media::found::playlist)
         .get("/find/{video}/{manifest}/{rendition}/{file}", Trusted, media::found::segment)
+        // The key in the path replaces the login.
+        .get("/shared/{key}/media/{manifest}/{file}", Anyone, media::guest::file)
         .get("/ipfs/{cid}", Watching, media::car::ipfs)
 }
 
@@ -64,6 +66,8 @@ pub fn bytes() -> Routes {
     Routes::default()
         .get("/media/live/{capture}/{rendition}/{file}", Watching, media::segments::live_segment)
         .get("/media/{manifest}/{rendition}/{file}", Watching, media::segments::segment)
+        // The key in the path replaces the login.
+        .get("/shared/{key}/media/{manifest}/{folder}/{file}", Anyone, media::guest::in_folder)
         .get("/blobs/{cid}", Watching, media::files::blob)
 }
 

@@ -80,6 +80,7 @@ pub(crate) async fn page(Visit { state, headers, viewer }: Visit, Path(id): Path
         frame: page_frame(&state, &headers),
         mine: me.is_some_and(|me| me.id == row.owner),
         about: row.about.clone(),
+        share_links: crate::library_share_links::list_menu(&state, &headers, &id, &row)?,
         first: videos.iter().find_map(|video| video.card.as_ref()).map(|card| card.href.clone()),
         list: list_view(&id, &row),
         videos,

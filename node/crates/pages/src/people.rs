@@ -1,7 +1,5 @@
 //! The page of users, with their roles, invitations and the sign-up settings.
 
-use std::net::{IpAddr, Ipv4Addr};
-
 use axum::{
     Form,
     http::HeaderMap,
@@ -9,19 +7,18 @@ use axum::{
 };
 use horahora_accounts::{RegistrationPolicy, SignUp, Uploaders};
 use horahora_http::{
-    auth::{
-        audit::{ActionText, why},
-        client::base,
-    },
+    auth::audit::{ActionText, why},
     error::ApiError,
     format::{self, date},
-    services::logins::{LOCK_REASON, bad_invitation, person_id, read_rank},
+    services::{
+        link_base::{AddressScope, link_base},
+        logins::{LOCK_REASON, bad_invitation, person_id, read_rank},
+    },
     state::{AppState, frame::page_frame},
 };
 use horahora_system::settings::written;
 use horahora_web::{InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
 use serde::Deserialize;
-use url::Url;
 
 use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};
 
@@ -131,23 +128,11 @@ async fn change_people(
     Ok(None)
 }
 
-/// The link for a new user. An admin at the node's own computer uses an address that nobody else can
-/// open. The link then has the address in the local network, if the web interface is open to it.
+/// The link for a new user.
 fn invited(state: &AppState, code: String, headers: &HeaderMap) -> Invited {
-    let path = format!("/sign-up?code={code}");
-    if let Some(url) = state.https.url() {
-        return Invited { link: url + &path, code, closed: false };
-    }
-    let base = base(headers);
-    let own = Url::parse(&base).ok().filter(|url| url.host_str().is_some_and(is_this_computer));
-    let Some(mut url) = own else { return Invited { link: base + &path, code, closed: false } };
-    let open = state.config.http.ip().is_unspecified();
-    let addresses = state.net.addresses();
-    let outside = addresses.iter().filter_map(|address| home_address(address));
-    // A public address is usually the router's.
-    let outside = outside.min_by_key(|ip| !ip.is_private()).filter(|_| open);
-    let closed = outside.is_none_or(|ip| url.set_ip_host(ip.into()).is_err());
-    Invited { link: format!("{}{path}", url.as_str().trim_end_matches('/')), code, closed }
+    let base = link_base(state, headers);
+    let closed = AddressScope::of(&base) == AddressScope::Computer;
+    Invited { link: format!("{base}/sign-up?code={code}"), code, closed }
 }
 
 fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiError> {
@@ -176,16 +161,4 @@ fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiE
         uploads: access_policy.uploads.name().to_owned(),
         error: None,
     })
-}
-
-/// Whether a host name or IP address always means the computer that opens it.
-fn is_this_computer(host: &str) -> bool {
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback())
-}
-
-/// The IPv4 address in an address of this node, such as `/ip4/192.168.1.5/tcp/4150/p2p/ID`, unless only this computer can use it.
-fn home_address(address: &str) -> Option<Ipv4Addr> {
-    let ip: Ipv4Addr = address.strip_prefix("/ip4/")?.split('/').next()?.parse().ok()?;
-    (!ip.is_loopback() && !ip.is_unspecified()).then_some(ip)
 }

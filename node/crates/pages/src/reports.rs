@@ -69,7 +69,8 @@ pub(super) fn desk(state: &AppState, headers: &HeaderMap, here: &str) -> Result<
         return Ok(Desk::default());
     }
     let open = state.moderation.reports()?.iter().filter(|(_, row)| row.answer.is_none()).count();
-    Ok(Desk { here: here.to_owned(), uploads: state.uploads.waiting()?.len(), reports: open })
+    let suggested = state.accounts.suggested_links.waiting_count()?;
+    Ok(Desk { here: here.to_owned(), uploads: state.uploads.waiting()?.len(), reports: open, suggested })
 }
 
 fn reports_page(state: &AppState, headers: &HeaderMap) -> Result<ReportsPage, ApiError> {

@@ -97,11 +97,25 @@ pub fn all() -> Routes {
         .post("/pages/{page}", Admin, about_pages::change)
         .get("/app.webmanifest", Anyone, assets::app)
         .get("/assets/{name}", Anyone, assets::asset)
+        .merge(shared_and_suggested_links())
         .merge(nodes_and_groups())
         .unrouted(&["/app.webmanifest", "/assets/.."], Anyone, Anyone)
         .unrouted(&["/account/..", "/following/..", "/library/..", "/upload/.."], Viewer, Viewer)
         .unrouted(&["/moderate/{page}/.."], Moderator, Moderator)
         .unrouted(&["/people/..", "/settings/..", "/setup/..", "/sharing/.."], Admin, Admin)
+}
+
+fn shared_and_suggested_links() -> Routes {
+    Routes::default()
+        // The key in the path replaces the login.
+        .get("/shared/{key}", Anyone, crate::guest::page)
+        .get("/library/share-links", Viewer, crate::library_share_links::page)
+        .post("/library/share-links", Viewer, crate::library_share_links::change)
+        .get("/library/suggested-links", Viewer, crate::suggested_links::page)
+        .post("/library/suggested-links", Viewer, crate::suggested_links::suggest)
+        .get("/moderate/suggested-links", Moderator, crate::suggested_links::queue)
+        .post("/moderate/suggested-links", Moderator, crate::suggested_links::decide)
+        .unrouted(&["/shared/.."], Anyone, Admin)
 }
 
 fn nodes_and_groups() -> Routes {

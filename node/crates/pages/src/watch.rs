@@ -99,6 +99,7 @@ pub(crate) async fn watch(
     page.find = (is_missing || (page.unverified && viewer.is_insider()))
         .then(|| horahora_http::services::finding::find_path(&row.id));
     page.reported = view.reported.is_some();
+    page.share_links = crate::library_share_links::video_menu(&state, &headers, &row)?;
     if view.replies.is_some() {
         let (_, manifest) = state.videos.capture(&row).await?;
         let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
@@ -287,7 +288,7 @@ async fn with_elsewhere(state: &AppState, player: Player, row: &VideoRow, header
     Player { elsewhere: Some(address), ..player }
 }
 
-async fn player(
+pub(super) async fn player(
     state: &AppState,
     row: &VideoRow,
     manifest: Option<&Manifest>,

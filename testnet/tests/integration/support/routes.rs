@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 169] = [
+pub(crate) const RIGHTS: [(&str, &str); 182] = [
     ("GET /api/v1/groups/reply", "admin"),
     ("GET /safety", "trusted"),
     ("GET /api/v1/safety", "trusted"),
@@ -91,6 +91,19 @@ pub(crate) const RIGHTS: [(&str, &str); 169] = [
     ("GET /wanted", "trusted"),
     ("POST /wanted", "trusted"),
     ("POST /wanted/{video}/remove", "trusted"),
+    ("GET /library/share-links", "viewer"),
+    ("POST /library/share-links", "viewer"),
+    ("GET /library/suggested-links", "viewer"),
+    ("POST /library/suggested-links", "viewer"),
+    ("GET /moderate/suggested-links", "moderator"),
+    ("POST /moderate/suggested-links", "moderator"),
+    ("GET /api/v1/share-links", "viewer"),
+    ("POST /api/v1/share-links", "trusted"),
+    ("DELETE /api/v1/share-links/{link}", "viewer"),
+    ("GET /api/v1/account/suggested-links", "viewer"),
+    ("POST /api/v1/account/suggested-links", "viewer"),
+    ("GET /api/v1/suggested-links", "moderator"),
+    ("POST /api/v1/suggested-links/{link}", "moderator"),
     ("POST /archive/{request}", "moderator"),
     ("POST /api/v1/requests/{request}", "moderator"),
     ("DELETE /api/v1/requests/{request}", "moderator"),

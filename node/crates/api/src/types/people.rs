@@ -8,7 +8,10 @@ use horahora_http::schemas::May;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::types::progress::Played;
+use crate::types::{
+    progress::Played,
+    share_links::{ShareLink, SuggestedLink},
+};
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -119,6 +122,8 @@ pub(crate) struct Export {
     pub(crate) shelves: Shelves,
     pub(crate) lists: Vec<List>,
     pub(crate) app_settings: BTreeMap<String, String>,
+    pub(crate) share_links: Vec<ShareLink>,
+    pub(crate) suggested_links: Vec<SuggestedLink>,
     pub(crate) requests: Vec<String>,
 }
 

@@ -22,6 +22,7 @@ use crate::{
         rights::{Need, Rights},
     },
     error::{self, ApiError},
+    services::link_sharing::SHARED_PATH,
     state::{
         AppState,
         auth::{Auth, Who},
@@ -58,7 +59,9 @@ pub async fn guard(
         let next = form_urlencoded::Serializer::new(String::new()).append_pair("next", back).finish();
         format!("/login?{next}")
     };
-    let span = tracing::info_span!("request", method = %request.method(), path);
+    // The path of a share link is a secret.
+    let logged = if path.starts_with(SHARED_PATH) { SHARED_PATH } else { path };
+    let span = tracing::info_span!("request", method = %request.method(), path = logged);
     let from = client(from.ip(), request.headers());
     with_security_headers(match check(&state.auth, need, from, request.method(), path, request.headers()) {
         Ok(()) if ends_with_client(&request) => next.run(request).instrument(span).await,

@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 41] = [
+const ROUTES: [&str; 42] = [
     "account",
     "api",
     "app.webmanifest",
@@ -52,6 +52,7 @@ const ROUTES: [&str; 41] = [
     "selection",
     "settings",
     "setup",
+    "shared",
     "sharing",
     "sign-up",
     "sites",

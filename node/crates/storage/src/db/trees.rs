@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 86] = [
+pub(super) const TREES: [(&str, Origin); 90] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -107,6 +107,10 @@ pub(super) const TREES: [(&str, Origin); 86] = [
     ("list_checks", Machine),
     ("issued_tickets", Machine),
     ("site_counts", Feeds),
+    ("share_links", Database),
+    ("share_links_by_user", Database),
+    ("suggested_links", Database),
+    ("suggested_links_waiting", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
