@@ -470,6 +470,7 @@ follow-not-checked = New uploads are archived. The first check has not finished 
 follow-not-archived = New uploads are not archived.
 follow-paused = Archiving is paused.
 follow-one-list = Enter one link to a channel, playlist or tag. A single video cannot be followed.
+follow-whole-playlist = A playlist can be followed only with its existing videos. Choose to archive them too, or add --all to the command.
 subscriptions = Subscriptions
 subscriptions-newest = Newest videos
 subscriptions-more = Show more

@@ -435,6 +435,7 @@ follow-not-checked = 新着動画を自動でアーカイブします。最初�
 follow-not-archived = 新着動画は自動でアーカイブされません。
 follow-paused = アーカイブは一時停止中です。
 follow-one-list = チャンネル・プレイリスト・タグのリンクを 1 つ入力してください。動画単体はフォローできません。
+follow-whole-playlist = プレイリストをフォローするには、「投稿済みの動画もアーカイブする」を選ぶか、コマンドに --all を付けてください。
 subscriptions = フォロー
 subscriptions-newest = 新着動画
 subscriptions-more = もっと見る

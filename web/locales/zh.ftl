@@ -435,6 +435,7 @@ follow-not-checked = 新投稿会自动归档。首次检查尚未完成。
 follow-not-archived = 新投稿不会自动归档。
 follow-paused = 归档已暂停。
 follow-one-list = 请输入一个频道、播放列表或标签的链接。无法关注单个视频。
+follow-whole-playlist = 要关注播放列表，请选择“同时归档已有视频”，或在命令中加上 --all。
 subscriptions = 关注
 subscriptions-newest = 最新视频
 subscriptions-more = 查看更多

@@ -12,7 +12,7 @@ use horahora_protocol::{
     group::GroupId,
     request::{Options, RequestStatus},
 };
-use horahora_sources::{of_link, sites::pasted_links};
+use horahora_sources::{is_arranged, of_link, sites::pasted_links};
 use horahora_storage::tables::RequestRow;
 use horahora_system::{clock, source_url::SourceError};
 use horahora_web::tr;
@@ -96,6 +96,11 @@ impl Following {
         if let Some(request) = known {
             self.resume(&request, existing).await?;
             return Ok(request.id);
+        }
+        // A date cannot tell which entries of a playlist are new, because people also add old videos.
+        if !existing && is_arranged(link) {
+            let text = || tr("follow-whole-playlist");
+            return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
         let since = (!existing).then(clock::now);
         let change_options = |known: Options| -> Result<Options, ApiError> {
