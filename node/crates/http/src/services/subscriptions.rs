@@ -294,7 +294,7 @@ impl Subscriptions {
         Ok(all)
     }
 
-    /// The following requests that the viewer may see. Those of groups without this node are not its subscriptions.
+    /// The following requests that the viewer may see. This node can change only those of groups that it is a member of.
     fn requests(
         &self,
         viewer: Viewer,
@@ -304,8 +304,9 @@ impl Subscriptions {
         let own = [groups.local(), self.visibility.feeds.home()];
         let mut requests = Vec::new();
         for request in self.followed.matching(is_wanted)? {
-            let takes_part =
-                request.group.is_none_or(|group| own.contains(&group) || groups.role(&group).is_some());
+            let takes_part = request.group.is_none_or(|group| {
+                own.contains(&group) || groups.get(&group).is_some_and(|view| groups.takes_part(&view))
+            });
             if takes_part && (viewer.is_insider() || self.visibility.is_public_request(&request.id)?) {
                 requests.push(request);
             }
