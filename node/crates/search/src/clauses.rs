@@ -8,7 +8,10 @@ use tantivy::{
     schema::{Field, IndexRecordOption},
 };
 
-use super::{any_of::AnyOf, tokens::Token};
+use super::{
+    any_of::AnyOf,
+    tokens::{self, Token},
+};
 
 /// Weight of longer words that start with the keyword.
 const BEGINNING: f32 = 0.3;
@@ -27,12 +30,16 @@ pub(super) fn exact(term: Term) -> Box<dyn Clause> {
 }
 
 /// Matches a phrase. A single word also matches longer words.
-pub(super) fn in_field(field: Field, phrase: &[Token]) -> Option<Box<dyn Clause>> {
-    match phrase {
-        [only] if (MIN_PREFIX_CHARS..=MAX_PREFIX_CHARS).contains(&only.text.chars().count()) => {
-            Some(word_or_longer(field, &only.text))
+pub(super) fn in_field(field: Field, text: &str) -> Option<Box<dyn Clause>> {
+    let (phrase, mixed) = (tokens::phrase(text), tokens::mixed_words(text));
+    let is_prefix = |word: &Token| (MIN_PREFIX_CHARS..=MAX_PREFIX_CHARS).contains(&word.text.chars().count());
+    let joined: String = phrase.iter().map(|token| token.text.as_str()).collect();
+    match (&phrase[..], &mixed[..]) {
+        ([only], _) if is_prefix(only) => Some(word_or_longer(field, &only.text)),
+        (_, [word]) if word.text == joined && is_prefix(word) => {
+            Some(Box::new(AnyOf(vec![whole_words(field, &phrase)?, word_or_longer(field, &word.text)])))
         }
-        _ => whole_words(field, phrase),
+        _ => whole_words(field, &phrase),
     }
 }
 

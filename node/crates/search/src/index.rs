@@ -303,15 +303,14 @@ impl SearchIndex {
     /// The query for a part of the search. None if the part contains no letters or digits.
     fn part(&self, part: &Part, texts: bool) -> Option<Box<dyn Clause>> {
         let fields = &self.fields;
-        let phrase = tokens::phrase(&part.text);
         match part.field {
             In::Tag => Some(exact(Term::from_field_text(fields.tag, &text::fold(&part.text)))),
             In::Site => Some(exact(Term::from_field_text(fields.site, &part.text.to_lowercase()))),
-            In::Creator => in_field(fields.creator, &phrase),
+            In::Creator => in_field(fields.creator, &part.text),
             In::Anything => {
                 let boosted = [(fields.title, TITLE_BOOST), (fields.tags, TAGS_BOOST), (fields.creator, 1.0)];
                 let clauses = boosted.into_iter().filter_map(|(field, boost)| {
-                    Some(Box::new(BoostQuery::new(in_field(field, &phrase)?, boost)) as Box<dyn Clause>)
+                    Some(Box::new(BoostQuery::new(in_field(field, &part.text)?, boost)) as Box<dyn Clause>)
                 });
                 let mut clauses: Vec<_> = clauses.collect();
                 // Exclusions ignore the texts, or a single comment could remove a video from the results.
@@ -466,6 +465,16 @@ mod tests {
             assert_eq!(best.first().map(|(_, number)| *number), sentence, "{text}");
         }
         assert_eq!(found(&index, &of("kettle")), "a1");
+    }
+
+    #[test]
+    fn words_with_digits_are_found_by_their_beginning() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        put(&index, document("youtube:t2", "PC98で3DCG", &[], 7));
+        for text in ["pc9", "3dc", "pc-98", "\"pc98で3dcg\""] {
+            assert_eq!(found(&index, &of(text)), "t2", "{text}");
+        }
     }
 
     #[test]

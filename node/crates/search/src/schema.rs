@@ -158,8 +158,9 @@ impl Fields {
 }
 
 fn tokenized(text: &str) -> PreTokenizedString {
-    let tokens = tokens::all(text, Gap::Nothing).into_iter();
-    let tokens = tokens.map(|token| Token {
+    let mut tokens = [tokens::all(text, Gap::Nothing), tokens::mixed_words(text)].concat();
+    tokens.sort_by_key(|token| token.place);
+    let tokens = tokens.into_iter().map(|token| Token {
         position: token.place,
         text: token.text,
         position_length: 1,

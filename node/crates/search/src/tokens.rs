@@ -56,6 +56,21 @@ pub(super) fn all(text: &str, widest: Gap) -> Vec<Token> {
     tokens
 }
 
+/// The words that mix letters and digits, such as `pc98`. As tokens of their own, they can be found by their beginning.
+pub(super) fn mixed_words(text: &str) -> Vec<Token> {
+    let is_joined = |first: &Unit, second: &Unit| {
+        second.gap == Gap::Nothing && first.class != Class::Unspaced && second.class != Class::Unspaced
+    };
+    let (units, mut words, mut place) = (units(text), Vec::new(), 0);
+    for parts in units.chunk_by(is_joined) {
+        if parts.len() > 1 {
+            words.push(Token { text: parts.iter().map(|part| part.text.as_str()).collect(), place });
+        }
+        place += parts.len();
+    }
+    words
+}
+
 /// The tokens for a search in titles, tags and names. All of them must occur at these positions.
 pub(super) fn phrase(text: &str) -> Vec<Token> {
     covering(text, Gap::Nothing, true)
