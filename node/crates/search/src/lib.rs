@@ -420,6 +420,14 @@ impl Search {
         Some(self.texts_of(&self.catalogue.video(video).ok()??)?.source)
     }
 
+    /// The stored sentences of the shown capture of a video. Blocks.
+    #[must_use]
+    pub fn stored_texts(&self, video: &VideoId) -> Vec<Passage> {
+        let stamp = self.catalogue.video(video).ok().flatten().and_then(|row| self.texts_of(&row));
+        let sentences = stamp.and_then(|stamp| self.texts.read(key_of(video), stamp));
+        sentences.map(|sentences| sentences.all()).unwrap_or_default()
+    }
+
     /// Size of the index and the texts on disk. Blocks.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {

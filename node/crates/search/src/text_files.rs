@@ -33,7 +33,15 @@ pub(super) struct Sentences(String);
 
 impl Sentences {
     pub(super) fn get(&self, number: usize) -> Option<Passage> {
-        let mut columns = self.0.lines().nth(number)?.splitn(3, '\t');
+        Self::parse(self.0.lines().nth(number)?)
+    }
+
+    pub(super) fn all(&self) -> Vec<Passage> {
+        self.0.lines().filter_map(Self::parse).collect()
+    }
+
+    fn parse(line: &str) -> Option<Passage> {
+        let mut columns = line.splitn(3, '\t');
         let kind = TextKind::named(columns.next()?)?;
         let at_ms = columns.next()?.parse().ok();
         Some(Passage { kind, at_ms, text: columns.next()?.to_owned() })

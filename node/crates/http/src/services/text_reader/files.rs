@@ -45,6 +45,8 @@ pub(super) struct Contents {
 impl Contents {
     /// Reads all files that are stored or fetched. Damaged files count as missing.
     pub(super) async fn read(blobs: &Blobs, cid: Cid, fetched: Option<&Fetched>) -> Self {
+        // The files may have been fetched for an earlier revision.
+        let fetched = fetched.filter(|fetched| fetched.contains_key(&cid));
         let incomplete = if fetched.is_some() { Coverage::Fetched } else { Coverage::Partial };
         let Some(block) = read_blob(blobs, cid, fetched).await else {
             return Self { coverage: incomplete, ..Self::default() };
