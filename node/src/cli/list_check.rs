@@ -5,12 +5,14 @@ use std::{path::PathBuf, process::ExitCode};
 use anyhow::Result;
 use clap::Args;
 use horahora_app::config::RunOptions;
+use horahora_protocol::Cid;
 use serde_json::{Value, json};
 
 use super::{
     Global, POLL_INTERVAL,
     archive::read,
     client::Client,
+    ids::Ids,
     print,
     sharing::Destination,
     show::{items, text},
@@ -55,8 +57,13 @@ pub(super) async fn check(global: &Global, args: CheckArgs, run: RunOptions) -> 
             Some(path) => read(global, path, run).await?.links,
             None => Vec::new(),
         };
+        let mut source = args.source.unwrap_or_default();
+        if let Some(short) = source.strip_prefix("request:").filter(|id| id.parse::<Cid>().is_err()) {
+            let all = client.all("/api/v1/requests").await?;
+            source = format!("request:{}", Ids::new(&all, "id").find(short, "request", "requests")?);
+        }
         eprintln!("The sites and other nodes learn which videos are checked.");
-        client.post(PATH, &json!({ "source": args.source.unwrap_or_default(), "links": links })).await?;
+        client.post(PATH, &json!({ "source": source, "links": links })).await?;
     }
     let mut check = wait(&client).await?;
     if args.recover {
