@@ -60,7 +60,7 @@ pub use suggestions::Suggestion;
 
 use index::SearchIndex;
 use query::Part;
-use text_files::{Stamp, TextFiles};
+use text_files::{Sentences, Stamp, TextFiles};
 
 /// Changes within this time are written together.
 const BATCH_DELAY: Duration = Duration::from_millis(300);
@@ -488,8 +488,8 @@ impl Search {
             (found, sentences) = self.index.find_with_sentences(&query, page, &keywords)?;
         }
         for (id, number) in sentences {
-            let key = key_of(&id);
-            let sentence = self.texts.stamp(key).and_then(|stamp| self.texts.read(key, stamp)?.get(number));
+            let stamp = self.texts.stamp(key_of(&id));
+            let sentence = stamp.and_then(|stamp| self.read_texts(&id, stamp)?.get(number));
             if let Some(best) = sentence.and_then(|sentence| Match::new(sentence, &keywords)) {
                 found.matches.insert(id, best);
             }
@@ -518,6 +518,15 @@ impl Search {
     /// The stored texts, unless they belong to another capture. That capture may be private.
     fn texts_of(&self, row: &VideoRow) -> Option<Stamp> {
         self.texts.stamp(key_of(&row.id)).filter(|stamp| stamp.capture == capture_of(row))
+    }
+
+    /// Reads the texts of a video. If their file is lost or damaged, they are collected again.
+    fn read_texts(&self, video: &VideoId, stamp: Stamp) -> Option<Sentences> {
+        let sentences = self.texts.read(key_of(video), stamp);
+        if sentences.is_none() {
+            self.store.changed_texts().put_back([video.as_str().as_bytes().to_vec()].into());
+        }
+        sentences
     }
 
     fn report(&self, failure: Option<&SearchError>) {
@@ -612,7 +621,7 @@ impl Search {
         while portion.len() < BATCH && bytes < BATCH_TEXT_BYTES {
             let Some((key, mut document)) = changes.next() else { break };
             if let Some(document) = &mut document {
-                match document.texts.and_then(|stamp| self.texts.read(key, stamp)) {
+                match document.texts.and_then(|stamp| self.read_texts(&document.id, stamp)) {
                     Some(sentences) => document.sentences = sentences.text(),
                     None => document.texts = None,
                 }
