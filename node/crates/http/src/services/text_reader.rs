@@ -44,6 +44,8 @@ mod remote;
 const BATCH_DELAY: Duration = Duration::from_millis(200);
 /// Interval between checks for changes that do not wake the task, such as new rules of a group.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Minimum time between two checks for new blobs. During a copy they arrive faster than a video is read.
+const HOLDINGS_INTERVAL_MS: u64 = 1_500;
 /// Number of videos that are read between two checks for changes.
 const PORTION: usize = 50;
 /// Number of rows that are compared with the search between two checks for changes.
@@ -97,11 +99,13 @@ impl TextReader {
         let (mut changed, mut backlog) = (BTreeSet::new(), BTreeSet::new());
         // The key after which the comparison of all videos continues. It is empty at first, and `None` at the end.
         let mut compared = Some(Vec::new());
-        let mut rules = self.post_rules();
+        let (mut rules, mut holdings_checked) = (self.post_rules(), clock::steady());
         loop {
             changed.extend(video_ids(store.changed_texts().take()));
-            let manifests = store.changed_holdings().take();
-            if !manifests.is_empty() {
+            let is_due = clock::steady().ms_since(holdings_checked) >= HOLDINGS_INTERVAL_MS;
+            if is_due && !store.changed_holdings().is_empty() {
+                holdings_checked = clock::steady();
+                let manifests = store.changed_holdings().take();
                 let videos = self.blocking(move |reader| reader.videos_of(&manifests)).await;
                 changed.extend(logged(videos).unwrap_or_default());
             }
