@@ -1,8 +1,8 @@
 //! The search page.
 
 use axum::extract::RawQuery;
+use horahora_app::services::visibility::Viewer;
 use horahora_http::{
-    error::ApiError,
     queries::search::{GRID, SearchQuery},
     state::{AppState, frame::page_frame},
 };
@@ -88,13 +88,13 @@ fn link_in(text: &str) -> Option<String> {
 }
 
 /// A description of a search: first the keywords, then the filters.
-pub(super) fn words(state: &AppState, query: &SearchQuery) -> Result<String, ApiError> {
+pub(super) fn words(state: &AppState, viewer: Viewer, query: &SearchQuery) -> String {
     let words = keyword_terms(query, "/search").into_iter();
     let mut all: Vec<String> = words
         .map(|term| if term.not { tr("words-without").with("text", term.text).into() } else { term.text })
         .collect();
     if let Some((site, id)) = query.creator() {
-        all.push(creator_text(site, &state.catalogue.creators.names(site, id)?));
+        all.push(creator_text(state, viewer, site, id));
     }
     all.extend((!query.sites.is_empty()).then(|| {
         let or = format!(" {} ", tr("words-or"));
@@ -103,5 +103,5 @@ pub(super) fn words(state: &AppState, query: &SearchQuery) -> Result<String, Api
     all.extend(query.length.map(|length| length_text(length).to_lowercase()));
     all.extend(year_texts(query));
     all.extend(query.gone.then(|| tr("words-gone").to_string()));
-    Ok(all.join(", "))
+    all.join(", ")
 }

@@ -142,7 +142,8 @@ async fn row(
         let has_link = request.is_some() || !state.subscriptions.links(site, id)?.is_empty();
         (tr("subscriptions-creator").with("site", site), has_link)
     } else if let Some(query) = &search {
-        (name, href, feed) = (words(state, query)?, Some(query.href()), Some(query.feed_href()));
+        (name, href, feed) =
+            (words(state, subscriber.viewer, query), Some(query.href()), Some(query.feed_href()));
         (tr("subscriptions-search"), false)
     } else {
         let site = subscription.request().map(|request| host(&request.url)).unwrap_or_default();

@@ -269,7 +269,10 @@ impl Subscriptions {
                 SearchQuery::of_creator(site, id).followable() == query.followable()
             };
             let (key, name, creator) = if let Some((site, id)) = query.creator().filter(is_only_filter) {
-                let id = self.catalogue.creators.main_id(site, id)?;
+                // The main ID would reveal that this node has videos of the creator.
+                let main = self.catalogue.creators.main_id(site, id)?;
+                let is_known = viewer.is_insider() || visible.contains(format!("{site}/{main}").as_str());
+                let id = if is_known { main } else { id.to_owned() };
                 (format!("{site}/{id}"), format!("{site}/{id}"), Some((site.to_owned(), id)))
             } else {
                 let name = if query.text.is_empty() { search.clone() } else { query.text.clone() };

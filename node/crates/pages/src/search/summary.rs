@@ -2,7 +2,6 @@
 
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{queries::search::SearchQuery, state::AppState};
-use horahora_ledger::catalogue::NameRow;
 use horahora_search::{
     Found, Length,
     query::{self, In, Part},
@@ -72,10 +71,7 @@ pub(super) fn filter_terms(state: &AppState, viewer: Viewer, query: &SearchQuery
         terms.push(Term { not: false, text, without: SearchQuery { page: 1, ..without }.at(path) });
     };
     if let Some((site, id)) = query.creator() {
-        // A creator without visible videos gives an error, so that the name stays secret.
-        let names =
-            state.creators.get(viewer, site, id, None, 1).map(|found| found.names).unwrap_or_default();
-        add(creator_text(site, &names), SearchQuery { by: None, ..query.clone() });
+        add(creator_text(state, viewer, site, id), SearchQuery { by: None, ..query.clone() });
     }
     if let Some(id) = &query.group {
         let view = id.parse().ok().and_then(|group| state.groups.get(&group));
@@ -110,7 +106,9 @@ pub(super) fn filter_terms(state: &AppState, viewer: Viewer, query: &SearchQuery
     terms
 }
 
-pub(super) fn creator_text(site: &str, names: &[NameRow]) -> String {
+pub(super) fn creator_text(state: &AppState, viewer: Viewer, site: &str, id: &str) -> String {
+    // A creator without visible videos gives an error, so that the name stays secret.
+    let names = state.creators.get(viewer, site, id, None, 1).map(|found| found.names).unwrap_or_default();
     let name = names.first().map_or_else(|| tr("creator-no-name").to_string(), |row| row.name.clone());
     tr("term-creator").with("name", name).with("site", site).into()
 }
