@@ -7,7 +7,9 @@ use horahora_storage::db::StoreError;
 use horahora_system::{clock, source_url::check_link};
 use serde::Deserialize;
 
-use super::{Accounts, MAX_SHARE_LINKS, ShareTarget, SuggestionState, UserRow, suggested_links::MAX_STORED};
+use super::{
+    Accounts, MAX_SHARE_LINKS, Rank, ShareTarget, SuggestionState, UserRow, suggested_links::MAX_STORED,
+};
 
 #[derive(Deserialize)]
 pub(super) struct ShareLink {
@@ -32,10 +34,12 @@ pub(super) fn share_links(
     links: Vec<ShareLink>,
     lists: &BTreeMap<String, String>,
 ) -> Result<(), StoreError> {
+    // An account can arrive as a viewer. Its links work once it has the role for them.
+    let role = user.rank.max(Rank::Trusted);
     for link in links.into_iter().take(MAX_SHARE_LINKS).filter(|link| link.expires_at > clock::now()) {
         let list = link.list.and_then(|old| lists.get(&old).cloned()).map(ShareTarget::List);
         if let Some(target) = link.video.map(ShareTarget::Video).or(list) {
-            accounts.share_links.create(Some(user.id), user.rank, target, link.expires_at)?;
+            accounts.share_links.create(Some(user.id), role, target, link.expires_at)?;
         }
     }
     Ok(())
