@@ -47,7 +47,8 @@ impl<'a> Ids<'a> {
         let has_name = |item: &Value| item["name"] == given;
         // A short name can be part of an ID by chance. A long one can imitate a short ID, so it has no priority.
         // A mistyped name must not give a role to another user or node.
-        let is_name = given.len() < MIN_CHARS && (matches!(noun, "user" | "node") || all.iter().any(has_name));
+        let is_name =
+            given.len() < MIN_CHARS && (matches!(noun, "user" | "node") || all.iter().any(has_name));
         let has_id = |item: &Value| text(&item[key]).starts_with(given) || text(&item[key]).ends_with(given);
         let is_match = |item: &&Value| !given.is_empty() && (has_name(item) || (!is_name && has_id(item)));
         let found: Vec<&'a Value> = all.iter().filter(is_match).collect();

@@ -57,6 +57,7 @@ pub use names::sort_name;
 pub use order::Order;
 pub use sentences::{Passage, TextKind};
 pub use suggestions::Suggestion;
+pub use text_files::TextScope;
 
 use index::SearchIndex;
 use query::Part;
@@ -406,10 +407,15 @@ impl Search {
     }
 
     /// Replaces the texts of a video. `source` is a fingerprint of their origin. Blocks; the index follows in the background.
-    pub fn set_texts(&self, video: &VideoId, source: u64, passages: Vec<Passage>) -> Result<(), SearchError> {
-        let Some(row) = self.catalogue.video(video)? else { return Ok(()) };
+    pub fn set_texts(
+        &self,
+        video: &VideoId,
+        source: u64,
+        scope: TextScope,
+        passages: Vec<Passage>,
+    ) -> Result<(), SearchError> {
         let sentences = sentences::of(passages);
-        self.texts.write(key_of(video), source, capture_of(&row), &sentences).map_err(TantivyError::from)?;
+        self.texts.write(key_of(video), source, scope, &sentences).map_err(TantivyError::from)?;
         self.store.changed_videos().put_back([video.as_str().as_bytes().to_vec()].into());
         Ok(())
     }
@@ -417,7 +423,7 @@ impl Search {
     /// The fingerprint that was stored with the texts of a video. None if the texts must be read. Blocks.
     #[must_use]
     pub fn texts_source(&self, video: &VideoId) -> Option<u64> {
-        Some(self.texts_of(&self.catalogue.video(video).ok()??)?.source)
+        Some(self.texts_of(&self.catalogue.video(video).ok()??).ok()??.source)
     }
 
     /// The stored sentences of the shown capture of a video. Blocks.
@@ -515,9 +521,11 @@ impl Search {
         Ok((shown, if shown { self.catalogue.visibility(row)? } else { Visibility::Trusted }))
     }
 
-    /// The stored texts, unless they belong to another capture. That capture may be private.
-    fn texts_of(&self, row: &VideoRow) -> Option<Stamp> {
-        self.texts.stamp(key_of(&row.id)).filter(|stamp| stamp.capture == capture_of(row))
+    /// The stored texts, unless they were read for another capture or a narrower audience.
+    fn texts_of(&self, row: &VideoRow) -> Result<Option<Stamp>, StoreError> {
+        let Some(stamp) = self.texts.stamp(key_of(&row.id)) else { return Ok(None) };
+        let current = TextScope::new(row.capture, self.catalogue.visibility(row)?);
+        Ok(stamp.scope.covers(current).then_some(stamp))
     }
 
     /// Reads the texts of a video. If their file is lost or damaged, they are collected again.
@@ -642,7 +650,7 @@ impl Search {
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
             earlier_titles: earlier_titles::of(&self.store, &row)?,
-            texts: self.texts_of(&row),
+            texts: self.texts_of(&row)?,
             sentences: String::new(),
             site_views: site_counts::of(&self.store, &row.id)?.views.unwrap_or(0),
             bytes: summary.transpose()?.flatten().map_or(0, |stored| stored.summary.bytes),
@@ -680,10 +688,6 @@ pub fn mark_key(kind: &str, text: &str) -> u64 {
 
 fn key_of(video: &VideoId) -> u64 {
     number(video.as_str().as_bytes())
-}
-
-fn capture_of(row: &VideoRow) -> u64 {
-    row.capture.map_or(0, |capture| number(&capture.to_bytes()))
 }
 
 /// Rounds a number down to its first two digits. This barely affects the order, and avoids updating a video for every view.

@@ -9,11 +9,13 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
+use horahora_ledger::groups::Visibility;
+use horahora_protocol::Cid;
 use horahora_system::disk::entries;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::{Passage, TextKind};
+use super::{Passage, TextKind, number};
 
 const ZSTD_LEVEL: i32 = 3;
 
@@ -22,9 +24,29 @@ const ZSTD_LEVEL: i32 = 3;
 pub(super) struct Stamp {
     /// The caller's fingerprint of the origin of the texts.
     pub(super) source: u64,
-    /// Hash of the capture that was shown when the texts were stored.
-    pub(super) capture: u64,
+    pub(super) scope: TextScope,
     bytes: u64,
+}
+
+/// The state of a video for which its texts were read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct TextScope {
+    /// Hash of the shown capture.
+    capture: u64,
+    audience: Visibility,
+}
+
+impl TextScope {
+    /// `audience` is the widest one that may see all of the texts.
+    #[must_use]
+    pub fn new(capture: Option<Cid>, audience: Visibility) -> Self {
+        Self { capture: capture.map_or(0, |capture| number(&capture.to_bytes())), audience }
+    }
+
+    /// Whether the texts may be found for a video in this state. Another capture may be private.
+    pub(super) fn covers(self, video: Self) -> bool {
+        self.capture == video.capture && self.audience <= video.audience
+    }
 }
 
 /// The content of a file. Each line has a kind, a time and a sentence, separated by tabs.
@@ -32,8 +54,8 @@ pub(super) struct Stamp {
 pub(super) struct Sentences(String);
 
 impl Sentences {
-    pub(super) fn get(&self, number: usize) -> Option<Passage> {
-        Self::parse(self.0.lines().nth(number)?)
+    pub(super) fn get(&self, line: usize) -> Option<Passage> {
+        Self::parse(self.0.lines().nth(line)?)
     }
 
     pub(super) fn all(&self) -> Vec<Passage> {
@@ -89,14 +111,20 @@ impl TextFiles {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    pub(super) fn write(&self, key: u64, source: u64, capture: u64, sentences: &[Passage]) -> io::Result<()> {
+    pub(super) fn write(
+        &self,
+        key: u64,
+        source: u64,
+        scope: TextScope,
+        sentences: &[Passage],
+    ) -> io::Result<()> {
         let line = |sentence: &Passage| {
             let at_ms = sentence.at_ms.map(|at_ms| at_ms.to_string()).unwrap_or_default();
             format!("{}\t{at_ms}\t{}", sentence.kind.name(), sentence.text)
         };
         let text = sentences.iter().map(line).collect::<Vec<_>>().join("\n");
         let packed = zstd::bulk::compress(text.as_bytes(), ZSTD_LEVEL)?;
-        let stamp = Stamp { source, capture, bytes: packed.len() as u64 };
+        let stamp = Stamp { source, scope, bytes: packed.len() as u64 };
         let (folder, _turn) = (self.folder(key), self.writing.lock());
         fs::create_dir_all(&folder)?;
         let temporary = folder.join("new");
@@ -141,8 +169,9 @@ impl TextFiles {
         self.dir.join(format!("{:02x}", key >> 56))
     }
 
-    fn path(&self, key: u64, Stamp { source, capture, bytes }: Stamp) -> PathBuf {
-        self.folder(key).join(format!("{key:x}-{source:x}-{capture:x}-{bytes:x}.zst"))
+    fn path(&self, key: u64, Stamp { source, scope, bytes }: Stamp) -> PathBuf {
+        let (capture, audience) = (scope.capture, scope.audience as usize);
+        self.folder(key).join(format!("{key:x}-{source:x}-{capture:x}-{audience:x}-{bytes:x}.zst"))
     }
 }
 
@@ -150,7 +179,9 @@ fn parse_name(path: &Path) -> Option<(u64, Stamp)> {
     let name = path.file_name()?.to_str()?.strip_suffix(".zst")?;
     let mut numbers = name.split('-').map(|number| u64::from_str_radix(number, 16).ok());
     let mut next = || numbers.next().flatten();
-    Some((next()?, Stamp { source: next()?, capture: next()?, bytes: next()? }))
+    let (key, source, capture) = (next()?, next()?, next()?);
+    let audience = *Visibility::ALL.get(usize::try_from(next()?).ok()?)?;
+    Some((key, Stamp { source, scope: TextScope { capture, audience }, bytes: next()? }))
 }
 
 fn unpack(packed: &[u8]) -> Option<String> {
@@ -169,13 +200,16 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let sentence = Passage { kind: TextKind::Danmaku, at_ms: Some(5), text: "弾幕".to_owned() };
         let files = TextFiles::open(dir.path());
-        files.write(7, 1, 9, &[]).unwrap();
+        let scope = TextScope { capture: 9, audience: Visibility::Accounts };
+        files.write(7, 1, scope, &[]).unwrap();
         assert_eq!(files.read(7, files.stamp(7).unwrap()).unwrap().text(), "");
-        files.write(7, 2, 9, std::slice::from_ref(&sentence)).unwrap();
+        files.write(7, 2, scope, std::slice::from_ref(&sentence)).unwrap();
 
         let files = TextFiles::open(dir.path());
         let stamp = files.stamp(7).unwrap();
         assert_eq!((stamp.source, files.read(7, stamp).unwrap().get(0)), (2, Some(sentence)));
+        let covers = |audience| stamp.scope.covers(TextScope { audience, ..scope });
+        assert_eq!(Visibility::ALL.map(covers), [false, true, true], "a wider audience gets no texts");
         fs::write(files.path(7, stamp), "damaged").unwrap();
         assert!(files.read(7, stamp).is_none());
         assert_eq!((files.stamp(7), files.size_bytes()), (None, 0));

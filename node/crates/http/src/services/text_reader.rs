@@ -19,7 +19,7 @@ use horahora_ledger::catalogue::{
     site_counts::{self, SiteCountsRow},
 };
 use horahora_protocol::{Cid, VideoId, community::Feature, group::GroupId};
-use horahora_search::{Search, TextKind};
+use horahora_search::{Search, TextKind, TextScope};
 use horahora_storage::tables::{TALLIES, VIDEOS};
 use horahora_system::{clock, tasks::Tasks};
 use horahora_web::tr;
@@ -190,9 +190,10 @@ impl TextReader {
         if contents.coverage == Coverage::Partial {
             // The holders of the missing files may be offline. Comments and danmaku are not kept, because some may be hidden now.
             let stored = self.search.stored_texts(&plan.video).into_iter();
-            texts.extend(stored.filter(|one| matches!(one.kind, TextKind::Subtitles | TextKind::Description)));
+            texts
+                .extend(stored.filter(|one| matches!(one.kind, TextKind::Subtitles | TextKind::Description)));
         }
-        self.search.set_texts(&plan.video, source, texts)?;
+        self.search.set_texts(&plan.video, source, TextScope::new(plan.capture, plan.audience), texts)?;
         if contents.coverage == Coverage::Partial {
             self.remote.queue(&plan);
         }

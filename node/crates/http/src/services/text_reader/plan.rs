@@ -41,6 +41,8 @@ pub(super) struct Plan {
     pub(super) added: Timestamp,
     /// Comments and danmaku of users.
     pub(super) posts: Vec<Passage>,
+    /// The audience for which the posts were selected. Public if there are none.
+    pub(super) audience: Visibility,
     /// Hash of the manifest's address and the posts.
     content: u64,
     holding: Holding,
@@ -61,7 +63,9 @@ impl Planner {
         // The manifest of another video may have another audience.
         let made = manifest.map(|cid| catalogue.captures.manifest(&cid)).transpose()?.flatten();
         let manifest = manifest.filter(|_| made.is_none_or(|made| made.video == *video));
-        let posts = row.as_ref().map(|row| self.posts(row)).transpose()?.unwrap_or_default();
+        let visibility = row.as_ref().map(|row| catalogue.visibility(row)).transpose()?.unwrap_or_default();
+        let posts = row.as_ref().map(|row| self.posts(row, visibility)).transpose()?.unwrap_or_default();
+        let audience = if posts.is_empty() { Visibility::Public } else { visibility };
         let texts: Vec<_> = posts.iter().map(|post| (post.at_ms, &post.text)).collect();
         let content = (VERSION, READER, manifest.map(|cid| cid.to_string()), texts);
         let content = number(&serde_json::to_vec(&content).expect("numbers and texts have a JSON form"));
@@ -71,6 +75,7 @@ impl Planner {
             manifest,
             added: row.map(|row| row.added).unwrap_or_default(),
             posts,
+            audience,
             content,
             holding: manifest.map(|cid| catalogue.holdings.get(&cid)).transpose()?.unwrap_or_default(),
             is_manifest_stored: manifest.is_some_and(|cid| catalogue.blobs().has(&cid)),
@@ -79,12 +84,12 @@ impl Planner {
         })
     }
 
-    fn posts(&self, video: &VideoRow) -> Result<Vec<Passage>, StoreError> {
+    fn posts(&self, video: &VideoRow, audience: Visibility) -> Result<Vec<Passage>, StoreError> {
         let tally = self.comments.community.tally(&video.id)?;
         if tally.comments + tally.danmaku == 0 {
             return Ok(Vec::new());
         }
-        let viewer = Viewer(match self.catalogue.visibility(video)? {
+        let viewer = Viewer(match audience {
             Visibility::Public => None,
             Visibility::Accounts => Some(Rank::Viewer),
             Visibility::Trusted => Some(Rank::Trusted),
@@ -152,6 +157,7 @@ mod tests {
             manifest: cid,
             added: Timestamp(0),
             posts: Vec::new(),
+            audience: Visibility::Public,
             content: 1,
             holding: Holding::default(),
             is_manifest_stored: false,
