@@ -79,7 +79,9 @@ const fn part(
 
 /// The tags, in the order in which the web page shows them.
 pub(crate) const PARTS: [Part; 13] = [
-    part("Videos", "api-videos", "api-videos-about", || videos().into_iter().chain(selections()).collect()),
+    part("Videos", "api-videos", "api-videos-about", || {
+        videos().into_iter().chain(searches()).chain(selections()).collect()
+    }),
     part("Requests", "api-requests", "api-requests-about", requests),
     part("Approvals and sites", "api-approvals", "api-approvals-about", approvals),
     part("Talk", "api-talk", "api-talk-about", talk),
@@ -281,44 +283,6 @@ fn videos() -> Vec<Op> {
             .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
             .fails(400, "bad-safety")
             .gives::<Page<Video>>(200),
-        get("/api/v1/search/suggestions", Watching, search::suggestions)
-            .query("q", text())
-            .gives::<crate::types::search::SearchSuggestions>(200),
-        get("/api/v1/search", Watching, search::list)
-            .query("q", text())
-            .query("site", text())
-            .query("by", text())
-            .query("creator", text())
-            .query("tag", text())
-            .query("playlist", text())
-            .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
-            .query("unwatched", one_of(&["0", "1"]))
-            .fails(403, "account-needed")
-            .fails(404, "unknown-request")
-            .query("group", text())
-            .query("length", one_of(&["any", "short", "middle", "long"]))
-            .query("from", number(1970, Some(9999)))
-            .query("to", number(1970, Some(9999)))
-            .query("gone", one_of(&["0", "1"]))
-            .query(
-                "sort",
-                one_of(&[
-                    "relevance",
-                    "added",
-                    "newest",
-                    "oldest",
-                    "longest",
-                    "shortest",
-                    "views",
-                    "rating",
-                    "site-views",
-                ]),
-            )
-            .query("correct", one_of(&["0", "1"]))
-            .query("page", number(1, None))
-            .query("limit", number(1, Some(200)))
-            .gives::<Found>(200)
-            .fails(400, "bad-search"),
         get("/api/v1/videos/{video}", Watching, videos::video).gives::<VideoInFull>(200),
         delete("/api/v1/videos/{video}", Admin, cleanup::delete_video)
             .takes::<Deletion>()
@@ -372,13 +336,6 @@ fn videos() -> Vec<Op> {
             .fails(400, "bad-cid")
             .fails(404, "unknown-copy")
             .fails(409, "not-requested, video-removed, busy"),
-        collection_list(get("/api/v1/creators", Watching, crate::collections::creators)),
-        collection_list(get("/api/v1/tags", Watching, crate::collections::tags)),
-        collection_list(get("/api/v1/playlists", Watching, crate::collections::playlists)),
-        get("/api/v1/creators/{site}/{id}", Watching, search::creator)
-            .paged()
-            .gives::<Creator>(200)
-            .fails(404, "unknown-creator"),
         get("/oembed", Watching, oembed::oembed)
             .asks("url", text())
             .query("format", text())
@@ -388,6 +345,56 @@ fn videos() -> Vec<Op> {
             .fails(400, "bad-request")
             .fails(404, "unknown-video")
             .fails(501, "json-only"),
+    ]
+}
+
+fn searches() -> Vec<Op> {
+    vec![
+        get("/api/v1/search/suggestions", Watching, search::suggestions)
+            .query("q", text())
+            .gives::<crate::types::search::SearchSuggestions>(200),
+        get("/api/v1/search", Watching, search::list)
+            .query("q", text())
+            .query("site", text())
+            .query("by", text())
+            .query("creator", text())
+            .query("tag", text())
+            .query("playlist", text())
+            .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
+            .query("unwatched", one_of(&["0", "1"]))
+            .fails(403, "account-needed")
+            .fails(404, "unknown-request")
+            .query("group", text())
+            .query("length", one_of(&["any", "short", "middle", "long"]))
+            .query("from", number(1970, Some(9999)))
+            .query("to", number(1970, Some(9999)))
+            .query("gone", one_of(&["0", "1"]))
+            .query(
+                "sort",
+                one_of(&[
+                    "relevance",
+                    "added",
+                    "newest",
+                    "oldest",
+                    "longest",
+                    "shortest",
+                    "views",
+                    "rating",
+                    "site-views",
+                ]),
+            )
+            .query("correct", one_of(&["0", "1"]))
+            .query("page", number(1, None))
+            .query("limit", number(1, Some(200)))
+            .gives::<Found>(200)
+            .fails(400, "bad-search"),
+        collection_list(get("/api/v1/creators", Watching, crate::collections::creators)),
+        collection_list(get("/api/v1/tags", Watching, crate::collections::tags)),
+        collection_list(get("/api/v1/playlists", Watching, crate::collections::playlists)),
+        get("/api/v1/creators/{site}/{id}", Watching, search::creator)
+            .paged()
+            .gives::<Creator>(200)
+            .fails(404, "unknown-creator"),
     ]
 }
 
