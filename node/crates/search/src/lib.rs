@@ -429,7 +429,7 @@ impl Search {
     /// The stored sentences of the shown capture of a video. Blocks.
     #[must_use]
     pub fn stored_texts(&self, video: &VideoId) -> Vec<Passage> {
-        let stamp = self.catalogue.video(video).ok().flatten().and_then(|row| self.texts_of(&row));
+        let stamp = self.catalogue.video(video).ok().flatten().and_then(|row| self.texts_of(&row).ok()?);
         let sentences = stamp.and_then(|stamp| self.texts.read(key_of(video), stamp));
         sentences.map(|sentences| sentences.all()).unwrap_or_default()
     }
