@@ -143,6 +143,7 @@ pub(super) enum GroupCommand {
 }
 
 #[derive(Debug, Args)]
+#[group(skip)]
 pub(super) struct Invite {
     /// Group name or ID [default: the only group]
     #[arg(long)]
