@@ -19,12 +19,12 @@ pub(crate) async fn creators(visit: Visit, RawQuery(raw): RawQuery) -> PageResul
     page(&visit, CollectionKind::Creators, raw.as_deref()).await
 }
 
-/// `GET /tags`
+/// `GET /browse/tags`
 pub(crate) async fn tags(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
     page(&visit, CollectionKind::Tags, raw.as_deref()).await
 }
 
-/// `GET /playlists`
+/// `GET /browse/playlists`
 pub(crate) async fn playlists(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
     page(&visit, CollectionKind::Playlists, raw.as_deref()).await
 }
@@ -42,9 +42,9 @@ async fn page(visit: &Visit, kind: CollectionKind, raw: Option<&str>) -> PageRes
         CollectionKind::Creators => {
             ("/creators", "browse-creators", "browse-creators-n", "browse-no-creators")
         }
-        CollectionKind::Tags => ("/tags", "browse-tags", "browse-tags-n", "browse-no-tags"),
+        CollectionKind::Tags => ("/browse/tags", "browse-tags", "browse-tags-n", "browse-no-tags"),
         CollectionKind::Playlists => {
-            ("/playlists", "browse-playlists", "browse-playlists-n", "browse-no-playlists")
+            ("/browse/playlists", "browse-playlists", "browse-playlists-n", "browse-no-playlists")
         }
     };
     let choice = |((name, sort), label): ((&str, CollectionSort), &'static str)| Choice {

@@ -31,7 +31,7 @@ pub(crate) struct LinkForm {
     revoke: Option<String>,
 }
 
-/// `GET /library/share-links`
+/// `GET /share-links`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Query<Paging>) -> PageResult {
     let (after, limit) = query.read()?;
     let sharer = Sharer::from(&state.auth.who(&headers));
@@ -45,7 +45,7 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Quer
     }))
 }
 
-/// `POST /library/share-links`
+/// `POST /share-links`
 pub(crate) async fn change(Visit { state, headers, .. }: Visit, Form(form): Form<LinkForm>) -> PageResult {
     let sharer = Sharer::from(&state.auth.who(&headers));
     let done = match &form.revoke {
@@ -54,7 +54,7 @@ pub(crate) async fn change(Visit { state, headers, .. }: Visit, Form(form): Form
             state.link_sharing.create(sharer, form.video.as_deref(), form.list.as_deref(), form.days).await?.1
         }
     };
-    redirect_audited(done, "/library/share-links")
+    redirect_audited(done, "/share-links")
 }
 
 /// The part of the Share menu of a video.

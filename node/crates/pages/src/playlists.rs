@@ -24,7 +24,7 @@ use crate::{
 /// Maximum number of videos before and after the current one, next to the player. A playlist can have thousands.
 const NEIGHBOURS: usize = 30;
 
-/// `GET /playlists/{request}`
+/// `GET /browse/playlists/{request}`
 pub(crate) async fn page(visit: Visit, Path(id): Path<String>, RawQuery(raw): RawQuery) -> PageResult {
     let Visit { state, headers, viewer } = &visit;
     let query = SearchQuery { playlist: None, ..SearchQuery::read_with_limit(raw.as_deref(), GRID)? };
@@ -75,7 +75,7 @@ pub(crate) fn playing(
 }
 
 pub(crate) fn path(id: &str) -> String {
-    format!("/playlists/{id}")
+    format!("/browse/playlists/{id}")
 }
 
 /// The first of these videos that the viewer can watch.

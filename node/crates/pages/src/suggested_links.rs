@@ -34,7 +34,7 @@ pub(crate) struct Decision {
     reason: String,
 }
 
-/// `GET /library/suggested-links`
+/// `GET /suggested-links`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(new): Query<NewLink>) -> PageResult {
     if state.auth.who(&headers).person.is_none() {
         return Ok(to_sign_up());
@@ -42,11 +42,11 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(new): Query<
     show(horahora_web::suggested_links(&own_page(&state, &headers, new.url)?))
 }
 
-/// `POST /library/suggested-links`
+/// `POST /suggested-links`
 pub(crate) async fn suggest(Visit { state, headers, .. }: Visit, Form(new): Form<NewLink>) -> PageResult {
     let me = state.auth.me(&headers)?.id;
     let error = match state.link_suggestions.suggest(&me, &new.url, &new.note).await {
-        Ok(_) => return redirect("/library/suggested-links"),
+        Ok(_) => return redirect("/suggested-links"),
         Err(error) => error,
     };
     let page = SuggestedLinksPage { error: Some(error.said()), ..own_page(&state, &headers, new.url)? };

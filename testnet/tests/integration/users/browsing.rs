@@ -49,7 +49,7 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
     }
     let private = fields(&ada, "/api/v1/playlists?q=月見", "id").await;
     let private = private[0].as_str().unwrap();
-    for path in [format!("/playlists/{private}"), format!("/api/v1/search?playlist={private}")] {
+    for path in [format!("/browse/playlists/{private}"), format!("/api/v1/search?playlist={private}")] {
         assert_eq!(ada.get(&path).await.status(), StatusCode::OK);
         assert_eq!(bob.get(&path).await.status(), StatusCode::NOT_FOUND);
     }
@@ -57,7 +57,7 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
     let (first, second) = ("niconico:sm2001", "niconico:sm2002");
     assert_eq!(fields(&bob, &format!("/api/v1/search?playlist={mylist}"), "id").await, [first, second]);
     let watch = format!("/watch/niconico%3Asm2001?list={mylist}");
-    assert!(bob.get(&format!("/playlists/{mylist}")).await.html().await.contains(&watch));
+    assert!(bob.get(&format!("/browse/playlists/{mylist}")).await.html().await.contains(&watch));
     assert!(bob.get(&watch).await.html().await.contains("1 of 2"));
 
     let marked = bob

@@ -67,7 +67,7 @@ async fn link_opens_only_videos_that_its_user_may_publish() {
     // A list's link leaves out the video that its user may not publish.
     let list = json!({ "name": "Mixed", "videos": ["niconico:sm2", "niconico:sm1"] });
     let list: Value = ada.send(Method::POST, "/api/v1/account/lists", &list).await.json().await.unwrap();
-    let created = ada.form("/library/share-links", &[("list", list["id"].as_str().unwrap())]).await;
+    let created = ada.form("/share-links", &[("list", list["id"].as_str().unwrap())]).await;
     assert_eq!(created.status(), StatusCode::SEE_OTHER);
     let own = json_of(&ada, LINKS).await;
     assert_eq!(own["items"].as_array().unwrap().len(), 1, "{own}");
@@ -122,7 +122,7 @@ async fn suggested_link_is_requested_only_after_approval() {
     assert_eq!(moderator.send(Method::POST, &paths[1], &decline).await.status(), StatusCode::NO_CONTENT);
     assert_eq!(moderator.send(Method::POST, &paths[1], &approve).await.status(), StatusCode::NOT_FOUND);
     assert_eq!(requests().await, 1);
-    let page = bob.get("/library/suggested-links").await.text().await.unwrap();
+    let page = bob.get("/suggested-links").await.text().await.unwrap();
     assert!(page.contains("Approved") && page.contains("Too long"), "{page}");
     assert_eq!(json_of(&bob, "/api/v1/account/export").await["suggested_links"].as_array().unwrap().len(), 2);
 }

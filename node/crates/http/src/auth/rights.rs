@@ -11,7 +11,7 @@ use axum::{
 };
 use horahora_accounts::Rank;
 
-use crate::state::AppState;
+use crate::{apps::paths::is_app_path, state::AppState};
 
 /// Access that a request needs, from the least to the most strict. Each role includes the lower ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,6 +74,8 @@ pub struct Routes {
 }
 
 impl Routes {
+    /// # Panics
+    /// If apps for Jellyfin use the path.
     pub fn on<T: 'static>(
         mut self,
         method: Method,
@@ -82,6 +84,10 @@ impl Routes {
         handler: impl Handler<T, Arc<AppState>>,
     ) -> Self {
         let filter = MethodFilter::try_from(method.clone()).expect("routes have standard methods");
+        assert!(
+            path.starts_with("/jellyfin/") || !is_app_path(path),
+            "requests for {path} go to the API for Jellyfin apps, so this route cannot be reached"
+        );
         self.router = self.router.route(path, on(filter, handler));
         self.routed.push(Rule { method, pattern: path.to_owned(), need });
         self

@@ -18,13 +18,14 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 42] = [
+const ROUTES: [&str; 43] = [
     "account",
     "api",
     "app.webmanifest",
     "archive",
     "assets",
     "blobs",
+    "browse",
     "check",
     "creators",
     "embed",
@@ -46,18 +47,18 @@ const ROUTES: [&str; 42] = [
     "oembed",
     "pages",
     "people",
-    "playlists",
     "safety",
     "search",
     "selection",
     "settings",
     "setup",
+    "share-links",
     "shared",
     "sharing",
     "sign-up",
     "sites",
-    "tags",
     "subscriptions",
+    "suggested-links",
     "upload",
     "wanted",
     "watch",
