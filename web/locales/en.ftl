@@ -139,6 +139,7 @@ sort-most-videos = Most videos
 sort-largest = Largest
 sort-by-name = Name
 search-gone = No longer on the original site
+search-deleted = Deleted on this node
 search-show = Show results
 search-clear = Clear
 search-terms = Search terms

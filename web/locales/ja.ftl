@@ -127,6 +127,7 @@ sort-most-videos = 動画が多い順
 sort-largest = サイズが大きい順
 sort-by-name = 名前順
 search-gone = 元サイトから消えた動画
+search-deleted = このノードから削除済み
 search-show = 結果を表示
 search-clear = クリア
 search-terms = キーワード

@@ -127,6 +127,7 @@ sort-most-videos = 视频最多
 sort-largest = 占用最大
 sort-by-name = 名称
 search-gone = 源站视频已失效
+search-deleted = 已从本节点删除
 search-show = 显示结果
 search-clear = 清除
 search-terms = 关键词

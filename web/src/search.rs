@@ -59,9 +59,17 @@ pub struct Filters {
     pub gone: bool,
     /// Whether watched videos are left out. None without an account.
     pub unwatched: Option<bool>,
+    /// Whether only videos are shown that were deleted on this node. None except for admins.
+    pub deleted: Option<bool>,
+    /// Whether any filter is active.
+    pub is_used: bool,
 }
 
 impl Filters {
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.deleted == Some(true)
+    }
+
     pub(crate) fn is_unwatched(&self) -> bool {
         self.unwatched == Some(true)
     }

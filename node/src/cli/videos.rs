@@ -57,6 +57,9 @@ pub(super) struct Filters {
     /// Only videos that are gone from their original site
     #[arg(long)]
     gone: bool,
+    /// Only videos that were deleted on this node
+    #[arg(long)]
+    deleted: bool,
 }
 
 impl Filters {
@@ -78,6 +81,7 @@ impl Filters {
             ("from", self.from.map(|year| year.to_string())),
             ("to", self.to.map(|year| year.to_string())),
             ("safety", self.safety.clone()),
+            ("deleted", Some(u8::from(self.deleted).to_string())),
             ("gone", self.gone.then(|| "1".to_owned())),
         ];
         let sites = self.site.iter().map(|site| ("site", Some(site.clone())));

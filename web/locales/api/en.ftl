@@ -208,6 +208,7 @@ get-search = Search videos
     .query-length = Only videos of this length: `short` is under 4 minutes, `long` is 20 minutes or more, `middle` is between.
     .query-from = Only videos published in this year or later.
     .query-to = Only videos published in this year or earlier.
+    .query-deleted = `1`: only videos that were deleted on this node. `0`: only the others. Default: both.
     .query-gone = `1`: only videos that are no longer on the original site.
     .query-sort = Sort order. `added`: last archived first. `newest` and `oldest`: by publication. `views-here`, which is also accepted, counts views on this node only. `rating`: by the lower bound of Wilson's score interval. `site-views`: by views on the original site.
     .query-page = Page number, from 1.

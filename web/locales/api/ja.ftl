@@ -202,6 +202,7 @@ get-search = 動画を検索
     .query-length = この長さの動画のみ。`short` は4分未満、`long` は20分以上、`middle` はその間です。
     .query-from = この年以降に投稿された動画のみ。
     .query-to = この年以前に投稿された動画のみ。
+    .query-deleted = `1`: このノードから削除した動画のみ。`0`: それ以外の動画のみ。既定: 両方。
     .query-gone = `1`: 元サイトから消えた動画のみ。
     .query-sort = 並び順。`added`: アーカイブが新しい順。`newest` と `oldest`: 投稿日時順。`views-here` も指定でき、このノードでの再生数だけを数えます。`rating`: Wilson スコア区間の下限の順。`site-views`: 元サイトの再生数順。
     .query-page = ページ番号（1から）。

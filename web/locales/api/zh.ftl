@@ -202,6 +202,7 @@ get-search = 搜索视频
     .query-length = 仅限该时长的视频：`short` 为 4 分钟以下，`long` 为 20 分钟及以上，`middle` 介于两者之间。
     .query-from = 仅限该年及之后发布的视频。
     .query-to = 仅限该年及之前发布的视频。
+    .query-deleted = `1`：仅限已从本节点删除的视频。`0`：仅限其他视频。默认：两者都包括。
     .query-gone = `1`：仅限在源站已失效的视频。
     .query-sort = 排序方式。`added`：最近归档的在前。`newest` 和 `oldest`：按发布时间。也可使用 `views-here`，只统计本节点的播放量。`rating`：按威尔逊得分区间的下限。`site-views`：按源站播放量。
     .query-page = 页码，从 1 开始。

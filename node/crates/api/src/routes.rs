@@ -369,6 +369,7 @@ fn searches() -> Vec<Op> {
             .query("from", number(1970, Some(9999)))
             .query("to", number(1970, Some(9999)))
             .query("gone", one_of(&["0", "1"]))
+            .query("deleted", one_of(&["0", "1"]))
             .query(
                 "sort",
                 one_of(&[

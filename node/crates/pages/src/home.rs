@@ -84,7 +84,11 @@ fn playable(
     let mut videos = Vec::new();
     for _ in 0..SEARCHES {
         let (found, next) = state.videos.page(viewer, after.as_deref(), limit - videos.len())?;
-        videos.extend(found.into_iter().filter(|video| video.manifest.is_some()));
+        for video in found {
+            if video.manifest.is_some() && state.videos.deleted(&video.id)?.is_none() {
+                videos.push(video);
+            }
+        }
         after = next;
         if after.is_none() || videos.len() == limit {
             break;

@@ -186,7 +186,11 @@ impl SearchIndex {
         let segments = public?.into_iter().zip(accounts?);
         let visibility: Vec<Vec<_>> =
             segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
-        let shown = shown?;
+        let mut shown = shown?;
+        let deleted = documents(&searcher, self.fields.deleted)?;
+        for (shown, deleted) in shown.iter_mut().flatten().zip(deleted.into_iter().flatten()) {
+            *shown &= !deleted;
+        }
         let most = |field, limit| self.most(&searcher, field, limit, &shown, &visibility);
         let videos = self.order(&searcher, &shown, &visibility)?;
         Ok(Directory {

@@ -19,7 +19,7 @@ use tantivy::{
 };
 
 use super::{
-    Document, Found, Page, Query, Sort,
+    Deleted, Document, Found, Page, Query, Sort,
     any_of::AnyOf,
     clauses::{exact, in_field, maker_term, whole_words},
     counts::{Counted, Counts},
@@ -157,6 +157,7 @@ impl SearchIndex {
         if let Some(visible) = fields.visible(sees) {
             all.push((Occur::Must, Box::new(ConstScoreQuery::new(exact(visible), 0.0))));
         }
+        all.push((Occur::MustNot, exact(fields.deleted_term())));
         let top = TopDocs::with_limit(limit.max(1)).order_by_score();
         let docs = searcher.search(&BooleanQuery::new(all), &top)?;
         let ids = docs.into_iter().map(|(_, doc)| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
@@ -283,6 +284,12 @@ impl SearchIndex {
             };
             must(Box::new(BooleanQuery::union(query.years.iter().map(year).collect())));
         }
+        if query.deleted == Deleted::Only {
+            must(exact(self.fields.deleted_term()));
+        }
+        if query.deleted == Deleted::Excluded {
+            all.push((Occur::MustNot, exact(self.fields.deleted_term())));
+        }
         if !query.except.is_empty() {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));
         }
@@ -357,6 +364,7 @@ mod tests {
             duration_ms: minutes * 60_000,
             visibility: if title.contains("private") { Visibility::Trusted } else { Visibility::Public },
             shown: !title.contains("hidden"),
+            deleted: title.contains("deleted"),
             gone: false,
             views: minutes * 10,
             site_views: 100 - minutes,
@@ -550,6 +558,19 @@ mod tests {
         assert_eq!((directory.creators.len(), directory.creators[0].bytes), (3, [12, 12, 13]));
         let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
         assert_eq!((second.ids.len(), second.total), (1, 4));
+    }
+
+    #[test]
+    fn deleted_videos_are_listed_only_on_request() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        put(&index, document("youtube:d9", "deleted piano", &["YTPMV"], 30));
+        let with = |deleted| found(&index, &Query { deleted, sort: Sort::Added, ..of("piano") });
+        assert_eq!([Deleted::Excluded, Deleted::Included, Deleted::Only].map(with), ["a1", "d9 a1", "d9"]);
+        assert_eq!(index.near(&["YTPMV".to_owned()], None, Visibility::Public, 9).unwrap().len(), 1);
+        let directory = index.directory().unwrap();
+        assert_eq!(directory.videos.total(Visibility::Public), 4);
+        assert!(directory.tags.iter().any(|tag| tag.term == "ytpmv" && tag.visible[0] == 1));
     }
 
     #[test]

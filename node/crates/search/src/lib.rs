@@ -21,7 +21,7 @@ use horahora_ledger::{
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{SUMMARIES, TALLIES, Tally, VIDEOS, VideoRow, summary_key},
+    tables::{DROPPED, SUMMARIES, TALLIES, Tally, VIDEOS, VideoRow, summary_key},
 };
 use horahora_system::{disk::entries, tasks::Tasks};
 use parking_lot::Mutex;
@@ -112,6 +112,8 @@ pub struct Query {
     pub years: Vec<i16>,
     /// Only videos that are no longer on the original site.
     pub gone: bool,
+    /// Whether to include videos that were deleted on this node.
+    pub deleted: Deleted,
     /// The narrowest visibility to include.
     pub sees: Visibility,
     /// Whether to exclude videos that are hidden or wait for approval.
@@ -134,6 +136,18 @@ impl Query {
     fn keywords(&self) -> Vec<&str> {
         self.parts.iter().filter(|part| part.is_keyword()).map(|part| part.text.as_str()).collect()
     }
+}
+
+/// The place of deleted videos in the results. They cannot be played, but their titles stay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Deleted {
+    /// Left out.
+    #[default]
+    Excluded,
+    /// Among the others.
+    Included,
+    /// The only results.
+    Only,
 }
 
 /// Order of search results.
@@ -263,6 +277,7 @@ struct Document {
     duration_ms: u64,
     visibility: Visibility,
     shown: bool,
+    deleted: bool,
     gone: bool,
     views: u64,
     site_views: u64,
@@ -591,7 +606,7 @@ impl Search {
             if document.is_none() {
                 self.texts.remove(key_of(&id));
             }
-            let shown = document.as_ref().filter(|document| document.shown);
+            let shown = document.as_ref().filter(|document| document.shown && !document.deleted);
             let listed = shown.map(|document| Listed::new(document.visibility, fingerprint));
             documents.push((key_of(&id), document));
             states.push((id, listed));
@@ -654,6 +669,7 @@ impl Search {
             sentences: String::new(),
             site_views: site_counts::of(&self.store, &row.id)?.views.unwrap_or(0),
             bytes: summary.transpose()?.flatten().map_or(0, |stored| stored.summary.bytes),
+            deleted: self.store.get(&DROPPED, row.id.as_str().as_bytes())?.is_some(),
             id: row.id,
             title: row.title,
             creator: row.creator.unwrap_or_default(),

@@ -58,6 +58,7 @@ pub(super) struct Fields {
     /// Whether every user with an account sees the video.
     pub(super) accounts: Field,
     pub(super) shown: Field,
+    pub(super) deleted: Field,
     pub(super) gone: Field,
     pub(super) views: Field,
     pub(super) site_views: Field,
@@ -92,6 +93,7 @@ pub(super) fn schema() -> (Schema, Fields) {
         public: schema.add_bool_field("public", INDEXED),
         accounts: schema.add_bool_field("accounts", INDEXED),
         shown: schema.add_bool_field("shown", INDEXED),
+        deleted: schema.add_bool_field("deleted", INDEXED),
         gone: schema.add_bool_field("gone", INDEXED),
         views: schema.add_u64_field(VIEWS, FAST),
         site_views: schema.add_u64_field(SITE_VIEWS, FAST),
@@ -111,6 +113,11 @@ impl Fields {
             Visibility::Accounts => Some(tantivy::Term::from_field_bool(self.accounts, true)),
             Visibility::Trusted => None,
         }
+    }
+
+    /// The term of the videos that were deleted on this node.
+    pub(super) fn deleted_term(&self) -> tantivy::Term {
+        tantivy::Term::from_field_bool(self.deleted, true)
     }
 
     pub(super) fn document(&self, key: u64, from: &Document) -> TantivyDocument {
@@ -144,6 +151,7 @@ impl Fields {
         doc.add_bool(self.public, from.visibility == Visibility::Public);
         doc.add_bool(self.accounts, from.visibility <= Visibility::Accounts);
         doc.add_bool(self.shown, from.shown);
+        doc.add_bool(self.deleted, from.deleted);
         doc.add_bool(self.gone, from.gone);
         doc.add_u64(self.views, from.views);
         doc.add_u64(self.site_views, from.site_views);

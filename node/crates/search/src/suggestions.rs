@@ -135,6 +135,7 @@ impl Finder<'_> {
         let visible = index.fields.visible(self.sees);
         let visible = visible.unwrap_or_else(|| Term::from_field_bool(index.fields.shown, true));
         all.push((Occur::Must, Box::new(ConstScoreQuery::new(exact(visible), 0.0))));
+        all.push((Occur::MustNot, exact(index.fields.deleted_term())));
         all.extend(except.iter().map(|term| (Occur::MustNot, exact(term.clone()))));
         let (searcher, mut rows) = (index.reader.searcher(), Vec::new());
         for (_, doc) in

@@ -55,7 +55,8 @@ const ATTEMPTS: u32 = 30;
 /// Number of records up to which a scan hardly changes the cache.
 const SHORT_SCAN: usize = 50;
 /// Tables with video ids as keys whose content is shown in video lists.
-const VIDEO_TABLES: [usize; 3] = [index_of("videos"), index_of("tallies"), index_of("site_counts")];
+const VIDEO_TABLES: [usize; 4] =
+    [index_of("videos"), index_of("tallies"), index_of("site_counts"), index_of("dropped")];
 /// Tables that decide which texts of a video are searched. Their keys are a video's id, or begin with it and a zero.
 const TEXT_TABLES: [usize; 3] = [index_of("videos"), index_of("said"), index_of("dropped")];
 const HOLDINGS_TABLE: usize = index_of("holdings");

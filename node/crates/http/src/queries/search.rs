@@ -5,7 +5,7 @@ use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::safety::SafetyState;
 use horahora_protocol::{Cid, group::GroupId};
 use horahora_search::{
-    Length, Page, Query, Sort,
+    Deleted, Length, Page, Query, Sort,
     query::{self, In, Part},
 };
 use horahora_sources::{link_of, sites::of_text};
@@ -35,6 +35,8 @@ pub struct SearchQuery {
     pub from: Option<i16>,
     pub to: Option<i16>,
     pub gone: bool,
+    /// Only videos that were deleted on this node, or only the others. None for both.
+    pub deleted: Option<bool>,
     pub safety: Option<SafetyState>,
     pub unwatched: bool,
     /// The request of an archived playlist.
@@ -87,6 +89,7 @@ impl SearchQuery {
                 "from" => query.from = Some(year("from", value)?),
                 "to" => query.to = Some(year("to", value)?),
                 "gone" => query.gone = matches!(value, "1" | "true"),
+                "deleted" => query.deleted = Some(matches!(value, "1" | "true")),
                 "sort" => query.sort = named("sort", value, &Sort::ALL)?,
                 "page" => query.page = number("page", value)?,
                 "limit" => query.limit = number("limit", value)?.min(LARGEST_PAGE),
@@ -127,6 +130,11 @@ impl SearchQuery {
             length: self.length,
             published: (self.from.map(new_year), self.to.map(|year| new_year(year.saturating_add(1)))),
             gone: self.gone,
+            deleted: match self.deleted {
+                None => Deleted::Included,
+                Some(false) => Deleted::Excluded,
+                Some(true) => Deleted::Only,
+            },
             sees: viewer.sees(),
             // The index gives hidden videos the visibility of private groups, but only moderators may see them.
             shown: viewer.is_insider() && !viewer.is(Rank::Moderator),
@@ -151,7 +159,7 @@ impl SearchQuery {
 
     /// The same search without the filters that need an account or a role. Feed readers have neither, and users can lose a role.
     pub fn impersonal(self) -> Self {
-        Self { safety: None, unwatched: false, ..self }
+        Self { safety: None, unwatched: false, deleted: None, ..self }
     }
 
     /// The search in the form that can be followed: without page, limit, sort order, playlist and personal filters.
@@ -202,6 +210,9 @@ impl SearchQuery {
         if self.gone {
             add("gone", "1");
         }
+        if let Some(deleted) = self.deleted {
+            add("deleted", if deleted { "1" } else { "0" });
+        }
         if let Some(playlist) = &self.playlist {
             add("playlist", &playlist.to_string());
         }
@@ -233,6 +244,7 @@ impl SearchQuery {
             self.playlist.is_some(),
             self.safety.is_some(),
             self.unwatched,
+            self.deleted == Some(true),
         ];
         self.sites.len() + set.into_iter().filter(|set| *set).count()
     }

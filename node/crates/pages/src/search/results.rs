@@ -59,7 +59,9 @@ pub(crate) async fn results(
 ) -> Result<(Results, Found), ApiError> {
     let (state, viewer) = (&visit.state, visit.viewer);
     let user = state.auth.who(&visit.headers).person.map(|user| user.id);
-    let (scoped, path) = (scope.apply(query.clone()), scope.path());
+    let only_deleted = query.deleted == Some(true);
+    let (scoped, path) =
+        (scope.apply(SearchQuery { deleted: Some(only_deleted), ..query.clone() }), scope.path());
     let found = state.browsing.find(&scoped, viewer, user.as_ref(), scoped.window()).await?;
     // The filter lists all sites, also those that are not selected.
     let sites = if query.sites.is_empty() {
@@ -80,13 +82,17 @@ pub(crate) async fn results(
     let pages = usize::try_from(found.total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(query.limit);
     let all = SearchQuery { page: 1, ..scoped }.followable();
     let results = Results {
-        filters: Filters { menus, unwatched: user.map(|_| query.unwatched), ..filters(scope, query, &rows) },
+        filters: Filters {
+            menus,
+            unwatched: user.map(|_| query.unwatched),
+            deleted: viewer.is(Rank::Admin).then_some(only_deleted),
+            ..filters(scope, query, &rows)
+        },
         terms,
         sorts: sorts(scope, query),
         videos: videos.into_iter().map(|card| with_sentence(card, &found)).collect(),
         pager: Pager::new(query.page, pages, |page| SearchQuery { page, ..query.clone() }.at(&path)),
-        // An empty text would mean that the grid is no search.
-        all_results: all.unwrap_or_else(|| "page=1".to_owned()),
+        all_results: all.unwrap_or_default(),
         total: found.total,
         path,
     };
@@ -110,6 +116,7 @@ fn filters(scope: &Scope<'_>, query: &SearchQuery, rows: &[VideoRow]) -> Filters
         from: query.from.map(|year| year.to_string()).unwrap_or_default(),
         to: query.to.map(|year| year.to_string()).unwrap_or_default(),
         gone: query.gone,
+        is_used: query.filters() > 0,
         ..Filters::default()
     }
 }

@@ -100,6 +100,9 @@ pub(super) fn filter_terms(state: &AppState, viewer: Viewer, query: &SearchQuery
     if query.unwatched {
         add(tr("search-unwatched").into(), SearchQuery { unwatched: false, ..query.clone() });
     }
+    if query.deleted == Some(true) {
+        add(tr("search-deleted").into(), SearchQuery { deleted: None, ..query.clone() });
+    }
     if query.gone {
         add(tr("search-gone").into(), SearchQuery { gone: false, ..query.clone() });
     }
