@@ -20,8 +20,9 @@ use super::{Search, SearchError, index::SearchIndex, names::sort_name, order::Or
 
 /// Maximum number of tags. Most of the others have one video, and there can be more of them than videos.
 const MAX_TAGS: usize = 5_000;
-/// In archives with more videos, requests return the old counts instead of waiting for new ones.
+/// With more videos and a longer time for counting, requests return the old counts instead of waiting for new ones.
 const QUICK: u64 = 5_000;
+const QUICK_MS: u64 = 200;
 /// In large archives, counts are used for this multiple of the time that counting took.
 const SHARE: u64 = 20;
 
@@ -77,7 +78,7 @@ impl Search {
     pub async fn directory(&self) -> Result<Arc<Directory>, SearchError> {
         match self.directory.get() {
             Some(last) if self.is_fresh(&last) => Ok(last.directory),
-            Some(last) if self.is_large() => {
+            Some(last) if self.is_slow(&last) => {
                 let search = self.clone();
                 tokio::task::spawn_blocking(move || {
                     if let Ok(_turn) = search.directory.1.try_lock()
@@ -100,11 +101,16 @@ impl Search {
     }
 
     fn is_fresh(&self, last: &Last) -> bool {
-        let lasts = self.is_large() && clock::steady().ms_since(last.at) < last.took * SHARE;
+        let lasts = self.is_slow(last) && clock::steady().ms_since(last.at) < last.took * SHARE;
         lasts || last.index == self.index.version()
     }
 
     /// Whether counting takes too long for a request.
+    fn is_slow(&self, last: &Last) -> bool {
+        self.is_large() && last.took > QUICK_MS
+    }
+
+    /// Whether counting may be slow.
     pub(super) fn is_large(&self) -> bool {
         self.count.load(Ordering::Relaxed) > QUICK
     }
