@@ -11,7 +11,7 @@ const options = { minify: true, target: "es2022", charset: "utf8", legalComments
 
 await build({
   ...options,
-  entryPoints: ["app.ts", "watch.ts", "upload.ts", "suggest.ts", "queue.ts", "niconico.ts", "danmaku.ts", "transcript.ts", "style.css", "manage.css"].map((name) => `assets/${name}`),
+  entryPoints: ["app.ts", "watch.ts", "upload.ts", "suggest.ts", "queue.ts", "niconico.ts", "danmaku.ts", "transcript.ts", "progress.ts", "style.css", "manage.css"].map((name) => `assets/${name}`),
   bundle: true,
   format: "esm",
   outdir,

@@ -15,7 +15,7 @@ const NEEDS_NODE: &str = "Building the web interface needs Node.js 20 or newer w
     Install it from https://nodejs.org or with your system's package nodejs, then build again";
 
 /// Name, content type, and whether esbuild creates the file. Other files are embedded unchanged.
-const ASSETS: [(&str, &str, bool); 14] = [
+const ASSETS: [(&str, &str, bool); 15] = [
     ("app.js", "text/javascript; charset=utf-8", true),
     ("watch.js", "text/javascript; charset=utf-8", true),
     ("shaka.js", "text/javascript; charset=utf-8", true),
@@ -25,6 +25,7 @@ const ASSETS: [(&str, &str, bool); 14] = [
     ("niconico.js", "text/javascript; charset=utf-8", true),
     ("danmaku.js", "text/javascript; charset=utf-8", true),
     ("transcript.js", "text/javascript; charset=utf-8", true),
+    ("progress.js", "text/javascript; charset=utf-8", true),
     ("style.css", "text/css; charset=utf-8", true),
     ("manage.css", "text/css; charset=utf-8", true),
     ("icons.svg", "image/svg+xml", false),

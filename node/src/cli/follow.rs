@@ -81,6 +81,7 @@ fn show(global: &Global, all: &[Value]) {
         let number = |field: &str| subscription[field].as_u64().unwrap_or(0);
         let more = if subscription["partial"] == true { "+" } else { "" };
         let videos = format!("{}{more}", number("videos"));
+        let unit = if videos == "1" { "video" } else { "videos" };
         let bytes = if number("bytes") == 0 { "-".to_owned() } else { size(number("bytes")) };
         let state = match subscription["checked_at"].as_u64() {
             _ if subscription["archives_new"] != true => "not archived".to_owned(),
@@ -88,7 +89,7 @@ fn show(global: &Global, all: &[Value]) {
             None => "not checked yet".to_owned(),
         };
         let id = text(&subscription["id"]);
-        print(format_args!("{id}  {videos:>5} videos  {bytes:>7}  {state:<20}  {}", name(subscription)));
+        print(format_args!("{id}  {videos:>5} {unit:<6}  {bytes:>7}  {state:<20}  {}", name(subscription)));
         if let Some(problem) = subscription["problem"].as_str() {
             print(format_args!("          {}", problem.replace(char::is_control, " ")));
         }
