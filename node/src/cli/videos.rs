@@ -187,8 +187,11 @@ mod tests {
 
     #[test]
     fn creators_are_found_by_id_or_name() {
-        assert_eq!(filters(&["--by", "niconico/42"]).parameters(&[], None), ["by=niconico%2F42"]);
-        assert_eq!(filters(&["--by", "AC/DC"]).parameters(&[], None), ["q=by%3A%22AC%2FDC%22"]);
+        assert_eq!(
+            filters(&["--by", "niconico/42"]).parameters(&[], None),
+            ["by=niconico%2F42", "deleted=0"]
+        );
+        assert_eq!(filters(&["--by", "AC/DC"]).parameters(&[], None), ["q=by%3A%22AC%2FDC%22", "deleted=0"]);
     }
 
     #[test]

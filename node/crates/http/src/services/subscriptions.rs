@@ -376,7 +376,7 @@ async fn latest_results(
     limit: usize,
 ) -> Result<Vec<VideoId>, ApiError> {
     let mut query = SearchQuery::read(Some(search))?;
-    query.sort = Sort::Added;
+    (query.sort, query.deleted) = (Sort::Added, Some(false));
     match browsing.find(&query, subscriber.viewer, subscriber.user.as_ref(), Page { skip: 0, limit }).await {
         Ok(found) => Ok(found.ids),
         // The group or playlist in its filters may be gone, and the user must still be able to unfollow it.
