@@ -22,8 +22,9 @@ use tracing_subscriber::{EnvFilter, Layer, fmt, layer::SubscriberExt, util::Subs
 use super::{Global, client::Client, failure, print};
 use crate::node::{self, ADDRESS_FILE, ExitAction};
 
-/// Default log filter. Kademlia warns when a node has no peers, which is not an error.
-const LOG: &str = "info,libp2p_mdns=warn,libp2p_kad=error";
+/// Default log filter. Kademlia warns when a node has no peers, and tantivy when it drops a merge of deleted videos.
+/// Neither is an error.
+const LOG: &str = "info,libp2p_mdns=warn,libp2p_kad=error,tantivy::indexer::segment_manager=error";
 
 /// Limit for open files and connections that is enough for any node.
 const FILES: u64 = 65_536;
