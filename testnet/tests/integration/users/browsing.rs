@@ -41,7 +41,8 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
 
     for (list, secret) in [("creators", "豆腐工場P"), ("tags", "秘密"), ("playlists", "月見シリーズ")]
     {
-        let (page, api) = (format!("/{list}"), format!("/api/v1/{list}?q={secret}"));
+        let page = if list == "creators" { "/creators".to_owned() } else { format!("/browse/{list}") };
+        let api = format!("/api/v1/{list}?q={secret}");
         assert_eq!(fields(&ada, &api, "name").await, [secret]);
         assert!(fields(&bob, &api, "name").await.is_empty(), "{list}");
         assert!(ada.get(&page).await.html().await.contains(secret), "{list}");

@@ -14,6 +14,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, request::RequestStatus};
 use horahora_search::{Directory, Page, Query, Search, Sort, mark_key, sort_name};
+use horahora_sources::is_arranged;
 use horahora_storage::tables::{RequestRow, VideoRow};
 use horahora_system::text::fold;
 use tokio::task::spawn_blocking;
@@ -251,7 +252,8 @@ impl Subscriptions {
         let mut by_key = BTreeMap::<String, Subscription>::new();
         for request in self.requests(viewer, |_| true)? {
             let creator = self.creator_of_link(&request.url, &sites)?;
-            if creator.is_none() && !request.is_list() {
+            // Before its first check, only the address shows that a request is a list.
+            if creator.is_none() && !request.is_list() && !is_arranged(&request.url) {
                 continue;
             }
             let key = creator
