@@ -218,6 +218,8 @@ fn export_query(search: &str) -> Option<String> {
             _ if value.trim().is_empty() => {}
             "q" => value.trim().clone_into(&mut text),
             "sort" | "page" | "limit" => {}
+            // Deleted videos have nothing to export.
+            "deleted" if value == "0" => {}
             _ => return None,
         }
     }
@@ -234,7 +236,7 @@ mod tests {
 
     #[test]
     fn only_searches_without_filters_have_an_export_command() {
-        assert_eq!(export_query("q=tag%3AMAD+piano&sort=newest").as_deref(), Some("tag:MAD piano"));
+        assert_eq!(export_query("q=tag%3AMAD+piano&deleted=0&sort=newest").as_deref(), Some("tag:MAD piano"));
         assert_eq!(export_query("q=piano&length=short"), None);
     }
 }
