@@ -101,6 +101,23 @@ await page.goto(at("/subscriptions"));
 await page.click("button[value=unfollow]");
 await page.waitForSelector("text=No subscriptions yet");
 
+// Opens a suggestion of the search box with the keyboard.
+await page.goto(at("/search"));
+await page.fill(".find input[name=q]", "Kettle Sym");
+await page.waitForSelector("#suggestions [role=option]");
+const suggested = { texts: await texts("#suggestions [role=option] span") };
+await page.keyboard.press("ArrowDown");
+await page.keyboard.press("Enter");
+await page.waitForURL(/\/watch\//);
+suggested.path = new URL(page.url()).pathname;
+
+// Finds the danmaku comment once it is indexed, and opens the video at its time.
+do await page.goto(at("/search?q=8888"));
+while (!(await page.locator(".matched").count()));
+const [opened] = await Promise.all([page.waitForRequest((request) => request.isNavigationRequest()), page.click(".matched")]);
+await page.waitForURL(/\/watch\//);
+const matched = opened.url();
+
 // Hides the video as a moderator, and shows it again.
 await page.goto(watch);
 await page.click("#more > summary");
@@ -138,4 +155,4 @@ shots.push(...shelf, ...(await takeShots(page, options.shots, { login: at("/logi
 // Only the page after the wrong password may return an error.
 seen.httpErrors = seen.httpErrors.filter(({ url }) => !url.endsWith("/sign-up"));
 seen.consoleErrors = seen.consoleErrors.filter(({ text }) => !text.includes("status of 400"));
-await finish({ keptHere, followed, refused, kept, account, found, tagged, everything, said, typed, after, out, shots });
+await finish({ keptHere, followed, refused, kept, account, found, suggested, matched, tagged, everything, said, typed, after, out, shots });

@@ -17,7 +17,7 @@ use crate::cluster::Node;
 
 mod bucket;
 mod churn;
-mod clock;
+pub mod clock;
 mod connections;
 mod disk;
 mod kill;

@@ -66,9 +66,23 @@ pub(super) fn wrap(data: &Path, library: &Path, horahora: &Path) -> Result<()> {
     Ok(fs::set_permissions(program, fs::Permissions::from_mode(0o755))?)
 }
 
+/// Restarts a node with its own clock, which [`set`] can then change.
+///
+/// # Errors
+/// When the library cannot be compiled, or the node does not start.
+pub async fn restart_with_own_clock(node: &mut Node) -> Result<()> {
+    node.stop().await?;
+    let compiled = library(node.data()).await?;
+    wrap(node.data(), &compiled, &binary()?)?;
+    node.restart().await
+}
+
 /// Sets the difference between a node's clock and the real time, in seconds. The file is changed in place, because the node
 /// has mapped it into memory.
-pub(super) fn set(data: &Path, wrong_s: i64) -> Result<()> {
+///
+/// # Errors
+/// When the node has no clock of its own.
+pub fn set(data: &Path, wrong_s: i64) -> Result<()> {
     Ok(fs::File::options().write(true).open(data.join("clock"))?.write_all(&wrong_s.to_ne_bytes())?)
 }
 

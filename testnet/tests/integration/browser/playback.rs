@@ -105,6 +105,9 @@ async fn new_user_signs_up_searches_and_comments() {
     assert_eq!(seen["refused"], "A password must have 8 to 256 characters, and must not be your name.");
     assert_eq!((&seen["kept"], &seen["account"]), (&"豆狸".into(), &"Your account: 豆狸".into()));
     assert_eq!(seen["found"], serde_json::json!([videos[0].1]));
+    assert_eq!(seen["suggested"]["texts"], serde_json::json!([videos[2].1]));
+    assert_eq!(seen["suggested"]["path"], "/watch/niconico%3Asm3");
+    assert!(seen["matched"].as_str().unwrap().contains("/watch/niconico%3Asm1?t="), "{seen}");
     assert_eq!(seen["tagged"]["titles"].as_array().unwrap().len(), 2, "{seen}");
     assert_eq!((&seen["tagged"]["chips"][0], &seen["everything"]), (&"tag: 音MAD".into(), &3.into()));
     assert_eq!(seen["said"], serde_json::json!(["0:02 ここ伝説\n<b>二行目</b>", "yes"]));

@@ -2,12 +2,13 @@
 
 use std::{fs, path::Path};
 
-use horahora_testnet::cluster::Node;
+use horahora_testnet::{chaos::clock, cluster::Node};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
+    groups::GROUP,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
@@ -84,4 +85,62 @@ async fn texts_are_found_with_their_times_until_they_are_hidden() {
     assert_found(&node, "kettle", "subtitles", Some(2_000)).await;
     assert_found(&node, "fireworks", "danmaku", Some(1_500)).await;
     results(&node, "sunglasses", 0).await;
+}
+
+/// Waits until an admin's search has one result, and returns the response.
+async fn found_by_admin(node: &Node, query: &str) -> Value {
+    let path = format!("/api/v1/search?{query}");
+    let is_found = async || Ok(node.get_as_admin(&path).await?["total"] == 1);
+    node.until(&format!("“{query}” has a result"), is_found).await.unwrap();
+    node.get_as_admin(&path).await.unwrap()
+}
+
+async fn assert_visitor_finds_no_sunglasses(node: &Node) {
+    for query in ["q=sunglasses", "q=sunglases&correct=1"] {
+        let found = node.get(&format!("/api/v1/search?{query}")).await.unwrap();
+        assert!(found["total"] == 0 && found["corrected"].is_null(), "{query}: {found}");
+    }
+    assert_eq!(node.get("/api/v1/search/suggestions?q=sungl").await.unwrap()["items"], json!([]));
+    let page = Browser::visitor(node).get("/search?q=sunglases").await.html().await;
+    assert!(!page.contains("sunglasses"), "{page}");
+}
+
+#[tokio::test]
+async fn private_texts_are_found_by_members_without_a_copy_but_not_by_visitors() {
+    horahora_testnet::cluster::fixture().await.unwrap();
+    let owner = Node::start(&["--name", "attic", "--encoders", "0"]).await.unwrap();
+    let mut member = Node::start(&["--name", "barn", "--encoders", "0"]).await.unwrap();
+    clock::restart_with_own_clock(&mut member).await.unwrap();
+    let group = json!({ "name": GROUP, "private": true, "copies": 0 });
+    owner.post("/api/v1/groups", &group).await.unwrap().error_for_status().unwrap();
+    let invitation = owner.cli_json(&["group", "invite", "--group", GROUP]).await.unwrap();
+    member.cli_json(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    write_folder(dir.path()).await;
+    import_folder(&owner, dir.path(), Some(GROUP)).await;
+
+    // A member fetches the texts when it has known the video for ten minutes.
+    found_by_admin(&member, "q=Night").await;
+    clock::set(member.data(), 11 * 60).unwrap();
+    for (query, kind, at_ms) in [("q=kettle", "subtitles", 2_000), ("q=高能", "danmaku", 3_000)] {
+        let found = found_by_admin(&member, query).await;
+        assert!(found["matches"][0]["kind"] == kind && found["matches"][0]["at_ms"] == at_ms, "{found}");
+        assert_eq!(found["items"][0]["held"], "none", "{found}");
+    }
+    let refused = member.post("/api/v1/share-links", &json!({ "video": "niconico:sm1" })).await.unwrap();
+    assert_eq!(refused.json::<Value>().await.unwrap()["code"], "may-not-share");
+
+    let ada = Browser::invited(&owner, "ada", "trusted").await;
+    post(&ada, "comments", json!({ "text": "Cheap sunglasses" })).await;
+    found_by_admin(&owner, "q=sunglasses").await;
+    assert_eq!(found_by_admin(&owner, "q=sunglases&correct=1").await["corrected"], "sunglasses");
+    assert_visitor_finds_no_sunglasses(&owner).await;
+
+    // The comment stays in the private group when the video becomes public.
+    let published = owner.post(&format!("{VIDEO}/visibility"), &json!({ "group": "public" })).await.unwrap();
+    assert!(published.status().is_success(), "{}", published.status());
+    results(&owner, "Night", 1).await;
+    assert_visitor_finds_no_sunglasses(&owner).await;
+    assert_found(&owner, "kettle", "subtitles", Some(2_000)).await;
+    assert_visitor_finds_no_sunglasses(&owner).await;
 }

@@ -34,6 +34,26 @@ async fn run(node: &Node, user: &Browser<'_>, path: &str, options: Value) -> Val
     finished(node, user, path).await
 }
 
+/// "Kettle Two" was deleted, and "Kettle One" was not.
+async fn assert_deleted_video_is_left_out(node: &Node, admin: &Browser<'_>) {
+    for (path, shown, absent) in [
+        ("/search", "Kettle One", "Kettle Two"),
+        ("/", "Kettle One", "Kettle Two"),
+        ("/search?deleted=1", "Kettle Two", "Kettle One"),
+    ] {
+        let is_updated = async || {
+            let page = admin.get(path).await.html().await;
+            Ok(page.contains(shown) && !page.contains(absent))
+        };
+        node.until(&format!("{path} shows {shown} without {absent}"), is_updated).await.unwrap();
+    }
+    let is_counted = async || Ok(node.get_as_admin("/api/v1/creators").await?["items"][0]["videos"] == 1);
+    node.until("the creator has one video", is_counted).await.unwrap();
+    let deleted = node.get_as_admin("/api/v1/search?q=Kettle&deleted=1").await.unwrap();
+    assert!(deleted["total"] == 1 && deleted["items"][0]["id"] == "niconico:sm2", "{deleted}");
+    assert_eq!(node.get_as_admin("/api/v1/search?q=Kettle").await.unwrap()["total"], 2);
+}
+
 #[tokio::test]
 async fn selected_videos_pass_the_checks_of_single_ones() {
     fixture().await.unwrap();
@@ -87,6 +107,7 @@ async fn selected_videos_pass_the_checks_of_single_ones() {
     assert_eq!(result["skipped"][0]["videos"], json!(["niconico:sm1"]));
     let log = admin.get("/moderate/log").await.html().await;
     assert_eq!(log.matches("deleted 2 of 3 selected videos").count(), 1, "{log}");
+    assert_deleted_video_is_left_out(&node, &admin).await;
     // The videos share their audio data, so the remaining one must still be complete.
     let (_, rest) = preview(&admin, json!({ "action": "export", "videos": ["niconico:sm1"] })).await;
     assert_eq!(rest["unaffected"], 0);

@@ -5,7 +5,7 @@ use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
 use crate::support::{
-    client::{Browser, PASSWORD},
+    client::{Browser, PASSWORD, cookie},
     imports::write_audio_folder,
 };
 
@@ -31,6 +31,46 @@ async fn media_of(node: &Node, path: &str) -> String {
 
 async fn json_of(user: &Browser<'_>, path: &str) -> Value {
     user.get(path).await.json().await.unwrap()
+}
+
+/// Imports the export of a deleted account, which had a link to a list and a suggested link.
+async fn assert_links_move_with_the_account(node: &Node, export: &Value) {
+    let invitation = node.post("/api/v1/invitations", &json!({ "rank": "trusted" })).await.unwrap();
+    let invitation: Value = invitation.json().await.unwrap();
+    let body = json!({ "name": "ada", "password": PASSWORD, "code": invitation["code"], "account": export });
+    let moved = Browser::visitor(node).send(Method::POST, "/api/v1/people", &body).await;
+    assert_eq!(moved.status(), StatusCode::CREATED);
+    let ada = Browser::with(node, cookie(&moved));
+    let (links, suggested) = (json_of(&ada, LINKS).await, json_of(&ada, SUGGESTED).await);
+    for list in [&links, &suggested] {
+        assert_eq!(list["items"].as_array().unwrap().len(), 1, "{list}");
+    }
+    assert_eq!(suggested["items"][0]["state"], "waiting", "{suggested}");
+    let page = as_guest(node, &path_of(node, &links["items"][0])).await.text().await.unwrap();
+    assert!(page.contains("Open Kettle") && !page.contains("Family Dinner"), "{page}");
+}
+
+async fn assert_links_end_with_their_videos(node: &Node) {
+    let deletion = json!({ "reason": "space", "last": true });
+    let takedown =
+        json!({ "kind": "video", "id": "niconico:sm1", "action": "take-down", "reason": "A test" });
+    for (video, method, route, body) in [
+        ("niconico:sm2", Method::DELETE, "/api/v1/videos/niconico%3Asm2", deletion),
+        ("niconico:sm1", Method::POST, "/api/v1/measures", takedown),
+    ] {
+        let link = node.post(LINKS, &json!({ "video": video })).await.unwrap();
+        let page = path_of(node, &link.json::<Value>().await.unwrap());
+        let media = media_of(node, &page).await;
+        let paths = [page, format!("{media}/manifest.mpd"), format!("{media}/a0/1.m4s")];
+        for path in &paths {
+            assert_eq!(as_guest(node, path).await.status(), StatusCode::OK, "{video}: {path}");
+        }
+        let request = node.http_request(method, route).bearer_auth(node.token()).json(&body);
+        request.send().await.unwrap().error_for_status().unwrap();
+        for path in &paths {
+            assert_eq!(as_guest(node, path).await.status(), StatusCode::NOT_FOUND, "{video}: {path}");
+        }
+    }
 }
 
 #[tokio::test]
@@ -80,6 +120,9 @@ async fn link_opens_only_videos_that_its_user_may_publish() {
     let stranger = ada.send(Method::DELETE, &format!("{LINKS}/{id}"), &json!({})).await;
     assert_eq!(stranger.status(), StatusCode::NOT_FOUND);
     node.cli_json(&["share", "--revoke", id]).await.unwrap();
+    let suggestion = json!({ "url": "https://www.nicovideo.jp/watch/sm9" });
+    assert!(ada.send(Method::POST, SUGGESTED, &suggestion).await.status().is_success());
+    let export = json_of(&ada, "/api/v1/account/export").await;
     let left = ada.send(Method::DELETE, "/api/v1/account", &json!({ "password": PASSWORD })).await;
     assert_eq!(left.status(), StatusCode::NO_CONTENT);
     assert_eq!(as_guest(&node, &format!("{media}/a0/1.m4s")).await.status(), StatusCode::NOT_FOUND);
@@ -90,6 +133,12 @@ async fn link_opens_only_videos_that_its_user_may_publish() {
         assert!(page.contains("This link does not work") && !page.contains("<form"), "{page}");
         assert!(!node.log().contains(path.as_str()));
     }
+    for path in [LINKS, "/api/v1/suggested-links"] {
+        assert_eq!(node.get_as_admin(path).await.unwrap()["items"], json!([]), "{path}");
+    }
+    assert_links_move_with_the_account(&node, &export).await;
+    assert_eq!(as_guest(&node, &mixed).await.status(), StatusCode::NOT_FOUND, "the old address stays closed");
+    assert_links_end_with_their_videos(&node).await;
 }
 
 #[tokio::test]
