@@ -96,11 +96,11 @@ fn spellings(search: &Search, keyword: &str, sees: Visibility) -> Result<Vec<Str
 fn similar_words(index: &SearchIndex, word: &str) -> Result<BTreeSet<String>, TantivyError> {
     let (fields, mut words) = (&index.fields, BTreeSet::new());
     let automaton = FuzzyTermQuery::new(Term::from_field_text(fields.title, word), 1, true).automaton()?;
-    let searcher = index.reader.searcher();
+    let (searcher, end) = (index.reader.searcher(), end_of_script(word).to_string());
     for segment in searcher.segment_readers() {
         for field in [fields.title, fields.tags, fields.creator, fields.texts] {
             let inverted = segment.inverted_index(field)?;
-            let mut terms = inverted.terms().search(&automaton).into_stream()?;
+            let mut terms = inverted.terms().search(&automaton).lt(&end).into_stream()?;
             while terms.advance() {
                 words.insert(String::from_utf8_lossy(terms.key()).into_owned());
             }
@@ -108,6 +108,14 @@ fn similar_words(index: &SearchIndex, word: &str) -> Result<BTreeSet<String>, Ta
     }
     words.remove(word);
     Ok(words)
+}
+
+/// The character before which similar words begin. Any first letter can be the wrong one, so without this limit the automaton
+/// visits every pair of Chinese characters in the index.
+fn end_of_script(word: &str) -> char {
+    /// The ends of the European and Middle Eastern alphabets, and of the scripts before the East Asian ones.
+    const ENDS: [char; 2] = ['\u{800}', '\u{3000}'];
+    ENDS.into_iter().find(|end| word.chars().all(|letter| letter < *end)).unwrap_or(char::MAX)
 }
 
 /// The part of a name that differs from the keyword in one character.
@@ -123,6 +131,12 @@ fn similar_part(name: &str, keyword: &[Unit]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn similar_words_are_searched_in_the_scripts_of_the_keyword() {
+        assert!(('я'..'あ').contains(&end_of_script("mandelbrod")));
+        assert!(('ệ'..'あ').contains(&end_of_script("việt")));
+    }
 
     #[test]
     fn one_wrong_character_is_found_in_a_name() {
