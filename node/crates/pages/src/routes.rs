@@ -70,7 +70,7 @@ pub fn all() -> Routes {
         .post("/library", Viewer, library::change)
         .get("/subscriptions", Viewer, crate::subscriptions::page)
         .post("/subscriptions", Viewer, crate::subscriptions::change)
-        .get("/following", Viewer, crate::subscriptions::moved)
+        .get("/following", Viewer, crate::subscriptions::page)
         .post("/following", Viewer, following::change)
         .get("/lists", Viewer, lists::all)
         .post("/lists", Viewer, lists::make)

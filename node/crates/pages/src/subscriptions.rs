@@ -53,12 +53,7 @@ pub(crate) struct SubscriptionForm {
     page: usize,
 }
 
-/// `GET /following`: the address of earlier versions.
-pub(crate) async fn moved() -> Response {
-    Redirect::to("/subscriptions").into_response()
-}
-
-/// `GET /subscriptions`
+/// `GET /subscriptions`, and `GET /following`, where programs expect a page
 pub(crate) async fn page(visit: Visit, Query(query): Query<ListQuery>) -> PageResult {
     show(horahora_web::subscriptions(&build(&visit, query).await?))
 }
