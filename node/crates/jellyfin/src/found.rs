@@ -10,7 +10,7 @@ use horahora_http::{
     state::AppState,
 };
 use horahora_protocol::VideoId;
-use horahora_search::{Page, Query};
+use horahora_search::{Deleted, Page, Query};
 use horahora_storage::tables::{ListRow, VIDEOS, VideoRow};
 use horahora_system::text::fold;
 use horahora_web::tr;
@@ -148,6 +148,7 @@ pub(super) async fn found(state: &AppState, asker: &AppUser, id: ItemId) -> Resu
         marks: vec![vec![id.search_key()]],
         sees: asker.viewer.sees(),
         shown: true,
+        deleted: Deleted::Included,
         ..Query::default()
     };
     let found = state.search.find(marked, Page { skip: 0, limit: 1 }).await?;

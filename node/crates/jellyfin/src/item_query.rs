@@ -5,7 +5,7 @@ use horahora_http::apps::{
     query::{Fields, Params},
 };
 use horahora_ledger::groups::Visibility;
-use horahora_search::{Page, Query, Sort, query, sort_name};
+use horahora_search::{Deleted, Page, Query, Sort, query, sort_name};
 use horahora_system::text::fold;
 
 use crate::found::{View, tag_id};
@@ -153,6 +153,7 @@ impl ItemQuery {
             sees,
             shown: true,
             only_total: true,
+            deleted: Deleted::Included,
             ..Query::default()
         }
     }

@@ -52,6 +52,25 @@ pub struct Directory {
     pub tags: Vec<Entry>,
     /// All videos, sorted.
     pub videos: Order,
+    /// The counts without deleted videos, if there are any. The other fields include them, because apps list them.
+    without_deleted: Option<Marks>,
+}
+
+/// Creators and tags.
+type Marks = (Vec<Entry>, Vec<Entry>);
+
+impl Directory {
+    /// The creators, counted without videos that were deleted on this node.
+    #[must_use]
+    pub fn playable_creators(&self) -> &[Entry] {
+        self.without_deleted.as_ref().map_or(&self.creators, |(creators, _)| creators)
+    }
+
+    /// The tags, counted without videos that were deleted on this node.
+    #[must_use]
+    pub fn playable_tags(&self) -> &[Entry] {
+        self.without_deleted.as_ref().map_or(&self.tags, |(_, tags)| tags)
+    }
 }
 
 /// The last result, and a lock for counting, so that only one thread counts at a time.
@@ -117,10 +136,14 @@ impl Search {
 
     fn count_marks(&self) -> Result<Arc<Directory>, SearchError> {
         let (began, index) = (clock::steady(), self.index.version());
-        let Directory { creators, tags, videos } = self.index.directory()?;
-        let creators = self.named(creators, |video, _| video.creator.clone())?;
+        let Directory { creators, tags, videos, without_deleted } = self.index.directory()?;
         let tag = |video: &VideoRow, term: &str| video.tags.iter().find(|tag| fold(tag) == term).cloned();
-        let directory = Arc::new(Directory { creators, tags: self.named(tags, tag)?, videos });
+        let named = |(creators, tags): Marks| -> Result<Marks, SearchError> {
+            Ok((self.named(creators, |video, _| video.creator.clone())?, self.named(tags, tag)?))
+        };
+        let (creators, tags) = named((creators, tags))?;
+        let without_deleted = without_deleted.map(named).transpose()?;
+        let directory = Arc::new(Directory { creators, tags, videos, without_deleted });
         let at = clock::steady();
         let last = Last { directory: Arc::clone(&directory), index, at, took: at.ms_since(began) };
         *self.directory.0.lock() = Some(last);
@@ -192,18 +215,19 @@ impl SearchIndex {
         let segments = public?.into_iter().zip(accounts?);
         let visibility: Vec<Vec<_>> =
             segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
-        let mut shown = shown?;
-        let deleted = documents(&searcher, self.fields.deleted)?;
-        for (shown, deleted) in shown.iter_mut().flatten().zip(deleted.into_iter().flatten()) {
-            *shown &= !deleted;
+        let (shown, deleted) = (shown?, documents(&searcher, self.fields.deleted)?);
+        let marks = |among: &[Vec<bool>]| -> Result<Marks, TantivyError> {
+            let most = |field, limit| self.most(&searcher, field, limit, among, &visibility);
+            Ok((most(self.fields.maker, usize::MAX)?, most(self.fields.tag, MAX_TAGS)?))
+        };
+        let mut playable = shown.clone();
+        for (playable, deleted) in playable.iter_mut().flatten().zip(deleted.into_iter().flatten()) {
+            *playable &= !deleted;
         }
-        let most = |field, limit| self.most(&searcher, field, limit, &shown, &visibility);
+        let without_deleted = (playable != shown).then(|| marks(&playable)).transpose()?;
+        let (creators, tags) = marks(&shown)?;
         let videos = self.order(&searcher, &shown, &visibility)?;
-        Ok(Directory {
-            creators: most(self.fields.maker, usize::MAX)?,
-            tags: most(self.fields.tag, MAX_TAGS)?,
-            videos,
-        })
+        Ok(Directory { creators, tags, videos, without_deleted })
     }
 
     /// The terms of a field with the most videos.

@@ -569,8 +569,8 @@ mod tests {
         assert_eq!([Deleted::Excluded, Deleted::Included, Deleted::Only].map(with), ["a1", "d9 a1", "d9"]);
         assert_eq!(index.near(&["YTPMV".to_owned()], None, Visibility::Public, 9).unwrap().len(), 1);
         let directory = index.directory().unwrap();
-        assert_eq!(directory.videos.total(Visibility::Public), 4);
-        assert!(directory.tags.iter().any(|tag| tag.term == "ytpmv" && tag.visible[0] == 1));
+        assert_eq!(directory.videos.total(Visibility::Public), 5, "apps list deleted videos");
+        assert!(directory.playable_tags().iter().any(|tag| tag.term == "ytpmv" && tag.visible[0] == 1));
     }
 
     #[test]

@@ -606,7 +606,7 @@ impl Search {
             if document.is_none() {
                 self.texts.remove(key_of(&id));
             }
-            let shown = document.as_ref().filter(|document| document.shown && !document.deleted);
+            let shown = document.as_ref().filter(|document| document.shown);
             let listed = shown.map(|document| Listed::new(document.visibility, fingerprint));
             documents.push((key_of(&id), document));
             states.push((id, listed));

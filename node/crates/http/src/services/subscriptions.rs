@@ -246,7 +246,8 @@ impl Subscriptions {
 
     fn collect(&self, subscriber: Subscriber, directory: &Directory) -> Result<Vec<Subscription>, ApiError> {
         let viewer = subscriber.viewer;
-        let visible = directory.creators.iter().filter(|entry| entry.visible[viewer.sees() as usize] > 0);
+        let visible =
+            directory.playable_creators().iter().filter(|entry| entry.visible[viewer.sees() as usize] > 0);
         let visible: BTreeSet<&str> = visible.map(|entry| entry.term.as_str()).collect();
         let sites: BTreeSet<&str> = visible.iter().filter_map(|term| Some(term.split_once('/')?.0)).collect();
         let mut by_key = BTreeMap::<String, Subscription>::new();
@@ -347,7 +348,7 @@ impl Subscriptions {
         directory: &Directory,
         term: &str,
     ) -> Result<Contents, ApiError> {
-        let Some(entry) = directory.creators.iter().find(|entry| entry.term == term) else {
+        let Some(entry) = directory.playable_creators().iter().find(|entry| entry.term == term) else {
             return Ok(Contents::default());
         };
         let sees = viewer.sees() as usize;

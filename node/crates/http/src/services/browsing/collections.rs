@@ -50,8 +50,8 @@ enum Source {
 impl Source {
     fn entries(&self) -> &[Entry] {
         match self {
-            Self::Creators(directory) => &directory.creators,
-            Self::Tags(directory) => &directory.tags,
+            Self::Creators(directory) => directory.playable_creators(),
+            Self::Tags(directory) => directory.playable_tags(),
             Self::Playlists(entries) => entries,
         }
     }
