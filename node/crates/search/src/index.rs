@@ -60,6 +60,9 @@ pub(super) struct SearchIndex {
     visible: Arc<Mutex<VisibleCounts>>,
 }
 
+/// A result with a value that is equal for results of equal rank.
+type Ranked = (Option<u64>, DocAddress);
+
 type VisibleCounts = [Option<(u64, u64)>; 3];
 
 impl std::fmt::Debug for SearchIndex {
@@ -184,10 +187,10 @@ impl SearchIndex {
         let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
         let by = |field: &str, order| top_by(&searcher, &clause, counts, page, field, order);
         let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
-        let (docs, counts): (Vec<DocAddress>, Counted) = match query.sort {
+        let (docs, counts): (Vec<Ranked>, Counted) = match query.sort {
             Sort::Relevance if relevant => {
                 let (docs, counts) = searcher.search(&clause, &(top.order_by_score(), counts))?;
-                (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
+                (docs.into_iter().map(|(score, doc)| (Some(score.to_bits().into()), doc)).collect(), counts)
             }
             Sort::Relevance | Sort::Added => by(ADDED, Order::Desc)?,
             Sort::Newest => by(PUBLISHED, Order::Desc)?,
@@ -205,16 +208,20 @@ impl SearchIndex {
                 let order = if query.sort == Sort::Name { Order::Asc } else { Order::Desc };
                 let by_name = (top.order_by_string_fast_field(NAME, order), counts);
                 let (docs, counts) = searcher.search(&clause, &by_name)?;
-                (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
+                ((0..).map(Some).zip(docs.into_iter().map(|(_, doc)| doc)).collect(), counts)
             }
         };
-        let best = best_sentences(&searcher, self.fields.texts, keywords, &docs)?;
-        let (mut ids, mut sentences) = (Vec::new(), Vec::new());
-        for doc in docs {
+        let addresses: Vec<_> = docs.iter().map(|(_, doc)| *doc).collect();
+        let best = best_sentences(&searcher, self.fields.texts, keywords, &addresses)?;
+        let (mut ranked, mut sentences) = (Vec::new(), Vec::new());
+        for (rank, doc) in docs {
             let Some(id) = self.id(&searcher, doc)? else { continue };
             sentences.extend(best.get(&doc).map(|sentence| (id.clone(), *sentence)));
-            ids.push(id);
+            ranked.push((rank, id));
         }
+        // tantivy orders equal results by the time of their last write, which changes with every comment.
+        ranked.chunk_by_mut(|a, b| a.0 == b.0).for_each(<[_]>::sort);
+        let ids = ranked.into_iter().map(|(_, id)| id).collect();
         let Counted { total, sites, lengths } = counts;
         Ok((Found { ids, total, sites, lengths, ..Found::default() }, sentences))
     }
@@ -340,10 +347,9 @@ fn top_by(
     page: Page,
     field: &str,
     order: Order,
-) -> Result<(Vec<DocAddress>, Counted), TantivyError> {
+) -> Result<(Vec<Ranked>, Counted), TantivyError> {
     let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
-    let (docs, counts) = searcher.search(clause, &(top.order_by_fast_field::<u64>(field, order), counts))?;
-    Ok((docs.into_iter().map(|(_, doc)| doc).collect(), counts))
+    searcher.search(clause, &(top.order_by_fast_field::<u64>(field, order), counts))
 }
 
 #[cfg(test)]
@@ -558,6 +564,16 @@ mod tests {
         assert_eq!((directory.creators.len(), directory.creators[0].bytes), (3, [12, 12, 13]));
         let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
         assert_eq!((second.ids.len(), second.total), (1, 4));
+    }
+
+    #[test]
+    fn equal_results_keep_their_order_when_a_video_is_written_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        for id in ["youtube:t2", "youtube:t3", "youtube:t2"] {
+            put(&index, document(id, "Twins", &[], 7));
+        }
+        assert_eq!(found(&index, &Query { sort: Sort::Oldest, ..of("twins") }), "t2 t3");
     }
 
     #[test]
