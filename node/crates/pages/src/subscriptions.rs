@@ -1,10 +1,6 @@
 //! The page with everything that is followed, and its newest videos.
 
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
+use axum::{Form, extract::Query};
 use horahora_accounts::Rank;
 use horahora_http::{
     error::ApiError,

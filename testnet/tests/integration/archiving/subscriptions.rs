@@ -1,7 +1,7 @@
 //! Subscriptions: each followed source is listed once, under its name, and only for those who may see it.
 
 use horahora_testnet::cluster::{Node, fixture};
-use reqwest::{Method, StatusCode, header};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{client::Browser, html::ReadHtml, sites::request_status};
