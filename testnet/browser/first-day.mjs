@@ -40,7 +40,7 @@ await request.locator(".state.ok").waitFor();
 const title = (await request.locator("h3").innerText()).trim();
 await look(ada.page, "archived");
 
-await ada.page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Nodes" }).click();
+await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Nodes" }).click();
 await ada.page.getByLabel("Create a group").fill(GROUP);
 const offered = await ada.page.locator("#make input[name=videos]").isChecked();
 await ada.page.getByRole("button", { name: "Create", exact: true }).click();

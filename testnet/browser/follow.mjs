@@ -1,7 +1,7 @@
 // Drives a real Chromium through the follow button on the watch page: opens its options, follows with one click, and unfollows.
 // Prints the results as one JSON object.
 
-import { begin, sign } from "./session.mjs";
+import { begin, sign, started } from "./session.mjs";
 import { shoot } from "./shots.mjs";
 
 const { options, at, person, finish } = await begin(["login", "path"]);
@@ -24,6 +24,8 @@ for (const [width, height] of [[1440, 900], [390, 844]]) {
 }
 const offered = await page.innerText("#follow .pop");
 await page.keyboard.press("Escape");
+// Before the script of the page has started, the form would load another page.
+await started(page);
 await page.evaluate(() => (window.samePage = true));
 await page.click("button#follow-main");
 await page.click("#follow summary.on");

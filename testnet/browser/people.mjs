@@ -25,7 +25,7 @@ await page.keyboard.type("自動販売機");
 await page.keyboard.press("Enter");
 await page.waitForURL(/\/search\?q=/);
 const found = await texts("#results h2");
-await page.click("nav.seg a[href='/tags']");
+await page.click("nav.seg a[href='/browse/tags']");
 await page.click(".card h2 a:text-is('音MAD')");
 await page.waitForURL(/q=tag/);
 const tagged = { titles: await texts("#results h2"), chips: await texts(".chip .one") };

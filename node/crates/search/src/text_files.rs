@@ -126,7 +126,10 @@ impl TextFiles {
         let packed = zstd::bulk::compress(text.as_bytes(), ZSTD_LEVEL)?;
         let stamp = Stamp { source, scope, bytes: packed.len() as u64 };
         let (folder, _turn) = (self.folder(key), self.writing.lock());
-        fs::create_dir_all(&folder)?;
+        // If the folder of the index is gone, a new one would hide that from the health check.
+        for folder in [&self.dir, &folder].into_iter().filter(|folder| !folder.is_dir()) {
+            fs::create_dir(folder)?;
+        }
         let temporary = folder.join("new");
         fs::write(&temporary, packed)?;
         fs::rename(&temporary, self.path(key, stamp))?;

@@ -26,7 +26,8 @@ async fn a_pasted_channel_and_its_followed_creator_are_one_subscription() {
     assert_eq!(refused.status(), StatusCode::FORBIDDEN);
     let request = node.cli_json(&["follow", &link, "--private"]).await.unwrap();
     let request = request["id"].as_str().unwrap();
-    node.settled(request, &["done"]).await.unwrap();
+    let is_done = async || Ok(request_status(&node, request).await["state"] == "done");
+    node.until("the channel is archived", is_done).await.unwrap();
     let counted =
         async || Ok(listed(&admin).await.first().is_some_and(|row| row["videos"].as_u64() > Some(0)));
     node.until("the videos are counted", counted).await.unwrap();

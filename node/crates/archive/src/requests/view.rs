@@ -235,8 +235,9 @@ impl Views {
             }
         }
         view.left_out = left;
-        let title =
-            if row.is_list() { row.title.as_ref().or(view.title.as_ref()) } else { view.title.as_ref() };
+        // A list on a site keeps its name while it has only one video. A folder with one video is named after the video.
+        let list_title = row.title.as_ref().filter(|_| row.is_list() && !is_local(&row.url));
+        let title = list_title.or(view.title.as_ref());
         view.name = source_names::of_link(&self.store, &row.url, title.map(String::as_str))?;
         Ok(view)
     }
