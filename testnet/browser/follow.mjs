@@ -16,16 +16,17 @@ const shots = [];
 for (const [width, height] of [[1440, 900], [390, 844]]) {
   await page.setViewportSize({ width, height });
   await page.goto(at(options.path));
+  // Before the script of the page has started, the form would load another page.
+  await started(page);
   await page.click("#follow summary");
-  await page.locator("#follow .pop").evaluate((pop) => pop.scrollIntoView({ block: "center" }));
+  // The script places the menu in the `toggle` event, which comes later than the click.
+  await page.locator("#follow .pop[style]").evaluate((pop) => pop.scrollIntoView({ block: "center" }));
   const box = await page.locator("#follow .pop").boundingBox();
   const inside = box.x >= 0 && box.y >= 0 && box.x + box.width <= width && box.y + box.height <= height;
   shots.push({ inside, ...(await shoot(page, options.shots, `follow-${width}`)) });
 }
 const offered = await page.innerText("#follow .pop");
 await page.keyboard.press("Escape");
-// Before the script of the page has started, the form would load another page.
-await started(page);
 await page.evaluate(() => (window.samePage = true));
 await page.click("button#follow-main");
 await page.click("#follow summary.on");
