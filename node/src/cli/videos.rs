@@ -115,7 +115,7 @@ pub(super) async fn search(global: &Global, words: &[String], filters: &Filters)
         named => Some(groups::find(&client, named).await?),
     };
     let mut parameters = filters.parameters(words, group);
-    let is_filtered = !parameters.is_empty();
+    let is_filtered = parameters != ["deleted=0"];
     let sort = filters.sort.as_deref().unwrap_or(if words.is_empty() { "added" } else { "relevance" });
     parameters.push(format!("sort={sort}&limit={}&page={}", filters.limit, filters.page));
     // Scripts must not get other videos than they searched for.
@@ -129,7 +129,7 @@ pub(super) async fn search(global: &Global, words: &[String], filters: &Filters)
         print(format_args!("Nothing found. Showing results for: {}", one_line(corrected)));
     }
     for video in items(&found["items"]) {
-        print_video(video);
+        print_video(video, filters.deleted);
         items(&found["matches"]).iter().filter(|one| one["video"] == video["id"]).for_each(print_match);
     }
     match (found["total"].as_u64().unwrap_or(0), found["video"].as_str()) {
@@ -150,7 +150,9 @@ pub(super) async fn all(global: &Global) -> Result<ExitCode> {
     } else if all.is_empty() {
         print(NO_VIDEOS);
     } else {
-        all.iter().for_each(print_video);
+        for video in &all {
+            print_video(video, false);
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -161,10 +163,12 @@ fn print_match(found: &Value) {
     print(format_args!("    {kind}{}: {sentence}", time.unwrap_or_default()));
 }
 
-fn print_video(video: &Value) {
+fn print_video(video: &Value, is_deleted: bool) {
     let length = duration((video["duration_s"].as_f64().unwrap_or(0.0) * 1000.0) as u64);
     let state = match text(&video["state"]) {
+        _ if is_deleted => "deleted",
         "done" if video["held"] == "none" => "not stored",
+        "done" if video["held"] == "part" => "partly stored",
         state => labels::state(state),
     };
     let [id, title] = ["id", "title"].map(|key| one_line(text(&video[key])));

@@ -90,11 +90,14 @@ async fn last_copies_are_deleted_only_on_request(node: &Node) {
     let result = node.cli_json(&["delete", "sm14", link, "--yes", "--force"]).await.unwrap();
     assert_eq!(result["deleted"][1]["id"], "niconico:sm15", "{result}");
     assert_ne!(held().await, "whole");
+    let is_listed = async || Ok(out(&node.cli(&["list", "--deleted"]).await?).starts_with("deleted "));
+    node.until("the videos are listed as deleted", is_listed).await.unwrap();
 }
 
 #[tokio::test]
 async fn invite_join_users_and_logs_commands_work() {
     let (ada, bob) = (Node::start(&[]).await.unwrap(), Node::start(&[]).await.unwrap());
+    assert!(out(&ada.cli(&["list"]).await.unwrap()).starts_with("No videos yet."));
     assert!(complaint(&ada.cli(&["invite"]).await.unwrap()).contains("horahora group create"));
     let group = ada.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
     let (group, member) = (group["id"].as_str().unwrap(), bob.id().await.unwrap());
