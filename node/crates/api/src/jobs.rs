@@ -8,7 +8,6 @@ use horahora_http::{
     services::{archiving::without_path, job_status::job_keys},
     state::{AppState, Shared, viewer::CurrentViewer},
 };
-use horahora_ledger::catalogue::source_names;
 use horahora_net::claims::JobView as Claimed;
 use horahora_protocol::NodeId;
 use horahora_storage::tables::{JobKey, JobRow, State as Stand};
@@ -92,7 +91,7 @@ pub(super) fn job_response(state: &AppState, job: &JobRow) -> Job {
         ..JobStanding::default()
     };
     let own = OwnJob {
-        title: without_path(&source_names::of_job(&state.store, job)),
+        title: without_path(&job.title),
         video: job.video.as_ref().map(ToString::to_string),
         code: job.code,
         attempts: job.attempts.into(),

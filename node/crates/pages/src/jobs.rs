@@ -58,9 +58,10 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
         JobKey::Look { .. } => tr("job-look"),
     };
     let href = job.video.as_ref().map(|video| format!("/watch/{}", video.in_path()));
+    let name = source_names::of_link(&state.store, &job.url, Some(&job.title)).ok().flatten();
     JobView {
         id: job.key.text(),
-        title: without_path(&source_names::of_job(&state.store, job)),
+        title: without_path(name.as_ref().unwrap_or(&job.title)),
         href,
         what: what.with("site", site).into(),
         doing,

@@ -2,7 +2,7 @@
 
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{JobRow, RequestRow},
+    tables::RequestRow,
 };
 use url::Url;
 
@@ -11,12 +11,6 @@ use super::CreatorIndex;
 /// The name of a request: the creator's name if it lists a creator's uploads, or else its title.
 pub fn of_request(store: &Store, request: &RequestRow) -> Result<Option<String>, StoreError> {
     of_link(store, &request.url, request.title.as_deref())
-}
-
-/// The name of a job: the creator's name if it lists a creator's uploads, or else its title.
-#[must_use]
-pub fn of_job(store: &Store, job: &JobRow) -> String {
-    of_link(store, &job.url, Some(&job.title)).ok().flatten().unwrap_or_else(|| job.title.clone())
 }
 
 /// The name of a link that has this title on its site.
