@@ -168,7 +168,7 @@ fn print_video(video: &Value, is_deleted: bool) {
     let state = match text(&video["state"]) {
         _ if is_deleted => "deleted",
         "done" if video["held"] == "none" => "not stored",
-        "done" if video["held"] == "part" => "partly stored",
+        "done" if video["held"] == "part" => labels::copy("part"),
         state => labels::state(state),
     };
     let [id, title] = ["id", "title"].map(|key| one_line(text(&video[key])));
