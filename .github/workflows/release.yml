@@ -1,5 +1,5 @@
 # A tag such as v1.2.3 publishes a release. A run started by hand only builds its files.
-# The logic is in node/release, where it also runs without GitHub. See docs/CONTRIBUTING.md.
+# The logic is in node/release, where it also runs without GitHub. See docs/development/CONTRIBUTING.md.
 name: Release
 
 on:
@@ -101,4 +101,4 @@ jobs:
           sudo apt-get update && sudo apt-get install --yes buildah
           buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
           node/release/push.sh "docker://$IMAGE"
-          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease=${{ contains(github.ref_name, '-') }} --notes "See docs/CHANGELOG.md and docs/INSTALL.md." target/publish/*
+          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease=${{ contains(github.ref_name, '-') }} --notes "See docs/reference/CHANGELOG.md and docs/INSTALL.md." target/publish/*

@@ -1,4 +1,4 @@
-# Prometheus alerts for a node. docs/API.md (/metrics) explains the metrics, docs/TROUBLESHOOTING.md how to fix problems.
+# Prometheus alerts for a node. docs/reference/API.md (/metrics) explains the metrics, docs/TROUBLESHOOTING.md how to fix problems.
 groups:
   - name: horahora
     rules:

@@ -1,7 +1,7 @@
 //! A Horahora node: one program that archives, stores, shares and plays videos.
 //!
 //! This crate has the commands, and starts and connects the parts of the node. These are the crates in `node/crates`, which
-//! docs/ARCHITECTURE.md describes.
+//! docs/development/ARCHITECTURE.md describes.
 
 pub mod cli;
 pub mod node;

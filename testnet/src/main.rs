@@ -168,7 +168,7 @@ enum Sim {
         #[arg(long)]
         commit: Option<String>,
     },
-    /// Draw the charts of docs/DESIGN.md
+    /// Draw the charts of docs/development/DESIGN.md
     ClaimsFigures {
         /// Folder for the charts
         #[arg(long, default_value = "docs/figures")]

@@ -1,4 +1,4 @@
-# The English text of the web interface. Every language file has the same keys; see docs/CONTRIBUTING.md.
+# The English text of the web interface. Every language file has the same keys; see docs/development/CONTRIBUTING.md.
 
 ## Frame of every page
 
@@ -2415,7 +2415,7 @@ error-busy = The node is processing this video. Try again later.
 
 ## API page
 
-api-about = The API can do everything that the web interface can. `docs/API.md` explains access, paging, events, states and failure codes. Routes under `/api/v1/` keep their meaning. New fields may be added, so programs should ignore fields that they do not know.
+api-about = The API can do everything that the web interface can. `docs/reference/API.md` explains access, paging, events, states and failure codes. Routes under `/api/v1/` keep their meaning. New fields may be added, so programs should ignore fields that they do not know.
 api-about-errors = Every error is a JSON object with `code` and `message`. Unknown paths answer 404 `unknown-path`, unsupported methods 405 `unknown-method`. HEAD works wherever GET does. Times are Unix times in milliseconds unless a field says otherwise.
 api-about-access = In the OpenAPI document, `security` lists who can call an operation; one of its entries is enough. An empty entry means everyone who can watch videos on this node. The value of a scheme is the minimum role: `viewer`, `trusted`, `moderator` or `admin`. Operations without `security` are open to everyone.
 api-videos = Videos

@@ -2155,7 +2155,7 @@ error-busy = 该视频正在处理，请稍后再试。
 
 ## API page
 
-api-about = 网页能做的一切，API 都能做到。`docs/API.md` 说明了访问权限、分页、事件、状态和错误代码。`/api/v1/` 下各路径的含义不会改变。以后可能增加字段，程序应忽略不认识的字段。
+api-about = 网页能做的一切，API 都能做到。`docs/reference/API.md` 说明了访问权限、分页、事件、状态和错误代码。`/api/v1/` 下各路径的含义不会改变。以后可能增加字段，程序应忽略不认识的字段。
 api-about-errors = 错误都是包含 `code` 和 `message` 的 JSON 对象。未知路径返回 404 `unknown-path`，不支持的方法返回 405 `unknown-method`。能用 GET 的地方都能用 HEAD。除非字段另有说明，时间均为以毫秒计的 Unix 时间。
 api-about-access = OpenAPI 文档中的 `security` 列出谁可以调用该操作，满足其中一项即可。空项表示能在本节点观看视频的所有人。其值是所需的最低权限：`viewer`、`trusted`、`moderator` 或 `admin`。没有 `security` 的操作对所有人开放。
 api-videos = 视频

@@ -6,7 +6,7 @@ use horahora_sim::{
     model::{Bound, check},
 };
 
-/// A case of the table in docs/BENCHMARKS.md with fewer jobs. `testnet sim claims-table` creates the complete table.
+/// A case of the table in docs/development/BENCHMARKS.md with fewer jobs. `testnet sim claims-table` creates the complete table.
 fn reaches(case: &table::Case, jobs: u32) {
     let options = Options { jobs, ..case.options.clone() };
     let case = table::Case { options: options.clone(), ..case.clone() };

@@ -1,4 +1,4 @@
-//! The JSON API. Its rules are in docs/API.md.
+//! The JSON API. Its rules are in docs/reference/API.md.
 
 mod account;
 mod approvals;

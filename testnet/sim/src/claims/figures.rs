@@ -1,4 +1,4 @@
-//! Draws the charts of docs/DESIGN.md, which compare each step of the algorithm with the previous ones. The SVG files are
+//! Draws the charts of docs/development/DESIGN.md, which compare each step of the algorithm with the previous ones. The SVG files are
 //! readable on light and dark backgrounds.
 
 use super::{Coordination, Report, table};

@@ -324,11 +324,11 @@ fn source_files_start_with_a_module_comment() {
 
 #[test]
 fn every_route_is_documented() {
-    let api = read("docs/API.md");
+    let api = read("docs/reference/API.md");
     // Jellyfin describes its own API. docs/JELLYFIN.md lists the parts that this node has.
     let mut broken = routes();
     broken.retain(|route| !stands_in(&api, route.split_once(' ').unwrap().1));
-    broken.iter_mut().for_each(|route| route.push_str(" is not in docs/API.md; describe it there"));
+    broken.iter_mut().for_each(|route| route.push_str(" is not in docs/reference/API.md; describe it there"));
     let ours = |file: &String| {
         ["node/crates/http/", "node/crates/api/", "node/crates/pages/", "node/src/"]
             .iter()
@@ -346,7 +346,7 @@ fn every_route_is_documented() {
 
 #[test]
 fn the_reference_has_the_declared_settings() {
-    let (file, start) = ("docs/CONFIGURATION.md", "options.rs -->\n\n");
+    let (file, start) = ("docs/reference/CONFIGURATION.md", "options.rs -->\n\n");
     let text = read(file);
     let (head, tail) =
         (text.find(start).unwrap() + start.len(), text.find("<!-- End of the generated").unwrap());
@@ -376,9 +376,9 @@ fn documents_are_linked_and_short() {
             broken.push(format!("{file}: {lines} lines, 60 are allowed; keep the decision, move the rest"));
         }
     }
-    let lines = read("docs/ARCHITECTURE.md").lines().count();
+    let lines = read("docs/development/ARCHITECTURE.md").lines().count();
     if lines > 150 {
-        broken.push(format!("docs/ARCHITECTURE.md: {lines} lines, 150 are allowed; keep the bird's eye"));
+        broken.push(format!("docs/development/ARCHITECTURE.md: {lines} lines, 150 are allowed; keep the bird's eye"));
     }
     assert_no_violations(&broken);
 }

@@ -9,12 +9,12 @@ use crate::support::repository::{assert_no_violations, read, tracked};
 
 /// Headings that released programs, their alerts and other websites link to.
 const LINKED_FROM_OUTSIDE: [(&str, &str); 7] = [
-    ("docs/API.md", "apiv1groupsgrouprules"),
-    ("docs/API.md", "failure-codes"),
-    ("docs/API.md", "metrics"),
-    ("docs/API.md", "settings"),
-    ("docs/API.md", "single-sites"),
-    ("docs/CONTRIBUTING.md", "a-release"),
+    ("docs/reference/API.md", "apiv1groupsgrouprules"),
+    ("docs/reference/API.md", "failure-codes"),
+    ("docs/reference/API.md", "metrics"),
+    ("docs/reference/API.md", "settings"),
+    ("docs/reference/API.md", "single-sites"),
+    ("docs/development/CONTRIBUTING.md", "a-release"),
     ("docs/SECURITY.md", "when-a-video-has-to-go"),
 ];
 

@@ -86,7 +86,7 @@ impl Code {
     }
 }
 
-/// Failure with its code and reason. The table in docs/API.md explains the codes.
+/// Failure with its code and reason. The table in docs/reference/API.md explains the codes.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{reason}")]
 pub struct Failure {
