@@ -1,4 +1,4 @@
-//! `testnet homes`: runs pairs of homes and prints the table of docs/NETWORK.md.
+//! `testnet homes`: runs pairs of homes and prints the table of docs/development/BENCHMARKS.md.
 
 use std::{io::Write, path::PathBuf};
 
