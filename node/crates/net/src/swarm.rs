@@ -355,6 +355,14 @@ impl SwarmTask {
             BehaviourEvent::Reached(autonat::v1::Event::OutboundProbe(response)) => {
                 self.on_reachability_result(&response)
             }
+            BehaviourEvent::Reached(autonat::v1::Event::InboundProbe(
+                autonat::v1::InboundProbeEvent::Response { peer, address, .. },
+            )) => {
+                // The library keeps the connection. Requests would then keep it in use, and its pings cost 2 MB a day.
+                if let Some(line) = self.lines.dial_back(&peer, &address) {
+                    self.swarm.close_connection(line);
+                }
+            }
             BehaviourEvent::Relayed(relay::client::Event::ReservationReqAccepted {
                 relay_peer_id, ..
             }) => {

@@ -4,7 +4,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use horahora_protocol::Timestamp;
-use libp2p::{Multiaddr, PeerId, core::ConnectedPoint, multiaddr::Protocol, swarm::ConnectionId};
+use libp2p::{
+    Multiaddr, PeerId,
+    core::{ConnectedPoint, transport::PortUse},
+    multiaddr::Protocol,
+    swarm::ConnectionId,
+};
 
 use crate::behaviour::{PING_INTERVAL, PING_TIMEOUT};
 
@@ -18,6 +23,8 @@ pub(super) struct Connection {
     pub(super) outgoing: bool,
     pub(super) relayed: bool,
     pub(super) since: Timestamp,
+    /// Whether this node dialled from a new port, as reachability tests do.
+    has_new_port: bool,
     /// Steady time of the last response to a ping.
     pinged: Option<Timestamp>,
 }
@@ -31,7 +38,15 @@ impl Connection {
             }
             _ => endpoint.get_remote_address().clone(),
         };
-        Self { address, outgoing: endpoint.is_dialer(), relayed: endpoint.is_relayed(), since, pinged: None }
+        let has_new_port = matches!(endpoint, ConnectedPoint::Dialer { port_use: PortUse::New, .. });
+        Self {
+            address,
+            outgoing: endpoint.is_dialer(),
+            has_new_port,
+            relayed: endpoint.is_relayed(),
+            since,
+            pinged: None,
+        }
     }
 }
 
@@ -80,6 +95,13 @@ impl Connections {
         silent
     }
 
+    /// The connection that this node just opened to test whether `peer` is reachable, unless it is the only direct one.
+    pub(super) fn dial_back(&self, peer: &PeerId, address: &Multiaddr) -> Option<ConnectionId> {
+        let mut direct = self.0.get(peer)?.iter().filter(|(_, line)| !line.relayed);
+        let (id, _) = direct.clone().rfind(|(_, line)| line.has_new_port && line.address == *address)?;
+        direct.any(|(other, _)| other != id).then_some(*id)
+    }
+
     /// Relayed connections that a direct one has replaced.
     pub(super) fn superseded(&self, now: Timestamp) -> Vec<ConnectionId> {
         let settled =
@@ -117,8 +139,22 @@ mod tests {
             outgoing: true,
             relayed,
             since: Timestamp(since),
+            has_new_port: false,
             pinged: None,
         }
+    }
+
+    #[test]
+    fn a_reachability_test_leaves_no_second_connection() {
+        let (peer, address, mut lines) = (PeerId::random(), Multiaddr::empty(), Connections::default());
+        let [first, test, relayed] = [1, 2, 3].map(ConnectionId::new_unchecked);
+        lines.opened(peer, first, line(false, 0));
+        lines.opened(peer, relayed, line(true, 0));
+        assert_eq!(lines.dial_back(&peer, &address), None);
+        lines.opened(peer, test, Connection { has_new_port: true, ..line(false, 0) });
+        assert_eq!(lines.dial_back(&peer, &address), Some(test));
+        lines.closed(&peer, first);
+        assert_eq!(lines.dial_back(&peer, &address), None);
     }
 
     #[test]
