@@ -5,6 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
+    ops::Range,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -73,7 +74,7 @@ use query::{In, Part};
 pub use sentences::{Passage, TextKind};
 pub use suggestions::Suggestion;
 pub use text_files::TextScope;
-use text_files::{Sentences, Stamp, TextFiles};
+use text_files::{ALL_LINES, Stamp, TextFiles};
 
 /// Changes within this time are written together.
 const BATCH_DELAY: Duration = Duration::from_millis(300);
@@ -88,7 +89,7 @@ const BATCH_TEXT_BYTES: usize = 4_000_000;
 const MAX_SHOWN_RESULTS: usize = 200;
 /// Version of the index format. Each version has its own folder and is built from the database.
 /// An update of the stemmer or of the lists of characters changes tokens, and so needs a new version.
-const FORMAT: &str = "8";
+const FORMAT: &str = "9";
 
 /// An error of the search.
 #[derive(Debug, Error)]
@@ -472,8 +473,7 @@ impl Search {
     #[must_use]
     pub fn stored_texts(&self, video: &VideoId) -> Vec<Passage> {
         let stamp = self.catalogue.video(video).ok().flatten().and_then(|row| self.texts_of(&row).ok()?);
-        let sentences = stamp.and_then(|stamp| self.texts.read(key_of(video), stamp));
-        sentences.map(|sentences| sentences.all()).unwrap_or_default()
+        stamp.and_then(|stamp| self.texts.read(key_of(video), stamp, ALL_LINES)).unwrap_or_default()
     }
 
     /// Size of the index and the texts on disk. Blocks.
@@ -549,8 +549,8 @@ impl Search {
         }
         for (id, numbers) in sentences {
             let stamp = self.texts.stamp(key_of(&id));
-            let texts = stamp.and_then(|stamp| self.read_texts(&id, stamp));
-            if let Some(best) = texts.and_then(|texts| Match::new(texts.get(numbers), &keywords)) {
+            let texts = stamp.and_then(|stamp| self.read_texts(&id, stamp, numbers));
+            if let Some(best) = texts.and_then(|texts| Match::new(texts, &keywords)) {
                 found.matches.insert(id, best);
             }
         }
@@ -591,8 +591,8 @@ impl Search {
     }
 
     /// Reads the texts of a video. If their file is lost or damaged, they are collected again.
-    fn read_texts(&self, video: &VideoId, stamp: Stamp) -> Option<Sentences> {
-        let sentences = self.texts.read(key_of(video), stamp);
+    fn read_texts(&self, video: &VideoId, stamp: Stamp, lines: Range<usize>) -> Option<Vec<Passage>> {
+        let sentences = self.texts.read(key_of(video), stamp, lines);
         if sentences.is_none() {
             self.store.changed_texts().put_back([video.as_str().as_bytes().to_vec()].into());
         }
@@ -705,8 +705,8 @@ impl Search {
         while portion.len() < BATCH && bytes < BATCH_TEXT_BYTES {
             let Some((key, mut document)) = changes.next() else { break };
             if let Some(document) = &mut document {
-                match document.texts.and_then(|stamp| self.read_texts(&document.id, stamp)) {
-                    Some(texts) => document.sentences = sentences::for_index(&texts.all()),
+                match document.texts.and_then(|stamp| self.read_texts(&document.id, stamp, ALL_LINES)) {
+                    Some(texts) => document.sentences = sentences::for_index(&texts),
                     None => document.texts = None,
                 }
                 bytes += document.sentences.len();

@@ -44,8 +44,9 @@ impl Match {
             |first: Passage, next: Passage| Passage { text: [first.text, next.text].join(" "), ..first };
         let sentence = sentences.into_iter().reduce(join)?;
         let (units, mut found) = (tokens::units(&sentence.text), Vec::<Range<usize>>::new());
-        let all = tokens::all(&units, Source::Text);
-        for form in keywords.iter().flat_map(|keyword| keyword.forms(Source::Text)) {
+        let forms = keywords.iter().flat_map(|keyword| keyword.forms(Source::Text));
+        let all = tokens::candidates(&units, forms.clone().flat_map(|form| &form.tokens));
+        for form in forms {
             let Some(first) = form.tokens.first() else { continue };
             let equal = all.iter().filter(|token| token.text == first.text);
             for start in equal.filter_map(|token| token.place.checked_sub(first.place)) {

@@ -80,8 +80,19 @@ impl Token {
 
 /// All tokens of a text, for the index. Equal tokens are in ascending order.
 pub(super) fn all(units: &[Unit], source: Source) -> Vec<Token> {
+    of_some(units, source, |_| true)
+}
+
+/// The tokens of a sentence that can equal one of `wanted`. Stems take long, and keep the first letter of their word.
+pub(super) fn candidates<'a>(units: &[Unit], wanted: impl Iterator<Item = &'a Token>) -> Vec<Token> {
+    let initial = |token: &Token| token.text.trim_start_matches([STEM, JOINED]).chars().next();
+    let initials: Vec<char> = wanted.filter_map(initial).collect();
+    of_some(units, Source::Text, |unit| unit.text.starts_with(&initials[..]))
+}
+
+fn of_some(units: &[Unit], source: Source, is_wanted: impl Fn(&Unit) -> bool) -> Vec<Token> {
     let mut tokens = written(units, source);
-    for (place, unit) in units.iter().enumerate() {
+    for (place, unit) in units.iter().enumerate().filter(|(_, unit)| is_wanted(unit)) {
         tokens.push(Token::new(unit.text.clone(), place));
         tokens.extend(pair(units, place));
         if unit.class != Class::Letters {
