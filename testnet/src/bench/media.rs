@@ -175,11 +175,12 @@ fn folder(file: &Path) -> Result<&Path> {
 }
 
 /// Starts a new node, and waits for its tools.
-async fn ready() -> Result<Node> {
-    let node = Node::start(&[PUBLISH_ALL, IN_ADVANCE]).await?;
+async fn ready() -> Result<(crate::fixture::Fixture, Node)> {
+    let fixture = fixture().await?;
+    let node = Node::at_with(&fixture, &[PUBLISH_ALL, IN_ADVANCE]).await?;
     let ready = async || Ok(node.get("/api/v1/node").await?["tools"]["ffprobe"].is_string());
     node.until("its tools are ready", ready).await?;
-    Ok(node)
+    Ok((fixture, node))
 }
 
 /// Imports the folder of a video into a node.
@@ -234,7 +235,7 @@ async fn memory(tools: &Toolset, dir: &Path, gib: u64) -> Result<f64> {
     .await?;
     let times = ((gib << 30) / fs::metadata(&one)?.len().max(1)).to_string();
     ffmpeg(tools, &["-v", "error", "-y", "-stream_loop", &times, "-i", &from, "-c", "copy", &to]).await?;
-    let node = ready().await?;
+    let (_fixture, node) = ready().await?;
     let at_rest = process::memory(node.pid(), "VmRSS:")?;
     import(&node, &all).await?;
     published(&node).await?;

@@ -168,7 +168,8 @@ pub async fn page(options: &PageOptions) -> Result<PageFigures> {
 /// # Errors
 /// When the node fails.
 pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
-    let mut node = Node::start(&["--encoders", "0"]).await?;
+    let fixture = fixture().await?;
+    let mut node = Node::at_with(&fixture, &["--encoders", "0"]).await?;
     let sample = sample(&node).await?;
     node.stop().await?;
     fill(&node.data().join("db"), &sample, videos)?;

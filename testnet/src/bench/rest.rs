@@ -106,7 +106,8 @@ impl RestFigures {
 /// # Errors
 /// When a part cannot be completed.
 pub async fn rest(options: &RestOptions) -> Result<RestFigures> {
-    let mut node = Node::start(&["--encoders", "0"]).await?;
+    let fixture = crate::cluster::fixture().await?;
+    let mut node = Node::at_with(&fixture, &["--encoders", "0"]).await?;
     let mut resting = vec![rests(&mut node, 0, options).await?];
     let (scrub_mb_per_s, hash_mb_per_s) = scrub(&node, options).await?;
     let sample = page::sample(&node).await?;

@@ -100,7 +100,8 @@ impl SearchFigures {
 /// When a part cannot be completed, or results have no sentences.
 pub async fn search(options: &SearchOptions) -> Result<SearchFigures> {
     let (videos, languages) = (options.videos, [Language::english(), Language::japanese()]);
-    let mut node = Node::start(&["--encoders", "0"]).await?;
+    let fixture = crate::cluster::fixture().await?;
+    let mut node = Node::at_with(&fixture, &["--encoders", "0"]).await?;
     let sample = sample(&node).await?;
     let template = sample.manifest.context("a manifest")?;
     let video = node.get_as_admin(&format!("/api/v1/videos/{}", sample.id.in_path())).await?;

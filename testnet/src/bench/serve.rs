@@ -120,7 +120,8 @@ impl ServeFigures {
 /// # Errors
 /// When one of the servers fails.
 pub async fn serve(options: &ServeOptions) -> Result<ServeFigures> {
-    let node = Node::start(&[PUBLISH_ALL, "--encoders", "0"]).await?;
+    let fixture = crate::cluster::fixture().await?;
+    let node = Node::at_with(&fixture, &[PUBLISH_ALL, "--encoders", "0"]).await?;
     let dir = node.data().join("blobs");
     // The blobs are written after the node's start. At its start, it would delete them, because nothing links to them yet.
     let blobs = Blobs::open(&dir)?;

@@ -107,7 +107,8 @@ pub async fn sync(options: &SyncOptions) -> Result<SyncFigures> {
     drop(made);
     let maker = Node::start_in(&data, &["--name", "maker"]).await?;
     let group = maker.get_as_admin("/api/v1/groups").await?[0]["id"].as_str().context("a group")?.to_owned();
-    let taker = Node::start(&["--name", "taker", "--peer", &maker.address().await?]).await?;
+    let fixture = crate::cluster::fixture().await?;
+    let taker = Node::at_with(&fixture, &["--name", "taker", "--peer", &maker.address().await?]).await?;
     let path = format!("/api/v1/groups/{group}/members");
     let head = async || -> Result<Option<u64>> {
         let response =

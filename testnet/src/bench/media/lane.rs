@@ -60,7 +60,7 @@ pub(super) async fn lane(tools: &Toolset, file: &Path, seconds: u32, rounds: usi
         if round % 2 == 1 {
             bares.push(bare(tools, file, dir.path()).await?);
         }
-        let mut node = ready().await?;
+        let (_fixture, mut node) = ready().await?;
         import(&node, file).await?;
         published(&node).await?;
         let log = node.log();

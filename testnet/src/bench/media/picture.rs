@@ -102,7 +102,7 @@ pub(super) async fn first_picture() -> Result<FirstPicture> {
     node.settled(&request, &["done"]).await?;
     let here = look(&node).await?;
     let bare: Bare = ask(&node, "browser/bare-player.mjs").await?;
-    let other = Node::start(&["--encoders", "0", "--peer", &node.address().await?]).await?;
+    let other = Node::at_with(&fixture, &["--encoders", "0", "--peer", &node.address().await?]).await?;
     let listed = async || Ok(other.get_as_admin("/api/v1/videos").await?["items"][0]["manifest"].is_string());
     other.until("the other node lists it", listed).await?;
     let elsewhere = look(&other).await?;

@@ -43,7 +43,7 @@ impl fmt::Display for Ladder {
 
 /// Measures the processor time of the encoded resolutions in a node and with the plain commands, and their quality.
 pub(super) async fn ladder(tools: &Toolset, file: &Path, rounds: usize) -> Result<Ladder> {
-    let node = ready().await?;
+    let (_fixture, node) = ready().await?;
     import(&node, file).await?;
     of_node(&node).await?;
     let (manifest, made) = made(&node).await?;
@@ -60,7 +60,7 @@ pub(super) async fn ladder(tools: &Toolset, file: &Path, rounds: usize) -> Resul
     let recipes: Vec<_> = recipes.filter(|args| !args.contains(&"copy".to_owned())).collect();
     let (mut nodes, mut bares) = (Vec::new(), Vec::new());
     for _ in 0..rounds.max(1) {
-        let mut node = ready().await?;
+        let (_fixture, mut node) = ready().await?;
         import(&node, file).await?;
         // On a shared computer, the speed of a core changes by a tenth or more within minutes. Both measurements
         // therefore run at the same time.
