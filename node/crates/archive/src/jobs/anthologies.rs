@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 
 use super::{
     Deps,
-    listed::ListedVideos,
+    listed::{ListedVideos, new_parts::PartPrivacy},
     recheck::schedule::RecheckSchedule,
     rows::{is_listed, video_row},
     source_site::SourceSite,
@@ -136,27 +136,14 @@ impl Anthologies {
             let audience = &self.deps.audience;
             new.retain(|item| matches!(audience.records().protection(&item.id), Ok(Protection::None)));
             if !new.is_empty() {
-                if self.is_kept_from(&row, bvid)? {
+                let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+                if PartPrivacy::of(&self.deps, bvid, &group)?.stays_local() {
                     row.group = Some(audience.local());
                 }
                 self.listed.add_found(&key, &row, &new).await?;
             }
         }
         Ok(())
-    }
-
-    /// Whether a user keeps a part from the group of a request. New parts then stay on this node.
-    fn is_kept_from(&self, request: &RequestRow, bvid: &str) -> Result<bool, Failure> {
-        let audience = &self.deps.audience;
-        let group = request.group.unwrap_or_else(|| self.deps.feeds.home());
-        for part in parts_of(&self.deps.store, bvid)? {
-            if audience.records().protection(&part.id)? >= Protection::MarkedPrivate
-                || audience.withdrawn(&group).has_video(&part.id)?
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     async fn update_part(&self, part: &KnownPart, anthology: &Anthology) -> Result<(), Failure> {

@@ -18,7 +18,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
 };
-use horahora_system::clock;
+use horahora_system::{boxed, clock};
 
 use super::{
     Deps,
@@ -30,6 +30,8 @@ use super::{
     rows::video_row,
 };
 use crate::audience::Consent;
+
+pub(super) mod new_parts;
 
 /// When a followed list is listed automatically, failed videos are retried only after this time. New ones have their own
 /// schedule: see `requests::new_videos`.
@@ -123,6 +125,7 @@ impl ListedVideos {
         now: Option<&Reached<'_>>,
     ) -> Result<(), Failure> {
         let audience = &self.deps.audience;
+        let protected = self.protect_new_parts(key, items, group, now.is_some_and(|now| now.list)).await?;
         let (shared, chosen, consent) = {
             let mut tx = Transaction::begin(&self.deps.store);
             let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
@@ -138,7 +141,7 @@ impl ListedVideos {
             let mut seen = BTreeSet::new();
             for item in items.iter().filter(|item| seen.insert(&item.id)) {
                 self.want_capture(&mut tx, item, group, listing_reason)?;
-                if self.add_to_request(&mut tx, &mut row, item, *group)? {
+                if self.add_to_request(&mut tx, &mut row, item, *group)? && !protected.contains(&item.id) {
                     shared.push(item);
                 }
                 // This request may pause the video, or end its pause.
@@ -177,6 +180,23 @@ impl ListedVideos {
         }
         self.publisher.share(&offered, chosen).await?;
         self.publisher.share(&others, None).await
+    }
+
+    /// A request for just one part, or by another member, decides about its videos itself.
+    #[boxed]
+    async fn protect_new_parts(
+        &self,
+        key: &[u8],
+        items: &[Item],
+        group: &GroupId,
+        is_list: bool,
+    ) -> Result<BTreeSet<VideoId>, Failure> {
+        let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
+        let inherits = row.is_some_and(|row| {
+            let is_own = row.by.is_none_or(|by| by == self.deps.me()) || *group == self.deps.audience.local();
+            is_own && (is_list || row.is_list() || row.count > 0)
+        });
+        if inherits { new_parts::protect(&self.deps, items, group).await } else { Ok(BTreeSet::new()) }
     }
 
     /// Whether a new download would give what this node has. Only then may a request take a private capture into its group,
